@@ -59,7 +59,7 @@ class Chunks(Mapping[K, V], Generic[K, V]):
     __hash__ = None  # type: ignore[assignment]
 
     def __init__(self, firsts: tuple[K, ...], chunks: tuple[Chunk[K, V], ...], size: int) -> None:
-        self.firsts = firsts
+        self.firsts: tuple[Any, ...] = firsts
         self.chunks = chunks
         self._size = size
 

@@ -209,7 +209,7 @@ def _mark(item: Json, key: str) -> Hashable:
         if key not in item:
             raise unexpected(f"an item of the list does not contain declared merge key: {key}")
         item = item[key]
-    return type(item), freeze(item)
+    return type(item).__name__, freeze(item)
 
 
 def _places(items: list[Json], key: str) -> dict[Hashable, int]:

@@ -146,8 +146,8 @@ def read_again(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Sandbox]:
     """Write the pod's volumes anew; what is gone meanwhile stays in them."""
     machine: Machine = yield Inspect()
     found: Found = yield from read(in_volumes(pod, that_follow=True), machine.granted)
-    machine = yield Inspect()
-    sandbox = machine.pods.get(pod.metadata.uid, sandbox)
+    meanwhile: Machine = yield Inspect()
+    sandbox = meanwhile.pods.get(pod.metadata.uid, sandbox)
     mounted = sandbox.mounted.update(found.versions)
     if mounted != sandbox.mounted:
         sandbox = evolve(sandbox, mounted=mounted)

@@ -16,7 +16,7 @@ from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscalerSpec,
     ScaleTarget,
 )
-from wavetank.model.api.meta import ObjectMeta, condition, key_of
+from wavetank.model.api.meta import KubeObject, ObjectMeta, condition, key_of
 from wavetank.model.api.pod import (
     Container,
     Pod,
@@ -123,7 +123,7 @@ def _scaled(
     metadata = ObjectMeta("web", uid=Uid("scaler"), annotations=notes)
     scaler = HorizontalPodAutoscaler(metadata, spec)
     memory = FrozenMap({metadata.uid: history or History()})
-    there = (scaler, target, *(pods or ()))
+    there: tuple[KubeObject, ...] = (scaler, target, *(pods or ()))
     asked = work(AUTOSCALER_1_20, there, key_of(scaler), memory=memory).asked
     sizes = [each.obj.spec.replicas for each in asked if isinstance(each, Update)]
     told = [each.obj.status for each in asked if isinstance(each, UpdateStatus)]
