@@ -13,7 +13,7 @@ from random import Random
 from time import process_time
 
 from attrs import evolve
-from side_by_side import main
+from side_by_side import SmallSteps, main
 
 from wavetank.drivers.decode import Menu
 from wavetank.drivers.random_walk import episode
@@ -31,10 +31,11 @@ ROUNDS = 6
 
 STEPS = 300
 EPISODES = 6
+SMALL = SmallSteps()
 
 
-def milliseconds_a_step(deployments: int) -> float:
-    """The CPU time of a random step with that many Deployments."""
+def milliseconds_a_step(deployments: int) -> tuple[float, float]:
+    """The CPU time of a random action, and of a small step of it, with that many Deployments."""
     layer = layer_named("kube")
     web = web_deployment()
     objects = tuple(
@@ -47,24 +48,27 @@ def milliseconds_a_step(deployments: int) -> float:
         for action in layer.calm(run.world):
             run.try_step(action)
     random, menu, steps, spent = Random(0), Menu.of(layer), 0, 0.0
+    SMALL.count = 0
     for _ in range(EPISODES):
         went_on = Run.resume(run)
         began = process_time()
         episode(went_on, menu, random, STEPS)
         spent += process_time() - began
         steps += len(went_on.actions) - went_on.inherited
-    return spent / steps * 1000
+    return spent / steps * 1000, spent / SMALL.count * 1000
 
 
 def measure() -> Mapping[str, float]:
     """The time of a step by the number of objects."""
-    figures = {
-        f"kube, {objects} objects, a step": milliseconds_a_step(deployments)
-        for objects, deployments in DEPLOYMENTS.items()
-    }
-    first, *_, last = figures.values()
+    times = {objects: milliseconds_a_step(count) for objects, count in DEPLOYMENTS.items()}
     few, *_, many = DEPLOYMENTS
-    return {**figures, "kube, exponent": math.log(last / first) / math.log(many / few)}
+    figures = {}
+    for at, what in enumerate(("an action", "a small step")):
+        figures |= {f"kube, {objects} objects, {what}": each[at] for objects, each in times.items()}
+        figures[f"kube, exponent of {what}"] = math.log(
+            times[many][at] / times[few][at], many / few
+        )
+    return figures
 
 
 if __name__ == "__main__":

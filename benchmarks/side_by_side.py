@@ -13,12 +13,28 @@ import subprocess
 import sys
 from collections.abc import Callable, Mapping
 from pathlib import Path
+from typing import Any
 
 ROOT = Path(__file__).resolve().parents[1]
 ROUNDS = 3
 
 if "--once" not in sys.argv:  # else the checkout to measure is on the path already
     sys.path.insert(0, str(ROOT))
+
+
+class SmallSteps:
+    """From when it is made on, the ``count`` of the steps that the invariants are asked about."""
+
+    def __init__(self) -> None:
+        from wavetank.invariants.checker import Checker
+
+        self.count, read = 0, Checker.read
+
+        def counting(*asked: Any) -> Any:
+            self.count += 1
+            return read(*asked)
+
+        Checker.read = counting  # type: ignore[method-assign]
 
 
 def main(measure: Callable[[], Mapping[str, float]], unit: str, *, more_is_better: bool) -> None:

@@ -5,13 +5,13 @@ An action may stand for many small steps, each with all invariants: both are cou
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from inspect import signature
 from random import Random
 from time import process_time
 from typing import Any
 
-from side_by_side import main
+from side_by_side import SmallSteps, main
 
 from wavetank.drivers.random_walk import episodes
 from wavetank.extensions import invariants_for
@@ -22,6 +22,7 @@ from wavetank.worlds import layer_named
 
 STEPS = {"raft": 6_000, "etcd": 3_000, "kube": 2_000, "full": 800}
 SEEDS = 4
+SMALL = SmallSteps()
 
 
 def steps_a_second(
@@ -29,7 +30,7 @@ def steps_a_second(
 ) -> tuple[float, float]:
     """Actions and small steps a CPU second of a layer as it comes, over some seeds."""
     checker = Checker.of(layer, invariants)
-    done, began, read = 0, process_time(), _small_steps[0]
+    done, began, read = 0, process_time(), SMALL.count
     for number in range(SEEDS):
         # Older checkouts take the seed itself.
         seed: Any = Random(number) if "random" in signature(episodes).parameters else number
@@ -38,24 +39,11 @@ def steps_a_second(
             if done >= steps * (number + 1) / SEEDS:
                 break
     spent = process_time() - began
-    return done / spent, (_small_steps[0] - read) / spent
-
-
-_small_steps = [0]
-"""How many steps the invariants were asked about."""
-
-
-def _counted(read: Callable[..., Any]) -> Callable[..., Any]:
-    def counting(*asked: Any) -> Any:
-        _small_steps[0] += 1
-        return read(*asked)
-
-    return counting
+    return done / spent, (SMALL.count - read) / spent
 
 
 def measure() -> Mapping[str, float]:
     """Steps a second by layer."""
-    Checker.read = _counted(Checker.read)  # type: ignore[method-assign]
     figures = {}
     for name, steps in STEPS.items():
         layer = layer_named(name)

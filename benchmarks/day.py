@@ -1,0 +1,178 @@
+"""A day of a large cluster: 500 services on 200 nodes, 250 rollouts, all safety invariants on.
+
+The sizes are those that Spotify reports. Nothing fails and nothing is skipped: every ten seconds
+each kubelet renews its lease, and the invariants are asked after every small step. At the end
+every rollout must be complete. A whole day is some ten million small steps; ``--minutes`` takes
+the first of it, at the same rate of rollouts, and ``--growth`` also clusters of a quarter and a
+sixteenth of the size, for the exponents.
+"""
+
+from __future__ import annotations
+
+import argparse
+import gc
+import math
+import resource
+import sys
+from collections.abc import Iterable
+from concurrent.futures import ProcessPoolExecutor
+from time import process_time
+
+from attrs import frozen
+from side_by_side import SmallSteps
+
+from wavetank.cli import GARBAGE_AFTER
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind
+from wavetank.model.api.meta import KubeObject, ObjectMeta
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import pod_template
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.api.workloads import Deployment, DeploymentSpec
+from wavetank.model.cluster.calm import happenings
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import GIB, KubeConfig, example_node, web_deployment
+from wavetank.model.cluster.servers import Compact
+from wavetank.model.cluster.users import RollOut
+from wavetank.model.cluster.work import CatchUp, Relist
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+from wavetank.runs.run import Run
+from wavetank.worlds import layer_named
+
+SERVICES, NODES, ROLLOUTS = 500, 200, 250
+REPLICAS = 3
+DAY = 86_400
+HEARTBEAT = 10
+COMPACTION = 300
+"""Seconds between two compactions of etcd, as kube-apiserver has it."""
+
+ROUNDS_MOST = 200
+"""Rounds in which all Deployments must come to rest."""
+
+
+@frozen
+class Figures:
+    """Of a day: ``objects`` in the API, CPU ``seconds`` a small step, ``memory`` gained in MiB."""
+
+    objects: int
+    seconds: float
+    memory: float
+
+
+def service(number: int) -> tuple[KubeObject, KubeObject]:
+    """A Deployment and the Service in front of it."""
+    name = f"service-{number}"
+    labels = FrozenMap({"app": name})
+    template = pod_template(labels, web_deployment().spec.template.spec)
+    return (
+        Deployment(ObjectMeta(name), DeploymentSpec(REPLICAS, LabelSelector(labels), template)),
+        Service(ObjectMeta(name), ServiceSpec(labels, (ServicePort(80, 8080),))),
+    )
+
+
+def node(number: int) -> Node:
+    """A node of 8 CPUs in one of three zones."""
+    small = example_node(f"n{number}", f"zone-{number % 3}")
+    room = FrozenMap({"cpu": 8000, "memory": 32 * GIB, "pods": 110})
+    return evolve(small, status=evolve(small.status, allocatable=room))
+
+
+def follow(run: Run[ControlPlane], actions: Iterable[Action]) -> None:
+    """Take those that are possible; a broken invariant ends the benchmark."""
+    for finding in run.follow(actions):
+        sys.exit(f"{finding.invariant.name} is broken: {finding.evidence[0]}")
+    run.actions.clear()
+
+
+def is_at_rest(plane: ControlPlane) -> bool:
+    """Whether every Deployment has its pods, of its current template, and there are no others."""
+    deployments = plane.objects("Deployment")
+    return len(plane.objects("Pod")) == REPLICAS * len(deployments) and all(
+        each.status.observed_generation == each.metadata.generation
+        and each.status.updated_replicas == each.status.available_replicas == REPLICAS
+        for each in deployments
+    )
+
+
+def heartbeat(run: Run[ControlPlane]) -> None:
+    """Ten seconds pass, and everybody does what there is to do."""
+    follow(run, (PassTime(HEARTBEAT), *map(CatchUp, run.world.names)))
+    if run.world.clock % COMPACTION == 0:
+        follow(run, (CatchUp(run.world.names[0]), Compact()))
+
+
+def come_to_rest(run: Run[ControlPlane]) -> None:
+    """Rounds in which containers start and stop too, until all rollouts are complete."""
+    for _ in range(ROUNDS_MOST):
+        heartbeat(run)
+        for _ in range(2):
+            plane = run.world
+            follow(run, (*map(Relist, plane.streams), *happenings(plane)))
+            follow(run, map(CatchUp, plane.names))
+        if is_at_rest(run.world):
+            return
+    sys.exit(f"the Deployments are not at rest after {ROUNDS_MOST} rounds")
+
+
+def resident() -> float:
+    """The most memory that this process has had, in MiB."""
+    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+
+
+def day(share: int, seconds: int) -> Figures:
+    """So many seconds of a cluster that is ``share`` times smaller; progress is printed."""
+    gc.set_threshold(GARBAGE_AFTER)
+    services, nodes, rollouts = SERVICES // share, NODES // share, ROLLOUTS * seconds // DAY or 1
+    layer = layer_named("kube")
+    safety = [i for i in invariants_for(layer) if i.kind not in (Kind.SOMETIMES, Kind.EVENTUALLY)]
+    steps, empty, began = SmallSteps(), resident(), process_time()
+    config = KubeConfig(
+        nodes=tuple(map(node, range(nodes))),
+        objects=tuple(obj for number in range(services) for obj in service(number)),
+        wishes=rollouts,
+        watch_window=4 * nodes,
+    )
+    run = Run(layer, config, Checker.of(layer, safety))
+
+    def tell(what: str) -> None:
+        spent = process_time() - began
+        figures = f"{steps.count:,} small steps, {spent:.0f} s, {steps.count / spent:,.0f} a second"
+        print(f"{what}: {figures}, {resident():.0f} MiB", flush=True)
+
+    come_to_rest(run)
+    objects = len(run.world.store.keys)
+    tell(f"{services} services are up on {nodes} nodes, {objects:,} objects")
+    morning, steps.count, began = run.world.clock, 0, process_time()
+    for done in range(1, rollouts + 1):
+        run.step(RollOut(f"default/service-{done % services}", f"web:{done + 1}"))
+        come_to_rest(run)
+        while run.world.clock < morning + seconds * done // rollouts:
+            heartbeat(run)
+        if done % 10 == 0 or done == rollouts:
+            tell(f"  minute {(run.world.clock - morning) // 60}, rollout {done}")
+    return Figures(objects, (process_time() - began) / steps.count, resident() - empty)
+
+
+def main() -> None:
+    """Run the sizes that were asked for, each in a process of its own."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--minutes", type=int, default=DAY // 60, help="of modelled time")
+    parser.add_argument("--growth", action="store_true", help="smaller clusters too")
+    options = parser.parse_args()
+    shares = (16, 4, 1) if options.growth else (1,)
+    with ProcessPoolExecutor(1, max_tasks_per_child=1) as pool:
+        days = [pool.submit(day, share, options.minutes * 60).result() for share in shares]
+    if options.growth:
+        small, large = days[0], days[-1]
+        times = large.objects / small.objects
+        print(f"exponent of a small step: {math.log(large.seconds / small.seconds, times):.2f}")
+        print(f"exponent of memory: {math.log(large.memory / small.memory, times):.2f}")
+
+
+if __name__ == "__main__":
+    main()
