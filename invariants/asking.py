@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Hashable, Iterable, Mapping
 from itertools import groupby, starmap
-from operator import itemgetter
+from operator import is_not, itemgetter
 from typing import Any, TypeAlias
 
 from attrs import frozen
@@ -100,7 +100,8 @@ def is_reached(inv: Invariant, part: Part, ghosts: Values) -> bool:
 
 def told_by(invariant: Invariant, ghosts: Values) -> tuple[Hashable, ...]:
     """The values of the ghosts that an invariant reads, as it names them."""
-    return tuple([ghosts[ghost.name] for ghost in invariant.ghosts])
+    read = invariant.ghosts
+    return (ghosts[read[0].name],) if len(read) == 1 else tuple([ghosts[g.name] for g in read])
 
 
 def say_of_all(inv: Invariant, now: Any, ghosts: Values, said: Said) -> None:
@@ -123,7 +124,7 @@ def ask(
     place, was, now = asked.place, sides.was, sides.now
     before, after = was[place], now[place]
     for inv, turn in asked.always:
-        if now[turn] is not was[turn] or have_moved(inv, had, ghosts):
+        if now[turn] is not was[turn] or (inv.ghosts and have_moved(inv, had, ghosts)):
             told = told_by(inv, ghosts) if inv.ghosts else ()
             for sentence in inv.check(after, *told):
                 said.append((inv, sentence))
@@ -161,7 +162,7 @@ def have_moved(inv: Invariant, had: Values | None, ghosts: Values) -> bool:
     """Whether a ghost that the invariant reads has changed; ``had``: as they were, if known."""
     if not inv.ghosts or had is ghosts:
         return False
-    return had is None or any(had[g.name] is not ghosts[g.name] for g in inv.ghosts)
+    return had is None or any(map(is_not, told_by(inv, had), told_by(inv, ghosts)))
 
 
 def observe(
@@ -175,29 +176,34 @@ def observe(
 
     ``histories``: each monitor with the places of the observations that concern it.
     """
-    for inv, places in histories:
-        had = monitors.get(inv.name, inv.start)
-        states = [had]
-        for sentence in _go_along(inv, places, observed, along, states):
-            said.append((inv, sentence))
-        if states[-1] is not had:
-            monitors = monitors.set(inv.name, states[-1])
+    asked: list[Invariant] = []
+    moved: list[tuple[str, Hashable]] = []
+    for sentence in _go_along(histories, monitors, observed, along, asked, moved):
+        said.append((asked[-1], sentence))
+    for name, state in moved:
+        monitors = monitors.set(name, state)
     return monitors
 
 
 def _go_along(
-    inv: Invariant,
-    places: tuple[int, ...],
+    histories: tuple[tuple[Invariant, tuple[int, ...]], ...],
+    monitors: Values,
     observed: tuple[Observation, ...],
     along: list[Values],
-    states: list[Any],
+    asked: list[Invariant],
+    moved: list[tuple[str, Hashable]],
 ) -> Generator[str, None, None]:
-    """What a monitor says of some observations; its state after them is put on the list."""
-    state = states[0]
-    for place in places:
-        told = told_by(inv, along[place]) if inv.ghosts else ()
-        state = yield from inv.check(state, observed[place], *told)
-    states.append(state)
+    """What the monitors say. Who speaks is the last of ``asked``; new states go to ``moved``."""
+    for inv, places in histories:
+        asked.append(inv)
+        had = state = monitors.get(inv.name, inv.start)
+        for place in places:
+            if inv.ghosts:
+                state = yield from inv.check(state, observed[place], *told_by(inv, along[place]))
+            else:
+                state = yield from inv.check(state, observed[place])
+        if state is not had:
+            moved.append((inv.name, state))
 
 
 def fold(monitor: Any, said: list[str]) -> Any:

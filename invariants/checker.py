@@ -139,6 +139,7 @@ class Checker(Generic[W]):
     _sought: dict[tuple[Invariant, ...], tuple[_Sought, ...]] = field(
         init=False, repr=False, eq=False, factory=dict
     )
+    _watchers: dict[type, list[Invariant]] = field(init=False, repr=False, eq=False, factory=dict)
     _last: list[Sides] = field(init=False, repr=False, eq=False, factory=list)
 
     def __attrs_post_init__(self) -> None:
@@ -227,8 +228,10 @@ class Checker(Generic[W]):
         if concerned.seeing:
             rows = [tuple([observed[at] for at in row]) for row in concerned.shown]
             for inv, place, row in concerned.seeing:
-                told = told_by(inv, ghosts) if inv.ghosts else ()
-                for sentence in inv.check(was[place], action, now[place], rows[row], *told):
+                shown: tuple[Any, ...] = was[place], action, now[place], rows[row]
+                if inv.ghosts:
+                    shown += told_by(inv, ghosts)
+                for sentence in inv.check(*shown):
                     said.append((inv, sentence))
         monitors = readings.monitors
         if concerned.histories:
@@ -247,45 +250,51 @@ class Checker(Generic[W]):
 
     def _concerned_by(self, observed: tuple[Observation, ...]) -> _Concerned:
         """Whom these observations concern; worked out once for the same kinds and processes."""
-        row = tuple([(type(seen), getattr(seen, "process", None)) for seen in observed])
+        row = tuple(
+            [
+                (type(seen), getattr(seen, "process", None), getattr(seen, "kind", None))
+                for seen in observed
+            ]
+        )
         found = self._concerned.get(row)
         if found is None:
             if len(self._concerned) >= _KEPT:
                 self._concerned.clear()
-            found = self._concerned[row] = self._concerned_by_row(row)
+            found = self._concerned[row] = self._concerned_by_row(observed)
         return found
 
-    def _concerned_by_row(self, made: tuple[tuple[type[Any], str | None], ...]) -> _Concerned:
-        kinds = [kind for kind, _ in made]
-
-        def seen_by(sight: tuple[type[Any], ...] | None) -> tuple[int, ...]:
-            return tuple(
-                at for at, kind in enumerate(kinds) if sight is None or issubclass(kind, sight)
-            )
-
+    def _concerned_by_row(self, observed: tuple[Observation, ...]) -> _Concerned:
+        told: dict[Invariant, tuple[int, ...]] = {}
+        for at, seen in enumerate(observed):
+            for inv in self._watchers_of(seen):
+                told[inv] = (*told.get(inv, ()), at)
+        watchers = [inv for inv in self.invariants if inv in told]
         rows: dict[tuple[int, ...], int] = {}
         seeing = [
-            (inv, self._places[inv], rows.setdefault(row, len(rows)))
-            for inv in self._of_kind(Kind.TRANSITION)
-            if inv.sees is not None and (row := seen_by(inv.sees))
+            (inv, self._places[inv], rows.setdefault(told[inv], len(rows)))
+            for inv in watchers
+            if inv.kind is Kind.TRANSITION
         ]
-
-        def told_to(inv: Invariant) -> tuple[int, ...]:
-            rows = seen_by(inv.sees)
-            if not inv.by:
-                return rows
-            return tuple(at for at in rows if (made[at][1] or inv.by[0]).startswith(inv.by))
-
-        monitors = ((inv, told_to(inv)) for inv in self._of_kind(Kind.HISTORY))
         return _Concerned(
             tuple(
-                tuple((g, self._places[g]) for g in self._ghosts if issubclass(kind, g.sees))
-                for kind in kinds
+                tuple((g, self._places[g]) for g in self._ghosts if isinstance(seen, g.sees))
+                for seen in observed
             ),
             tuple(rows),
             tuple(seeing),
-            tuple((inv, row) for inv, row in monitors if row),
+            tuple((inv, told[inv]) for inv in watchers if inv.kind is Kind.HISTORY),
         )
+
+    def _watchers_of(self, seen: Observation) -> list[Invariant]:
+        """The monitors and ``transition`` invariants that are told of an observation."""
+        of_class = self._watchers.get(type(seen))
+        if of_class is None:
+            of_class = self._watchers[type(seen)] = [
+                inv
+                for inv in self.invariants
+                if (inv.kind is Kind.HISTORY if inv.sees is None else isinstance(seen, inv.sees))
+            ]
+        return [inv for inv in of_class if inv.is_told(seen)]
 
     def _fold_ghosts(
         self,

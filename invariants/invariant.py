@@ -83,8 +83,8 @@ class Invariant:
     variables that it reads; it is asked again when they have changed. ``start`` is a history
     monitor's first state, ``sees`` the kinds of observation that it is told (None: all);
     a ``transition`` invariant with ``sees`` is asked of the steps that have such observations.
-    ``by``: how the names of the processes begin that concern a history monitor; of what any other
-    ``process`` does it is not told.
+    ``by``: how the names of the processes begin that concern it; of what any other ``process``
+    does it is not told. ``of``: the same for the ``kind`` of object that an observation is about.
     ``within`` bounds an ``eventually`` invariant, in rounds of the
     fair schedule, or tells the bound from the component as the calm finds it (see ``rounds``);
     once reached it must stay so for ``lasting`` rounds. ``needs`` says of the
@@ -110,12 +110,22 @@ class Invariant:
     needs: Callable[[Any], bool] | None = None
     ghosts: tuple[Ghost[Any], ...] = ()
     when: Callable[[Any], Any] | None = None
+    of: tuple[str, ...] = ()
     violation: type[InvariantViolation] = field(init=False, repr=False)
 
     @violation.default
     def _own_exception_class(self) -> type[InvariantViolation]:
         words = "".join(word.capitalize() for word in self.name.split("_"))
         return type(words, (InvariantViolation,), {"name": self.name, "__doc__": self.doc})
+
+    def is_told(self, seen: object) -> bool:
+        """Whether an observation concerns it, by its class, its ``process`` and its ``kind``."""
+        process, kind = getattr(seen, "process", None), getattr(seen, "kind", None)
+        return (
+            (self.sees is None or isinstance(seen, self.sees))
+            and (not self.by or not process or process.startswith(self.by))
+            and (not self.of or not kind or kind in self.of)
+        )
 
     def rounds(self, part: Any) -> int:
         """How many fair rounds an ``eventually`` invariant gives this component, as it is now."""
@@ -203,6 +213,8 @@ def transition(
     reads: Callable[[Any], Any] | None = None,
     each: Callable[[Any], Any] | None = None,
     sees: tuple[type[Any], ...] | None = None,
+    by: tuple[str, ...] = (),
+    of: tuple[str, ...] = (),
     anomaly: str = "",
     ghosts: tuple[Ghost[Any], ...] = (),
     when: Callable[[Any], Any] | None = None,
@@ -212,10 +224,11 @@ def transition(
     With ``each``: of every value of a map that the step has changed, ``check(key, before, action,
     after) -> sentences``; a value that is not there is None.
     With ``sees``: of every step in which something of these kinds was observed,
-    ``check(before, action, after, observed) -> sentences``; a step's writes are seen so.
+    ``check(before, action, after, observed) -> sentences``; a step's writes are seen so. ``by``
+    and ``of`` narrow that to some processes (by how their names begin) and kinds of object.
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
-    more |= {"sees": sees, "anomaly": anomaly}
+    more |= {"sees": sees, "by": by, "of": of, "anomaly": anomaly}
     return lambda f: _declare(f, component, Kind.TRANSITION, source, **more)
 
 

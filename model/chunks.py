@@ -93,7 +93,9 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         if key in entries:
             if entries[key] is value:
                 return self
-            return self._with(place, place + 1, [{**entries, key: value}], self._size)
+            chunks = list(self.chunks)
+            chunks[place] = Chunk({**entries, key: value})
+            return Chunks(self.firsts, tuple(chunks), self._size)
         grown = with_new(entries, key, value)
         fresh = [grown]
         if len(grown) > SMALL:

@@ -95,19 +95,24 @@ class FrozenList(Sequence[T], Generic[T]):
             chain.from_iterable(chunk.items for chunk in islice(self._chunks, whole + 1, None)),
         )
 
-    def after(self, value: Any, key: Callable[[T], Any]) -> tuple[T, ...]:
+    def after(self, value: Any, key: Callable[[T], Any], until: Any = None) -> tuple[T, ...]:
         """The items whose ``key``, which ascends along the list, is above ``value``.
 
-        Costs what it gives, not what comes before.
+        ``until``: and not above this. Costs what it gives, not what lies around it.
         """
-        found: tuple[T, ...] = ()
-        for place in range(len(self._chunks) - 1, -1, -1):
-            items = self._chunks[place].items
+        chunks = self._chunks
+        first = max(len(chunks) - 1, 0)
+        if first and key(chunks[first].items[0]) > value:
+            first = bisect_right(chunks, value, key=lambda chunk: key(chunk.items[-1]))
+        found: list[T] = []
+        for place in range(first, len(chunks)):
+            items = chunks[place].items
             start = bisect_right(items, value, 0 if place else self._dropped, key=key)
-            found = items[start:] + found
-            if start > (0 if place else self._dropped):
+            end = len(items) if until is None else bisect_right(items, until, start, key=key)
+            found += items[start:end]
+            if end < len(items):
                 break
-        return found
+        return tuple(found)
 
     @overload
     def __getitem__(self, index: int) -> T: ...

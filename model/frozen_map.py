@@ -122,6 +122,9 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         Ascending by key; None for a value that is not there. A map knows by which few changes it
         was made out of another; else, of large maps, only the chunks that differ are looked at.
         """
+        way = self._way
+        if way is not None and way.steps and way.way is before._way:  # one change, as mostly
+            return ((way.key, before.get(way.key), self.get(way.key)),)
         return _between(before, self)
 
     def _hashed(self) -> int:

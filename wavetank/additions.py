@@ -234,7 +234,7 @@ def _check_fields(inv: Invariant) -> None:
             raise BadInput(
                 f"{_place(inv)}: invariant {inv.name}: {name} is a number of rounds, not {value!r}"
             )
-    several: dict[str, Any] = {"ghosts": inv.ghosts, "sees": inv.sees, "by": inv.by}
+    several: dict[str, Any] = {"ghosts": inv.ghosts, "sees": inv.sees, "by": inv.by, "of": inv.of}
     for name, value in several.items():
         if value is not None and not isinstance(value, tuple):
             raise BadInput(

@@ -8,10 +8,10 @@ file: who is to run again is told anew from the documentation.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from operator import attrgetter
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.views import machines
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
@@ -31,8 +31,6 @@ BackOffs = FrozenMap[str, tuple[int, int, int]]
 many seconds too early that was."""
 
 NOTHING_KNOWN: BackOffs = FrozenMap()
-
-machines = attrgetter("machines")
 
 
 def begun(

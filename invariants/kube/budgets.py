@@ -147,6 +147,7 @@ def budgets_are_counted(plane: ControlPlane) -> Iterator[str]:
     "kube",
     source="disruption.go: buildDisruptedPodMap [PDB-3, PDB-4]",
     sees=(ApiEvent,),
+    of=(PodDisruptionBudget.kind,),
 )
 def evictions_are_not_forgotten(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]

@@ -8,17 +8,18 @@ neither the scheduler nor a controller is asked. Where nobody binds claims they 
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Mapping
-from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.invariant import always, history
 from wavetank.invariants.kube.pods import has_ended
+from wavetank.invariants.kube.views import machines, stored
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.same import once
 
 CLAIM, VOLUME, CLASS = "PersistentVolumeClaim", "PersistentVolume", "StorageClass"
 SHARED = frozenset({"ReadWriteMany", "ReadOnlyMany"})
@@ -27,7 +28,12 @@ SHARED = frozenset({"ReadWriteMany", "ReadOnlyMany"})
 
 def are_bound(plane: ControlPlane) -> bool:
     """Whether somebody binds claims in this world."""
-    return any(obj.kind in (VOLUME, CLASS) for obj in plane.config.objects)
+    return _has_volumes(plane.config.objects)
+
+
+@once
+def _has_volumes(objects: tuple[Any, ...]) -> bool:
+    return any(obj.kind in (VOLUME, CLASS) for obj in objects)
 
 
 def claimed_by(pod: Pod) -> list[str]:
@@ -129,7 +135,7 @@ def _has_one_node(volume: Any) -> bool:
 @always(
     "kube",
     source="attach_detach_controller.go: a volume of one node [VOL-1]",
-    when=attrgetter("store"),
+    when=stored,
 )
 def a_volume_of_one_node_is_attached_once(plane: ControlPlane) -> Iterator[str]:
     """A volume that a single node may have is attached to no second one, by what nodes tell."""
@@ -148,7 +154,7 @@ def a_volume_of_one_node_is_attached_once(plane: ControlPlane) -> Iterator[str]:
 @always(
     "kube",
     source="kubernetes/kubernetes issues 61832 and 62061 [VOL-1]",
-    when=attrgetter("machines"),
+    when=machines,
     anomaly="H13",
 )
 def one_node_writes_a_volume(plane: ControlPlane) -> Iterator[str]:

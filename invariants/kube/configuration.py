@@ -8,11 +8,11 @@ its machine; no kubelet is asked.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from operator import attrgetter
 
 from wavetank.invariants.invariant import always, eventually
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import counts
+from wavetank.invariants.kube.views import machines
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
@@ -53,7 +53,7 @@ def mounted_configuration_is_followed(plane: ControlPlane) -> Iterator[str]:
 @always(
     "kube",
     source="Kubernetes documentation: ConfigMaps, volumes [CM-1]",
-    when=attrgetter("machines"),
+    when=machines,
     anomaly="H14",
 )
 def replicas_have_one_configuration(plane: ControlPlane) -> Iterator[str]:

@@ -56,7 +56,11 @@ def started_jobs(
 
 
 @transition(
-    "kube", source=f"{DOCS}, limitations [CRON-1]", sees=(ApiEvent,), ghosts=(started_jobs,)
+    "kube",
+    source=f"{DOCS}, limitations [CRON-1]",
+    sees=(ApiEvent,),
+    ghosts=(started_jobs,),
+    of=("Job",),
 )
 def a_time_has_one_job(
     before: ControlPlane,

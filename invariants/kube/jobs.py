@@ -97,6 +97,7 @@ def _is_true(status: JobStatus, type: str) -> bool:
     source=f"{DOCS}, tracking with finalizers; kubernetes/kubernetes issue 105200 [JOB-1]",
     sees=(ApiEvent,),
     ghosts=(ended_pods,),
+    of=("Job",),
 )
 def a_job_counts_each_pod_once(
     before: ControlPlane,
@@ -121,6 +122,7 @@ def a_job_counts_each_pod_once(
     "kube",
     source=f"{DOCS}; kubernetes/kubernetes issue 78721 [JOB-3]",
     sees=(ApiEvent,),
+    of=("Job",),
 )
 def what_a_job_has_counted_stays_counted(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
@@ -144,6 +146,7 @@ def what_a_job_has_counted_stays_counted(
     source=f"{DOCS}, parallel execution, backoff failure policy, termination [JOB-4, JOB-6]",
     sees=(ApiEvent,),
     ghosts=(ended_pods,),
+    of=("Job",),
 )
 def a_job_ends_for_a_reason(
     before: ControlPlane,

@@ -111,7 +111,11 @@ def _looked(
 
 
 @transition(
-    "kube", source="pkg/kubelet/prober [PROBE-1]", sees=(ReconcileRan,), ghosts=(last_look,)
+    "kube",
+    source="pkg/kubelet/prober [PROBE-1]",
+    sees=(ReconcileRan,),
+    ghosts=(last_look,),
+    by=(KUBELET,),
 )
 def probes_are_heeded(
     before: ControlPlane,
@@ -142,6 +146,7 @@ def probes_are_heeded(
     source="Kubernetes documentation: Pod Lifecycle, container restart policy [KUB-4]",
     sees=(ReconcileRan,),
     ghosts=(last_look, back_offs),
+    by=(KUBELET,),
 )
 def what_should_run_is_started(
     before: ControlPlane,
@@ -171,7 +176,11 @@ def what_should_run_is_started(
 
 
 @transition(
-    "kube", source="pkg/kubelet/prober [PROBE-1]", sees=(ReconcileRan,), ghosts=(last_look,)
+    "kube",
+    source="pkg/kubelet/prober [PROBE-1]",
+    sees=(ReconcileRan,),
+    ghosts=(last_look,),
+    by=(KUBELET,),
 )
 def no_turn_of_a_probe_is_slept_through(
     before: ControlPlane,
@@ -195,6 +204,7 @@ def no_turn_of_a_probe_is_slept_through(
     source="Kubernetes documentation: Pod Lifecycle, Termination of Pods [KUB-2]",
     sees=(ReconcileRan,),
     ghosts=(last_look,),
+    by=(KUBELET,),
 )
 def deleted_pods_stop_in_time(
     before: ControlPlane,

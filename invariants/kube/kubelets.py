@@ -8,10 +8,10 @@ kubelet's cache shows; what a node has room for is added up here.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from operator import attrgetter
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.pods import has_ended, in_all
+from wavetank.invariants.kube.views import machines
 from wavetank.invariants.selection import node_is_wanted
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
@@ -129,7 +129,7 @@ def pods_that_run_are_left_alone(
 @transition(
     "kube",
     source="Kubernetes documentation: Pod Lifecycle, probes [PROBE-1]",
-    when=attrgetter("machines"),
+    when=machines,
 )
 def containers_are_ready_once_they_answer(
     before: ControlPlane, action: Action, after: ControlPlane

@@ -54,6 +54,8 @@ def _names(rivals: tuple[Candidacy, ...]) -> str:
 )
 def one_leader_while_answers_are_quick(plane: ControlPlane) -> Iterator[str]:
     """No two processes of a component lead at once, unless an answer took more than 3 seconds."""
+    if plane.config.controller_replicas == 1:
+        return
     for rivals in _rivals(plane):
         if all(each.response_delay <= SLOWEST_ANSWER for each in rivals):
             yield f"{_names(rivals)} both lead, and no answer to either was slow"
@@ -75,7 +77,12 @@ def _record(event: ApiEvent) -> tuple[LeaseSpec, LeaseSpec] | None:
     return event.before.spec, event.obj.spec
 
 
-@transition("kube", source="client-go leaderelection: leaseTransitions [LEAD-2]", sees=(ApiEvent,))
+@transition(
+    "kube",
+    source="client-go leaderelection: leaseTransitions [LEAD-2]",
+    sees=(ApiEvent,),
+    of=(Lease.kind,),
+)
 def lease_transitions_count_the_holders(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:

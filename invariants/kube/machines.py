@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import always, eventually, transition
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import counts, has_ended
+from wavetank.invariants.kube.views import machines
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
@@ -26,7 +27,7 @@ KUBELET = "kubelet-"
 @always(
     "kube",
     source="pkg/kubelet/lifecycle: admission [NODE-2]",
-    each=lambda plane: plane.machines,
+    each=machines,
 )
 def a_machine_has_what_it_promises(name: str, machine: Machine) -> Iterator[str]:
     """What was promised to the pods that run on a machine is not more than it has for pods."""
@@ -58,7 +59,7 @@ def only_pods_of_the_node_are_started(
             yield f"{seen.sentence()}, which has {pod.status.phase.lower()}"
 
 
-@transition("kube", source="status_manager.go: canBeDeleted [KUB-3]", sees=(ApiEvent,))
+@transition("kube", source="status_manager.go: canBeDeleted [KUB-3]", sees=(ApiEvent,), of=("Pod",))
 def a_pod_is_removed_when_nothing_of_it_runs(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:

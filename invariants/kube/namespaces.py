@@ -44,6 +44,7 @@ def a_deleted_namespace_goes(plane: ControlPlane) -> Iterator[str]:
     "kube",
     source="namespace/deletion: all content is deleted first [NS-1]",
     sees=(ApiEvent,),
+    of=("Namespace",),
 )
 def a_namespace_goes_last(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]

@@ -11,9 +11,10 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.back_offs import has_struck, is_static, machines
+from wavetank.invariants.kube.back_offs import has_struck, is_static
 from wavetank.invariants.kube.kubelet_work import Look, last_look
 from wavetank.invariants.kube.pods import asks_for, has_ended
+from wavetank.invariants.kube.views import machines
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -187,6 +188,7 @@ def _ranks(
     source="Kubernetes documentation: Node-pressure Eviction",
     sees=(ReconcileRan,),
     ghosts=(last_look,),
+    by=(KUBELET,),
 )
 def a_node_that_is_short_evicts(
     before: ControlPlane,

@@ -42,6 +42,7 @@ def written(observed: tuple[ApiEvent, ...], kind: str) -> Iterator[tuple[Any, An
     "kube",
     source="Pod binding subresource: nodeName is set once [API-8, SCHED-3]",
     sees=(ApiEvent,),
+    of=("Pod",),
 )
 def one_bind_a_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
@@ -123,7 +124,10 @@ def deletion_is_not_taken_back(
 
 
 @transition(
-    "kube", source="Pod lifecycle: Succeeded and Failed are final [POD-1]", sees=(ApiEvent,)
+    "kube",
+    source="Pod lifecycle: Succeeded and Failed are final [POD-1]",
+    sees=(ApiEvent,),
+    of=("Pod",),
 )
 def a_pod_that_has_ended_stays_so(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]

@@ -75,7 +75,7 @@ def _told(run: ContainerRun) -> tuple[int, bool, tuple[str, int | None]]:
     return run.restarts, run.ready, (state, run.exit_code if state == "terminated" else None)
 
 
-@transition("kube", source="Kubernetes documentation: Pod Lifecycle", sees=(Asked,))
+@transition("kube", source="Kubernetes documentation: Pod Lifecycle", sees=(Asked,), by=(KUBELET,))
 def a_pods_status_is_what_there_is(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
@@ -105,7 +105,12 @@ def a_pods_status_is_what_there_is(
             yield f"{seen.sentence()}: {key_of(pod)}: {difference}"
 
 
-@transition("kube", source="pkg/kubelet/status: a status is written when it changes", sees=(Asked,))
+@transition(
+    "kube",
+    source="pkg/kubelet/status: a status is written when it changes",
+    sees=(Asked,),
+    by=(KUBELET,),
+)
 def kubelets_write_what_has_changed(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:

@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.back_offs import is_static, machines
+from wavetank.invariants.kube.back_offs import is_static
 from wavetank.invariants.kube.kubelet_work import LEFT_AFTER_HOOK
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.probing import container_of, hook_takes, life_of
+from wavetank.invariants.kube.views import machines
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane

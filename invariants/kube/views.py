@@ -15,3 +15,6 @@ stored_keys = attrgetter("store.keys")
 
 processes = attrgetter("processes")
 """The processes by their names."""
+
+machines = attrgetter("machines")
+"""What really runs, by node."""

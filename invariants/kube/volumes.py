@@ -46,7 +46,12 @@ def _named_by(pod: Pod) -> Iterator[str]:
             yield f"{pod.metadata.namespace}/{each['persistentVolumeClaim']['claimName']}"
 
 
-@transition("kube", source=f"{DOCS}, binding: one to one", sees=(ApiEvent,))
+@transition(
+    "kube",
+    source=f"{DOCS}, binding: one to one",
+    sees=(ApiEvent,),
+    of=(PersistentVolume.kind, PersistentVolumeClaim.kind),
+)
 def a_volume_has_one_claim(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:

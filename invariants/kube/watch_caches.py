@@ -67,9 +67,7 @@ def _as_a_whole(store: Store, cache: WatchCache) -> Iterator[tuple[str, int]]:
 def _step_by_step(store: Store, was: WatchCache, now: WatchCache) -> Iterator[tuple[str, int]]:
     """Where a cache that has gone on differs from what has happened in between."""
     happened: dict[tuple[str, str], int] = {}
-    for event in store.events_after(was.revision):
-        if event.revision > now.revision:
-            break
+    for event in store.events_after(was.revision, now.revision):
         obj = event.current.value
         happened[obj.kind, key_of(obj)] = 0 if event.kind == "delete" else event.revision
     for (kind, name), version in happened.items():

@@ -38,9 +38,7 @@ def a_watch_leaves_nothing_out(
         yield f"{process} is at {was} of {stream}, and is told of {now}"
     if was < before.store.compact_revision:
         return
-    for event in before.store.events_after(was):
-        if event.revision >= now:
-            return
+    for event in before.store.events_after(was, now - 1):
         obj = event.current.value
         if stream in streams_of(obj):
             verb = "deletion" if event.kind == "delete" else "change"

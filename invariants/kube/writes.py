@@ -66,7 +66,7 @@ def an_answer_tells_what_was_written(
         if obj is None or version <= store.compact_revision:
             continue
         key = store_key(obj.kind, key_of(obj))
-        there = [each for each in store.events_after(version - 1) if each.revision == version]
+        there = store.events_after(version - 1, version)
         if not any(
             each.key == key and (each.kind == "delete" or each.current.value == obj)
             for each in there
@@ -158,7 +158,12 @@ def what_a_finalizer_holds_stays(
                 yield f"{event.sentence()}, though {', '.join(left)} was to let it go first"
 
 
-@transition("kube", source="Kubernetes documentation: Pod termination [API-6]", sees=(ApiEvent,))
+@transition(
+    "kube",
+    source="Kubernetes documentation: Pod termination [API-6]",
+    sees=(ApiEvent,),
+    of=("Pod",),
+)
 def a_pod_has_its_time_to_end(
     before: ControlPlane, action: Action, after: ControlPlane, observed: Events
 ) -> Iterator[str]:
@@ -176,7 +181,9 @@ def a_pod_has_its_time_to_end(
             yield f"{event.sentence()}, while it was {pod.status.phase} on {pod.spec.node_name}"
 
 
-@transition("kube", source="Kubernetes pod registry, BindingREST [API-8]", sees=(ApiEvent,))
+@transition(
+    "kube", source="Kubernetes pod registry, BindingREST [API-8]", sees=(ApiEvent,), of=("Pod",)
+)
 def a_pod_that_ends_is_not_bound(
     before: ControlPlane, action: Action, after: ControlPlane, observed: Events
 ) -> Iterator[str]:
@@ -187,7 +194,9 @@ def a_pod_that_ends_is_not_bound(
             yield f"pod {event.key} is being deleted, and is bound to {now.spec.node_name}"
 
 
-@transition("kube", source="KEP-3521: Pod Scheduling Readiness [GATE-1]", sees=(ApiEvent,))
+@transition(
+    "kube", source="KEP-3521: Pod Scheduling Readiness [GATE-1]", sees=(ApiEvent,), of=("Pod",)
+)
 def a_gated_pod_is_not_bound(
     before: ControlPlane, action: Action, after: ControlPlane, observed: Events
 ) -> Iterator[str]:
@@ -197,7 +206,9 @@ def a_gated_pod_is_not_bound(
             yield f"pod {event.key} has scheduling gates, and is bound to {now.spec.node_name}"
 
 
-@transition("kube", source="Kubernetes documentation: Pod lifecycle [POD-2]", sees=(ApiEvent,))
+@transition(
+    "kube", source="Kubernetes documentation: Pod lifecycle [POD-2]", sees=(ApiEvent,), of=("Pod",)
+)
 def restarts_are_not_forgotten(
     before: ControlPlane, action: Action, after: ControlPlane, observed: Events
 ) -> Iterator[str]:

@@ -39,7 +39,7 @@ class OwnerReference:
     rest: Rest = NOTHING
 
 
-@frozen
+@frozen(slots=False)
 class ObjectMeta:
     """An object's metadata.
 

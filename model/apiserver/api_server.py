@@ -74,7 +74,8 @@ def follow(server: ApiServer, store: Store, capacity: int) -> ApiServer:
     assert cache is not None
     if has_missed_changes(cache, store):
         return start_api_server(server, store)
-    events = store.events_after(cache.revision)
+    events = store.events_after(cache.revision, cache.revision + 1)
+    events = events or store.events_after(cache.revision)  # where a revision has no event
     for event in events:
         if event.revision != events[0].revision:
             break

@@ -62,7 +62,7 @@ def ask_itself(handled: Handled, cache: WatchCache) -> Handled:
                 running = resume(running, name)
             case _:
                 break
-    return Handled(running, mint)
+    return handled if running is handled.running else Handled(running, mint)
 
 
 def to_next_write(store: Store, cache: WatchCache, handled: Handled) -> tuple[Store, Handled]:

@@ -130,7 +130,7 @@ class Finalize:
 Request = Create | Update | UpdateStatus | Delete | Bind | Evict | Get | List | Finalize
 
 
-@frozen
+@frozen(slots=False)
 class Response:
     """The answer: an HTTP ``code``, and the ``reason`` of the Status when it is an error.
 

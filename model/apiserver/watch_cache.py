@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
+from operator import attrgetter
 from typing import Any
 
 from attrs import field, frozen
@@ -36,7 +37,7 @@ class Cached:
     resource_version: Revision
 
 
-@frozen
+@frozen(slots=False)
 class Change:
     """One event of a watch.
 
@@ -79,8 +80,7 @@ class Window:
         return len(self.changes) - bisect_right(self.changes, position, key=_version)
 
 
-def _version(change: Change) -> int:
-    return change.resource_version
+_version = attrgetter("resource_version")
 
 
 NO_OBJECTS: FrozenMap[str, Cached] = FrozenMap()
@@ -103,7 +103,7 @@ def _in_everything(change: Change) -> Change:
     return Change(change.deleted, key, change.obj, change.resource_version, change.previous)
 
 
-@frozen
+@frozen(slots=False)
 class WatchCache:
     """What one API server has seen of etcd.
 

@@ -36,7 +36,7 @@ from wavetank.model.program import program
 from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
 
 
-@frozen
+@frozen(slots=False)
 class WatchEvent:
     """An informer's cache has changed: ``type`` is ADDED, MODIFIED or DELETED.
 

@@ -178,7 +178,7 @@ def why_not_reconcile(controller: Controller, process: Process, name: str = "") 
     queue = process.queue
     if not queue:
         return "its queue is empty"
-    if name and all(str(key) != name for key in queue):
+    if name and name not in map(str, queue):
         return f"{name!r} is not in its queue"
     if process.candidacy is not None and not process.candidacy.leads:
         return "it does not lead"
@@ -379,6 +379,8 @@ def _looked_at(step: Waiting[Any, Any, Any], view: View) -> View:
 
 def _free_nth(process: Process, key: Hashable) -> int:
     """The lowest number that no program which works for this key bears."""
+    if not process.running:
+        return 1
     taken = {each.nth for each in process.running.values() if each.key == key}
     return next(n for n in range(1, len(taken) + 2) if n not in taken)
 

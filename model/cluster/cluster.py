@@ -162,7 +162,7 @@ class ControlPlane:
         if not controller.may_watch:
             return controller.watches
         informers, name = self.informers, controller.name
-        more = (each for each in controller.may_watch if name in informers.get(each, ()))
+        more = [each for each in controller.may_watch if name in informers.get(each, ())]
         return (*controller.watches, *more)
 
     def next_change(self, process: ProcessName, stream: str) -> Change | None:

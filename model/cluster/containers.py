@@ -8,7 +8,7 @@ reports.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 from attrs import frozen
@@ -22,8 +22,9 @@ from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.machines.container import ContainerRun, ended, stage_of
-from wavetank.model.machines.machine import Sandbox, with_containers
-from wavetank.model.sorts import ObjectKey
+from wavetank.model.machines.machine import Machine, Sandbox, with_containers
+from wavetank.model.same import once
+from wavetank.model.sorts import NodeName, ObjectKey
 from wavetank.model.world import Action, Rule, Transition
 
 Moved = Transition[ControlPlane]
@@ -87,7 +88,7 @@ def _there(action: type[OfPod]) -> Callable[[ControlPlane], Iterator[Action]]:
     """Only pods that run somewhere are worth asking."""
 
     def candidates(plane: ControlPlane) -> Iterator[Action]:
-        run = {box.key for machine in plane.machines.values() for box in machine.pods.values()}
+        run = _by_key(plane.machines)
         return (action(key) for key in plane.pods if key in run)
 
     return candidates
@@ -97,23 +98,28 @@ def _found(
     plane: ControlPlane, key: str, wanted: Callable[[Sandbox], bool]
 ) -> Iterator[tuple[str, Sandbox]]:
     """(node, containers) of the pods of this name that are as wanted."""
-    for node, machine in plane.machines.items():
+    return (each for each in _by_key(plane.machines).get(key, ()) if wanted(each[1]))
+
+
+@once
+def _by_key(machines: Mapping[NodeName, Machine]) -> Mapping[str, list[tuple[str, Sandbox]]]:
+    """(node, containers) of all pods that run somewhere, by their names."""
+    found: dict[str, list[tuple[str, Sandbox]]] = {}
+    for node, machine in machines.items():
         for sandbox in machine.pods.values():
-            if sandbox.key == key and wanted(sandbox):
-                yield node, sandbox
+            found.setdefault(sandbox.key, []).append((node, sandbox))
+    return found
 
 
 def _why_not(
     wanted: Callable[[Sandbox], bool], why: str
 ) -> Callable[[ControlPlane, OfPod], str | None]:
     def refuse(plane: ControlPlane, action: OfPod) -> str | None:
-        key, reason = action.pod, "it runs nowhere"
-        for machine in plane.machines.values():
-            for sandbox in machine.pods.values():
-                if sandbox.key == key:
-                    if wanted(sandbox):
-                        return None
-                    reason = why
+        reason = "it runs nowhere"
+        for _, sandbox in _by_key(plane.machines).get(action.pod, ()):
+            if wanted(sandbox):
+                return None
+            reason = why
         return reason
 
     return refuse

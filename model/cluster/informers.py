@@ -34,7 +34,7 @@ def _apply(objects: Cache, stream: str, change: Change) -> tuple[Cache, WatchEve
     """The cache after the change, and what the handlers are told (nothing, if nothing changed)."""
     version = change.resource_version
     kind, name = kind_and_key(stream, change.key)
-    key, cached = change.key, objects.get(change.key)
+    key, cached = change.key, objects.objects.get(change.key)
     old = None if cached is None else cached.obj
     if change.deleted:
         if cached is None:

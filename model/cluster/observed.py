@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from wavetank.model.apiserver.http import HttpRequest
 
 
-@frozen
+@frozen(slots=False)
 class ApiEvent(Observation):
     """A write took effect. ``verb``: created, updated or deleted; ``before``: the object before.
 

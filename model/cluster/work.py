@@ -8,7 +8,7 @@ off goes on working from what it knows, but neither sends nor receives.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Sequence
-from functools import partial
+from functools import cache, partial
 
 from attrs import frozen
 
@@ -181,11 +181,11 @@ def _why_not_relist(plane: ControlPlane, action: Relist) -> str | None:
 
 def _why_not_list(plane: ControlPlane, process: ProcessName, stream: str) -> str | None:
     """A list is never older than what the process has seen of the stream."""
-    cache = plane.cache_for(process)
-    if cache is None:
+    served = plane.cache_for(process)
+    if served is None:
         return "its API server is down"
     position = plane.informers[stream][process].position
-    return "its API server is behind what it has seen" if cache.revision < position else None
+    return "its API server is behind what it has seen" if served.revision < position else None
 
 
 def _why_not_reconcile(cast: Cast, plane: ControlPlane, action: Reconcile) -> str | None:
@@ -264,6 +264,11 @@ def _has_work(controller: Controller, plane: ControlPlane) -> bool:
     return may_follow(plane, plane.connections[name])
 
 
+@cache
+def _first_program(name: ProcessName) -> tuple[ReceiveAnswer, Send]:
+    return ReceiveAnswer(name), Send(name)
+
+
 def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[ControlPlane]:
     controller = cast[action.process]
     name = controller.name
@@ -277,9 +282,9 @@ def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[Control
         if why_not_campaign(plane, campaign) is None:
             plane = yield campaign
     tried: set[Hashable] = set()
-    hearing, sending = ReceiveAnswer(name), Send(name)
     for _ in range(CATCH_UP_MOST):
         while plane.processes[name].running:
+            hearing, sending = _first_program(name)
             if ANSWERED.refuse(plane, hearing) is None:
                 plane = yield hearing
             elif ASKING.refuse(plane, sending) is None:

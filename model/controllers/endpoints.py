@@ -50,7 +50,7 @@ def selected(service: Service, pod: Pod) -> bool:
     return (
         bool(wanted)
         and service.metadata.namespace == pod.metadata.namespace
-        and all(pod.metadata.labels.get(key) == value for key, value in wanted.items())
+        and wanted.items() <= pod.metadata.labels.items()
     )
 
 
@@ -181,11 +181,12 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         return (key,) if key else ()
     if event.kind == Node.kind:
         return _moved(view, event)
-    pods = [pod for pod in (event.obj, event.old) if pod is not None]
+    pod, old = event.obj, event.old or event.obj
+    is_relabelled = old.metadata.labels != pod.metadata.labels
     return tuple(
         key_of(service)
-        for service in view.list(Service)
-        if any(selected(service, pod) for pod in pods)
+        for service in view.list(Service, pod.metadata.namespace)
+        if selected(service, pod) or (is_relabelled and selected(service, old))
     )
 
 

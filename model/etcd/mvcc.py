@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
+from operator import attrgetter
 from typing import Any
 
 from attrs import frozen
@@ -68,15 +69,14 @@ class Event:
         return self.current.key
 
 
-def _revision(event: Event) -> int:
-    return event.revision
+_revision = attrgetter("revision")
 
 
 NEVER = -1
 """What etcd holds for the revision of a compaction that has not been (``compactMainRev``)."""
 
 
-@frozen
+@frozen(slots=False)
 class Store:
     """The keys as they are now, and every change that was not compacted away.
 
@@ -202,9 +202,12 @@ class Store:
             return compare.target != "value" and _stands(compare, 0)
         return all(_stands(compare, getattr(kv, compare.target)) for kv in found)
 
-    def events_after(self, revision: int) -> tuple[Event, ...]:
-        """The changes after ``revision``, oldest first, as far as they were not compacted."""
-        return self.history.after(revision, _revision)
+    def events_after(self, revision: int, until: int | None = None) -> tuple[Event, ...]:
+        """The changes after ``revision``, oldest first, as far as they were not compacted.
+
+        ``until``: the last revision that is wanted.
+        """
+        return self.history.after(revision, _revision, until)
 
     def _why_not_compact(self, revision: int) -> str:
         if revision <= self.compact_revision:
