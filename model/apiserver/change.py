@@ -107,6 +107,10 @@ def status_updated(
 def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:
     """The transaction that writes the object with another status, if it may have that."""
     stored = found.value
+    if stored.kind == "Pod" and "qosClass" in stored.status.rest.keys() - changed.status.rest:
+        # Not to name the class is not to change it (podStatusStrategy.PrepareForUpdate).
+        rest = changed.status.rest.set("qosClass", stored.status.rest["qosClass"])
+        changed = evolve(changed, status=evolve(changed.status, rest=rest))
     if stored == changed:
         return Response(obj=stored, resource_version=found.mod_revision)
     causes = (
