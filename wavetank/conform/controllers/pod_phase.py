@@ -12,6 +12,7 @@ from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.apiserver.requests import UpdateStatus
+from wavetank.model.kubelet.containers import Memory
 from wavetank.model.kubelet.kubelet import kubelet
 from wavetank.model.machines.container import ContainerRun, stage_of
 from wavetank.model.machines.machine import Machine, Sandbox
@@ -27,7 +28,8 @@ def decided(given: Any) -> dict[str, Any]:
     containers = tuple(_run(each, stages.get(each.name, "main")) for each in told)
     sandbox = Sandbox(key_of(pod), pod.metadata.uid, containers=containers)
     machine = Machine(Node(ObjectMeta("n1", ""))).with_pod(sandbox)
-    worked = work(kubelet("n1"), (pod,), key_of(pod), machine=machine)
+    admitted = Memory(has_begun=True)
+    worked = work(kubelet("n1"), (pod,), key_of(pod), machine=machine, memory=admitted)
     phases = [each.obj.status.phase for each in worked.asked if isinstance(each, UpdateStatus)]
     return {"phase": phases[0]}
 
