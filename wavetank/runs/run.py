@@ -15,6 +15,7 @@ from wavetank.invariants.asking import Finding
 from wavetank.invariants.checker import Checker, Readings
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.digest import digester
+from wavetank.model.evolve import evolve
 from wavetank.model.world import Action, Layer, NotEnabled, Row, Rule, Transition
 from wavetank.runs.calm import CalmVerdict, calm_down
 from wavetank.runs.failure import (
@@ -69,13 +70,25 @@ class Run(Generic[W]):
         self.layer = layer
         self.config = config
         self.checker = checker
-        self.world: W = layer.start(config)
+        rounds = 0
+        try:
+            self.world: W = layer.start(config)
+        except Exception:
+            # What throws while a world warms up is a finding, and needs its steps to be told.
+            rounds = getattr(config, "warm_up", 0)
+            if not rounds:
+                raise
+            self.config = evolve(config, warm_up=0)
+            self.world = layer.start(self.config)
         self.actions: list[Action] = []
         self.readings: Readings
         self.findings: tuple[Finding, ...]
         self.readings, self.findings = first_readings(checker, self.world)
         self.calm: CalmVerdict[W] | None = None
         self.inherited = 0
+        while rounds and not self.findings:
+            self.follow(layer.calm(self.world))
+            rounds -= 1
 
     @classmethod
     def resume(cls, other: Run[W]) -> Run[W]:
