@@ -206,7 +206,11 @@ SHIPPED = (
     World(
         "operations",
         _run_by("wavetank.model.worlds.operations", "OPERATIONS", "operations_layer"),
-        ("wavetank.invariants.operations.days", "wavetank.invariants.operations.runs"),
+        (
+            "wavetank.invariants.operations.days",
+            "wavetank.invariants.operations.runs",
+            "wavetank.invariants.operations.purposes",
+        ),
         "wavetank.views.kube",
         has_controllers=True,
         is_hunted=False,
@@ -214,7 +218,7 @@ SHIPPED = (
     World(
         "traffic",
         _run_by("wavetank.model.worlds.traffic", "TRAFFIC", "traffic_layer"),
-        ("wavetank.invariants.operations.traffic",),
+        ("wavetank.invariants.operations.traffic", "wavetank.invariants.operations.purposes"),
         "wavetank.views.network",
         has_controllers=True,
         is_hunted=False,

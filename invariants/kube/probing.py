@@ -24,7 +24,8 @@ class Asks:
     """A probe: ``delay`` before the first time, ``period`` between two, in seconds.
 
     ``successes``, ``failures``: how many in a row count. ``grace``: what its failure leaves the
-    container to stop, None for what the pod says. ``is_answered``: by a container that answers.
+    container to stop, None for what the pod says. ``is_answered``: by a container that answers;
+    None where it cannot be asked at all, for no port has the name that it says.
     """
 
     delay: int
@@ -32,7 +33,7 @@ class Asks:
     successes: int
     failures: int
     grace: int | None
-    is_answered: bool
+    is_answered: bool | None
 
 
 @frozen
@@ -104,7 +105,7 @@ def _asks(
     )
 
 
-def _is_answered(rest: Mapping[str, Any], container: Container, run: ContainerRun) -> bool:
+def _is_answered(rest: Mapping[str, Any], container: Container, run: ContainerRun) -> bool | None:
     """Whether the port is one that the container opens, and its answers come in time."""
     does = run.behaviour
     assert does is not None
@@ -113,7 +114,9 @@ def _is_answered(rest: Mapping[str, Any], container: Container, run: ContainerRu
     port = how.get("port")
     if isinstance(port, str):
         names = {each.name: each.container_port for each in container.ports}
-        port = names.get(port, int(port) if port.isdecimal() else -1)
+        port = names.get(port, int(port) if port.isdecimal() else None)
+        if port is None:
+            return None
     in_time = bool(connects) or does.answers_in < (rest.get("timeoutSeconds") or 1)
     return in_time and (port is None or not does.ports or port in does.ports)
 
@@ -159,6 +162,8 @@ def _results(asks: Asks, run: ContainerRun, base: int, since: int) -> Iterator[t
 
     It is asked every period from ``base`` on, but not before ``since``, nor in its delay.
     """
+    if asks.is_answered is None:
+        return
     first = max(since, (run.started_at or 0) + asks.delay)
     enough = max(asks.successes, asks.failures) + 1
     settled = max(first, *run.answers) + enough * asks.period

@@ -16,19 +16,22 @@ from wavetank.invariants.kube.patience import ROUNDS, SECONDS_A_ROUND, rounds_to
 from wavetank.invariants.kube.pods import has_ended, is_ready
 from wavetank.invariants.operations.reasons import why_missing
 from wavetank.model.api.daemon_set import DaemonSet
-from wavetank.model.api.meta import key_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import StatefulSet
-from wavetank.model.api.workloads import Deployment
+from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.kubectl import Drained
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.sorts import NodeName
 from wavetank.model.world import Action
+
+LACKS_PODS = "does not get its pods ready"
+"""How the first sentence about each such workload ends."""
 
 SHORTER = ROUNDS - 12
 """Rounds less than after faults, of which some are only noticed after minutes: two minutes stay."""
@@ -53,7 +56,7 @@ def _answers(pod: Pod | None) -> bool:
 def a_service_keeps_a_ready_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A Service that has ready pods keeps one, whatever is rolled out or drained."""
+    """A Service that has ready pods keeps one, whatever is rolled out, drained or scaled."""
     for seen in observed:
         if seen.kind != Pod.kind or not _answers(seen.before):
             continue
@@ -131,21 +134,31 @@ def a_workload_has_its_pods(plane: ControlPlane) -> Iterator[str]:
 
     Of a DaemonSet: all pods that it has. One that is updated by hand, or in part, is not asked.
     """
-    for kind in (Deployment, StatefulSet, DaemonSet):
+    for owner in keeping_pods(plane):
+        if not _is_held_back(owner):
+            yield from missing_pods(plane, owner)
+
+
+def keeping_pods(plane: ControlPlane) -> Iterator[Any]:
+    """The workloads that keep pods running; of a Deployment's ReplicaSets the Deployment."""
+    for kind in (Deployment, StatefulSet, DaemonSet, ReplicaSet):
         for owner in plane.objects(kind.kind):
-            if owner.metadata.deletion_timestamp is None and not _is_held_back(owner):
-                yield from _missing(plane, owner)
+            if not is_deleting(owner) and (kind is not ReplicaSet or controller_of(owner) is None):
+                yield owner
 
 
 def _is_held_back(owner: Any) -> bool:
     """Whether its author lets old pods stay."""
     if isinstance(owner, Deployment):
         return owner.spec.paused
+    if isinstance(owner, ReplicaSet):
+        return False
     strategy = owner.spec.update_strategy
     return strategy.type == "OnDelete" or bool(getattr(strategy.rolling_update, "partition", 0))
 
 
-def _missing(plane: ControlPlane, owner: Any) -> Iterator[str]:
+def missing_pods(plane: ControlPlane, owner: Any) -> Iterator[str]:
+    """That a workload lacks ready pods of its current template, and why."""
     images = [container.image for container in owner.spec.template.spec.containers]
     nodes = {node.metadata.name for node in plane.objects(Node.kind)}
     its = [
@@ -160,6 +173,6 @@ def _missing(plane: ControlPlane, owner: Any) -> Iterator[str]:
     new = [pod for pod in its if [c.image for c in pod.spec.containers] == images]
     ready = sum(map(_answers, new))
     if ready < wanted:
-        yield f"{owner.kind} {key_of(owner)} does not get its pods ready"
+        yield f"{owner.kind} {key_of(owner)} {LACKS_PODS}"
         yield f"{ready} of {wanted:,} pods are ready with its current template"
         yield from why_missing(plane, its, len(new), wanted)

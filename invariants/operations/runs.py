@@ -8,14 +8,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.counted import counted
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
-from wavetank.invariants.kube.pods import has_ended
+from wavetank.invariants.kube.pods import counts, has_ended
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job
+from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 from wavetank.model.world import Action
 
@@ -119,3 +122,55 @@ def _hanging(plane: ControlPlane) -> tuple[Job | CronJob, ...]:
 
 def _is_old(plane: ControlPlane, job: Job) -> bool:
     return plane.clock - job.metadata.creation_timestamp > 150
+
+
+GENERATIONS_MOST = 3
+"""So often in a row a pod may be made in place of one that was lost; once more is no accident."""
+
+Losses = FrozenMap[str, tuple[int, int]]
+"""By the uid of a workload: how many times its pods were lost, and the revision of the last."""
+
+
+@ghost("operations", start=lambda plane: Losses(), sees=(ApiEvent,))
+def pods_lost(losses: Losses, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Losses:
+    """By the uid of a workload: how often it has lost a pod that was made after the last loss."""
+    owner = controller_of(seen.obj) if _is_lost(seen) else None
+    stored = before.store.get(store_key(seen.kind, seen.key))
+    if owner is None or owner.kind == Job.kind or stored is None:
+        return losses
+    times, last = losses.get(owner.uid, (0, 0))
+    is_new = stored.create_revision > last
+    return losses.set(owner.uid, (times + 1, seen.resource_version)) if is_new else losses
+
+
+def _is_lost(seen: ApiEvent) -> bool:
+    """Whether a pod ends that neither a user nor its own controller has asked to."""
+    if seen.kind != Pod.kind or seen.before is None or not counts(seen.before):
+        return False
+    is_meant = seen.by == KUBECTL or seen.by.endswith("set-controller")
+    return not is_meant and (seen.verb == "deleted" or not counts(seen.obj))
+
+
+@transition(
+    "operations",
+    source="kubernetes/kubernetes issues 38806 and 89007 [OSC-2, HOT-1]",
+    sees=(ApiEvent,),
+    ghosts=(pods_lost,),
+)
+def pods_are_not_replaced_without_end(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    losses: Losses,
+) -> Iterator[str]:
+    """A pod that is made in place of a lost one is not lost in its turn, again and again."""
+    for seen in filter(_is_lost, observed):
+        owner, space = controller_of(seen.obj), seen.obj.metadata.namespace
+        if owner is None or losses.get(owner.uid, (0, 0))[0] <= GENERATIONS_MOST:
+            continue
+        made_by = after.object(owner.kind, f"{space}/{owner.name}")
+        top = (made_by and controller_of(made_by)) or owner
+        fate = f"fails ({seen.obj.status.reason})" if has_ended(seen.obj) else "is driven out"
+        yield f"{top.kind} {space}/{top.name} makes pod after pod, and none stays"
+        yield f"pod {seen.key} {fate} on node {seen.obj.spec.node_name}, as those before it"

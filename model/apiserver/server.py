@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.namespace import Namespace
@@ -20,7 +21,7 @@ from wavetank.model.api.webhooks import (
     MutatingWebhookConfiguration,
     ValidatingWebhookConfiguration,
 )
-from wavetank.model.apiserver.admission.config import GOVERNED
+from wavetank.model.apiserver.admission.config import GOVERNED, SERVICE_ACCOUNT
 from wavetank.model.apiserver.asks import Ask, Handler, Part, read
 from wavetank.model.apiserver.change import bind, update, update_status
 from wavetank.model.apiserver.creation import create
@@ -65,6 +66,13 @@ def governed_handler(request: Request, now: Moment) -> Handler:
     """The same where there are limits, quotas, classes, webhooks or definitions."""
     request, terms = yield from _as_defined(request, Terms(admission=GOVERNED))
     return (yield from _handled(request, now, terms))
+
+
+@program
+def accounting_handler(request: Request, now: Moment) -> Handler:
+    """The same for a pod whose ServiceAccount has to be there."""
+    admission = evolve(GOVERNED, plugins=(*GOVERNED.plugins, SERVICE_ACCOUNT))
+    return (yield from _handled(request, now, Terms(admission=admission)))
 
 
 @program
@@ -122,8 +130,17 @@ def begun(
         return begin(
             upgraded_addressing_handler if is_upgraded else addressing_handler, request, now
         )
+    if ServiceAccount.kind in objects and _needs_an_account(request, cache):
+        return begin(accounting_handler, request, now)
     is_governed = not _GOVERNING.isdisjoint(objects) and any(map(objects.get, _GOVERNING))
     return begin(governed_handler if is_governed else handler, request, now)
+
+
+def _needs_an_account(request: Request, cache: WatchCache) -> bool:
+    """Whether it is a new pod of a namespace in which accounts are kept: ``default`` is there."""
+    if not isinstance(request, Create) or request.obj.kind != "Pod":
+        return False
+    return f"{request.obj.metadata.namespace}/default" in cache.objects[ServiceAccount.kind]
 
 
 _GOVERNING = frozenset(

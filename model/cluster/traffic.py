@@ -27,7 +27,7 @@ from wavetank.model.machines.forwarding import AT_NODES, Backend, chosen, destin
 from wavetank.model.machines.listening import is_answered
 from wavetank.model.same import Same
 from wavetank.model.services.cluster_dns import CLUSTER_DNS, Records, looked_up
-from wavetank.model.services.ingress import INGRESS_CONTROLLER, backends_of, way_for, ways_of
+from wavetank.model.services.ingress import INGRESS_CONTROLLER, Way, backends_of, way_for, ways_of
 from wavetank.model.services.outcome import (
     ANSWERED,
     LOST,
@@ -142,8 +142,12 @@ def _urls(config: Same[KubeConfig]) -> tuple[str, ...]:
         if isinstance(each, Ingress)
         for way in ways_of(each)
     )
-    hosts = ((way.host.replace("*", "any") or "any.example", way.path) for way in ways)
-    return tuple(dict.fromkeys(f"{host}{path}" for host, path in hosts))
+    return tuple(dict.fromkeys(map(url_of, ways)))
+
+
+def url_of(way: Way) -> str:
+    """A URL that a rule of an Ingress is for."""
+    return f"{way.host.replace('*', 'any') or 'any.example'}{way.path}"
 
 
 def asked_for(plane: ControlPlane) -> tuple[str, ...]:

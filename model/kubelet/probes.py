@@ -96,8 +96,11 @@ def turns_of(
 ) -> Iterator[tuple[int, bool]]:
     """(when, well or not): each time that as many equal answers have come in a row as it takes.
 
-    It is asked every period from ``base`` on, not before ``since`` nor in its initial delay.
+    It is asked every period from ``base`` on, not before ``since`` nor in its initial delay. One
+    that names a port which the container does not list is an error each time, and has no result.
     """
+    if port_of(probe.rest.get("tcpSocket") or probe.rest.get("httpGet") or NOTHING, container) == 0:
+        return
     period = max(1, probe.period_seconds)
     first = max(since, (run.started_at or 0) + probe.initial_delay_seconds)
     asked = base + _periods(first - base, period) * period

@@ -39,6 +39,7 @@ from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.reader import READER
 from wavetank.model.controllers.replica_set import REPLICA_SET
+from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
 from wavetank.model.controllers.volumes import VOLUMES
 from wavetank.model.scheduler.scheduler import SCHEDULER
@@ -73,6 +74,7 @@ ON_REQUEST: tuple[Controller, ...] = (
     ADDRESS_REPAIR,
     BINDER,
     ATTACH_DETACH,
+    SERVICE_ACCOUNTS,
 )
 """Those that run only where a world's configuration names them, or has what they are for."""
 

@@ -19,6 +19,7 @@ from wavetank.model.controllers.endpoints import ENDPOINTS
 from wavetank.model.evolve import evolve
 from wavetank.model.same import once
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
+from wavetank.model.services.ingress import INGRESS_CONTROLLER
 from wavetank.model.services.proxy import KUBE_PROXY, kube_proxy
 from wavetank.model.world import Action, Component, Layer
 from wavetank.model.worlds.kube import kube_layer
@@ -60,7 +61,9 @@ def traffic_layer(extra: Iterable[Controller] = ()) -> Layer[ControlPlane]:
     It starts from where ``config.warm_up`` fair rounds lead, which is computed once for all that is
     tried there. Raises ``ValueError`` when two controllers have one name.
     """
-    layer = kube_layer(extra, (*SERVED_STOCK, CLUSTER_DNS), on_nodes={KUBE_PROXY: kube_proxy})
+    layer = kube_layer(
+        extra, (*SERVED_STOCK, CLUSTER_DNS, INGRESS_CONTROLLER), on_nodes={KUBE_PROXY: kube_proxy}
+    )
     return evolve(
         layer,
         name="traffic",

@@ -9,7 +9,6 @@ from wavetank.checks.checks import config_of, judged, static_causes
 from wavetank.checks.days import Days, ordinary_days
 from wavetank.checks.outcomes import joined
 from wavetank.checks.plans import Kind
-from wavetank.checks.stories import happened
 from wavetank.manifests import read_manifests
 from wavetank.runs.replay import replay
 
@@ -127,7 +126,7 @@ def test_what_was_found_by_looking_keeps_its_words_and_gets_its_run(tmp_path) ->
     (cause,) = joined(tuple(static_causes(manifests, config)), day.outcomes)
     assert "minAvailable 2" in cause.story[0]
     assert cause.shown is not None
-    assert happened(cause.shown)[:2] == ["a user drains node w1", "node w1 takes no more pods"]
+    assert list(cause.happened)[:2] == ["a user drains node w1", "node w1 takes no more pods"]
 
 
 def test_what_only_a_run_shows_is_told_with_what_somebody_asked_for(tmp_path) -> None:

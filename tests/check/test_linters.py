@@ -23,7 +23,7 @@ def told(tmp_path: Path, pair: Pair, text: str) -> set[str]:
     manifests = read_manifests([str(path)])
     config, _ = config_of(manifests)
     if pair.is_asked:
-        return {cause.name for cause in request_causes(manifests, config.nodes, None)}
+        return {cause.name for cause in request_causes(manifests, config)}
     if not pair.is_run:
         return {cause.name for cause in static_causes(manifests, config)}
     days = ordinary_days(config, None, lambda progress: None, trials(manifests, config))

@@ -10,7 +10,6 @@ from tests.check.pairs import SERVICE, shop
 from wavetank.checks.causes import Weight
 from wavetank.checks.checks import config_of
 from wavetank.checks.requests import NAME, request_causes
-from wavetank.checks.stories import happened
 from wavetank.manifests import read_manifests
 
 SERVED = """
@@ -42,12 +41,12 @@ def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(SERVED.format(name="web") + SERVED.format(name="api"))
     manifests = read_manifests([str(path)])
-    (cause,) = request_causes(manifests, config_of(manifests)[0].nodes, None)
+    (cause,) = request_causes(manifests, config_of(manifests)[0])
     assert (cause.name, cause.weight, cause.about) == (NAME, Weight.WARNING, "Service default/web")
     assert cause.story[-1] == "the same of Deployment api"
     assert "preStop" in cause.suggestion
     assert cause.shown is not None
-    told = happened(cause.shown)
+    told = list(cause.happened)
     assert told[0].startswith("a user rolls Deployment default/web out")
     assert "nobody has the address" in told[-1]
 
@@ -64,7 +63,7 @@ def test_what_helps_is_what_is_missing(tmp_path: Path, container, pod, suggestio
     path = tmp_path / "shop.yaml"
     path.write_text(shop(container=container, pod=pod) + SERVICE)
     manifests = read_manifests([str(path)])
-    causes = list(request_causes(manifests, config_of(manifests)[0].nodes, None))
+    causes = list(request_causes(manifests, config_of(manifests)[0]))
     if suggestion is None:
         assert not causes
     else:
@@ -76,7 +75,7 @@ def test_pods_that_are_ready_before_they_listen_cost_requests(tmp_path: Path) ->
     careful = shop(container="lifecycle: {preStop: {sleep: {seconds: 10}}}")
     path.write_text(careful.replace("readinessProbe: {tcpSocket: {port: 80}}", "") + SERVICE)
     manifests = read_manifests([str(path)])
-    (cause,) = request_causes(manifests, config_of(manifests)[0].nodes, None)
+    (cause,) = request_causes(manifests, config_of(manifests)[0])
     assert cause.suggestion.startswith("a readinessProbe")
 
 
@@ -84,4 +83,4 @@ def test_a_rollout_that_is_an_outage_anyhow_is_not_told_here(tmp_path: Path) -> 
     path = tmp_path / "shop.yaml"
     path.write_text(shop("strategy: {type: Recreate}") + SERVICE)
     manifests = read_manifests([str(path)])
-    assert not list(request_causes(manifests, config_of(manifests)[0].nodes, None))
+    assert not list(request_causes(manifests, config_of(manifests)[0]))

@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import evolve
 
 from wavetank.checks.causes import Cause, Weight, about
-from wavetank.checks.workloads import Workload, workloads
+from wavetank.checks.experiment import Experiment
+from wavetank.checks.workloads import Workload, with_at_most, workloads
 from wavetank.invariants.feasibility.problem import named
+from wavetank.invariants.operations.purposes import more_load_brings_more_pods
 from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
+from wavetank.model.controllers.autoscaling.metrics import LOAD
+from wavetank.model.frozen_map import FrozenMap
 
 
 def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
@@ -18,7 +25,8 @@ def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
         meta, spec = scaler.metadata, scaler.spec
         target = scaled.get((meta.namespace, meta.name))
         if target is not None:
-            yield from _unmeasured(scaler, target)
+            limits = manifests.of_kind("LimitRange")
+            yield from _unmeasured(scaler, target, _given(limits, meta.namespace))
         if spec.min_replicas == spec.max_replicas:
             yield Cause(
                 "an autoscaler never scales",
@@ -29,10 +37,13 @@ def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
                 "raise maxReplicas",
                 Weight.WARNING,
                 about=about(scaler),
+                experiment=None if target is None else _under_load(scaler, target),
             )
 
 
-def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[Cause]:
+def _unmeasured(
+    scaler: HorizontalPodAutoscaler, target: Workload, given: set[str]
+) -> Iterator[Cause]:
     """A share of what is requested can be told only where every container requests something."""
     for metric in scaler.spec.metrics:
         of = metric.get("resource") or {}
@@ -42,7 +53,7 @@ def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[C
             for each in target.spec.containers
             if resource not in each.requests and resource not in each.limits
         ]
-        if resource and "averageUtilization" in wanted and silent:
+        if resource and "averageUtilization" in wanted and silent and resource not in given:
             meta = scaler.metadata
             yield Cause(
                 "an autoscaler cannot measure",
@@ -53,4 +64,23 @@ def _unmeasured(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterator[C
                 ),
                 f"let every container request {resource}",
                 about=about(target.template_of),
+                experiment=_under_load(scaler, target, resource),
             )
+
+
+def _given(limit_ranges: Sequence[Any], namespace: str) -> set[str]:
+    """The resources of which containers request something without saying so."""
+    return {
+        resource
+        for each in limit_ranges
+        if each.metadata.namespace == namespace
+        for limit in each.spec.rest.get("limits") or ()
+        for resource in (*(limit.get("defaultRequest") or ()), *(limit.get("default") or ()))
+    }
+
+
+def _under_load(scaler: HorizontalPodAutoscaler, target: Workload, of: str = "cpu") -> Experiment:
+    """The fewest pods have far more to bear than any can."""
+    obj = with_at_most(target.as_scaled, scaler.spec.min_replicas)
+    busy = evolve(obj, metadata=evolve(obj.metadata, annotations=FrozenMap({f"{LOAD}{of}": "1T"})))
+    return Experiment(more_load_brings_more_pods, (busy, scaler), whole=True)

@@ -5,101 +5,76 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from attrs import frozen
-
 from wavetank.checks.causes import Cause, about
-from wavetank.checks.workloads import Workload, workloads
+from wavetank.checks.experiment import Experiment, drain
+from wavetank.checks.references import has_labels, nearest_to
+from wavetank.checks.workloads import Workload, behind, workloads
 from wavetank.counted import counted
 from wavetank.invariants.feasibility.problem import named
+from wavetank.invariants.operations.days import a_drain_ends
+from wavetank.invariants.operations.purposes import a_budget_guards_somebody
 from wavetank.manifests import Manifests
 from wavetank.model.api.selectors import matches
 from wavetank.model.controllers.scaling import resolve_int_or_percent
 
 
-@frozen
-class _Guarded:
-    """Pods that a budget selects: of a workload, or one of its own. ``scale``: how many."""
-
-    title: str
-    scale: int
-
-
 def budget_causes(manifests: Manifests) -> Iterator[Cause]:
     """What is wrong with the budgets, each told once."""
-    budgets = manifests.of_kind("PodDisruptionBudget")
-    wanted = workloads(manifests)
-    for workload in wanted:
-        yield from _two_budgets(workload, budgets)
-    for budget in budgets:
-        guarded = _guarded(manifests, wanted, budget)
-        if guarded is None:
-            continue
+    guards: dict[str, list[Any]] = {}
+    for budget in manifests.of_kind("PodDisruptionBudget"):
+        guarded = behind(manifests, budget)
+        for workload in guarded:
+            guards.setdefault(workload.title, []).append(budget)
         if not guarded:
-            yield _guards_nobody(budget)
-        else:
-            yield from _blocks(budget, guarded)
+            yield from _guards_nobody(manifests, budget)
+        elif all(each.kind != "DaemonSet" for each in guarded):  # a drain leaves those alone
+            yield from _blocks(budget, [each for each in guarded if each.kind != "CronJob"])
+    for workload in workloads(manifests):
+        if len(guards.get(workload.title, ())) > 1:
+            yield _two_budgets(workload, guards[workload.title])
 
 
-def _two_budgets(workload: Workload, budgets: Sequence[Any]) -> Iterator[Cause]:
-    names = [
-        budget.metadata.name
-        for budget in budgets
-        if workload.is_selected_by(budget.spec.selector, budget.metadata.namespace)
-    ]
-    if len(names) > 1:
-        yield Cause(
-            "two budgets select one pod",
-            (
-                f"the pods of {workload.title} are selected by {' and '.join(names)}: every "
-                "eviction is refused with an error, so no drain of their nodes ever ends",
-            ),
-            "let one PodDisruptionBudget select each pod",
-            about=about(workload.template_of),
-        )
-
-
-def _guarded(
-    manifests: Manifests, wanted: Sequence[Workload], budget: Any
-) -> tuple[_Guarded, ...] | None:
-    """What it guards; None when that may be pods of a kind of which nothing is known."""
-    space, selector = budget.metadata.namespace, budget.spec.selector
-    found = [
-        _Guarded(workload.title, workload.replicas)
-        for workload in wanted
-        if workload.is_selected_by(selector, space)
-    ]
-    found += [
-        _Guarded(named("Pod", space, pod.metadata.name), 1)
-        for pod in manifests.of_kind("Pod")
-        if pod.metadata.namespace == space
-        and not pod.metadata.owner_references
-        and matches(selector, pod.metadata.labels)
-    ]
-    if found or not manifests.may_make_more_pods:
-        return tuple(found)
-    owned = any(
-        pod.metadata.namespace == space and matches(selector, pod.metadata.labels)
-        for pod in manifests.of_kind("Pod")
-    )
-    return None if owned or manifests.may_make_more_pods else ()
-
-
-def _guards_nobody(budget: Any) -> Cause:
-    meta = budget.metadata
+def _two_budgets(workload: Workload, budgets: Sequence[Any]) -> Cause:
+    names = " and ".join(budget.metadata.name for budget in budgets)
     return Cause(
+        "two budgets select one pod",
+        (
+            f"the pods of {workload.title} are selected by {names}: every "
+            "eviction is refused with an error, so no drain of their nodes ever ends",
+        ),
+        "let one PodDisruptionBudget select each pod",
+        about=about(workload.template_of),
+        experiment=Experiment(a_drain_ends, (workload.as_scaled, *budgets), (drain,), whole=True),
+    )
+
+
+def _guards_nobody(manifests: Manifests, budget: Any) -> Iterator[Cause]:
+    """Unless it may be about pods of a kind of which nothing is known."""
+    meta, selector = budget.metadata, budget.spec.selector
+    if manifests.may_make_more_pods or any(
+        pod.metadata.namespace == meta.namespace and matches(selector, pod.metadata.labels)
+        for pod in manifests.of_kind("Pod")
+    ):
+        return
+    near = nearest_to(manifests, budget, selector.match_labels if selector else {})
+    yield Cause(
         "a budget guards nobody",
         (
             f"{named('PodDisruptionBudget', meta.namespace, meta.name)} selects no pod of these "
             "manifests: it protects nothing",
+            *map(has_labels, near),
         ),
         "let its selector match the labels of the pod template",
         about=about(budget),
+        experiment=Experiment(
+            a_budget_guards_somebody, (budget, *(each.template_of for each in near))
+        ),
     )
 
 
-def _blocks(budget: Any, guarded: Sequence[_Guarded]) -> Iterator[Cause]:
+def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
     """A budget that allows no disruption although all its pods are healthy."""
-    expected = sum(each.scale for each in guarded)
+    expected = sum(each.replicas for each in guarded)
     least, most = budget.spec.min_available, budget.spec.max_unavailable
     if most is not None:
         lost = resolve_int_or_percent(most, expected, round_up=True)
@@ -127,4 +102,7 @@ def _blocks(budget: Any, guarded: Sequence[_Guarded]) -> Iterator[Cause]:
         ),
         f"allow one disruption: maxUnavailable 1{more}",
         about=about(budget),
+        experiment=Experiment(
+            a_drain_ends, (*(each.as_scaled for each in guarded), budget), (drain,), whole=True
+        ),
     )

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from enum import Enum
 from typing import Any
 
-from attrs import frozen
+from attrs import field, frozen
 
+from wavetank.checks.experiment import Experiment
+from wavetank.counted import counted
 from wavetank.model.api.meta import key_of
 from wavetank.traces.trace import Trace
 
@@ -29,7 +32,8 @@ class Cause:
     ``weight``: whether it is wrong for certain.
     ``about_nodes``: whether other nodes would change it.
     ``about``: kind and key of the object that has to change (``Service default/web``), "" for many.
-    ``shown``: the run that shows it, where one does.
+    ``shown``: the run that shows it, where one does; ``happened``: what happens in it, a line each.
+    ``experiment``: how to come to such a run.
     """
 
     name: str
@@ -39,6 +43,8 @@ class Cause:
     about_nodes: bool = False
     about: str = ""
     shown: Trace | None = None
+    happened: tuple[str, ...] = ()
+    experiment: Experiment | None = field(default=None, eq=False, repr=False)
 
     @property
     def undecided(self) -> bool:
@@ -49,3 +55,9 @@ class Cause:
 def about(obj: Any) -> str:
     """What a cause says that it is about: ``Service default/web``."""
     return f"{obj.kind} {key_of(obj)}"
+
+
+def the_same_of(others: Sequence[str]) -> tuple[str, ...]:
+    """The line of a story that names what is alike; none where nothing is."""
+    more = f" and {counted(len(others) - 3, 'other')}" if len(others) > 3 else ""
+    return (f"the same of {', '.join(others[:3])}{more}",) if others else ()

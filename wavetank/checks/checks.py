@@ -10,7 +10,7 @@ here. One budget holds for all of it.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from attrs import evolve, frozen
@@ -22,9 +22,11 @@ from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.claims import claim_causes, made_up_classes
 from wavetank.checks.conditions import USUAL, Conditions
 from wavetank.checks.days import Days, ordinary_days
-from wavetank.checks.deadline import deadline
+from wavetank.checks.deadline import at_most
+from wavetank.checks.needs import granted, made_up_pod_classes, need_causes
 from wavetank.checks.nodes import nodes_of, nodes_remark
 from wavetank.checks.outcomes import joined
+from wavetank.checks.parts import is_large, parts
 from wavetank.checks.placement import (
     RUN,
     answer_of,
@@ -34,21 +36,26 @@ from wavetank.checks.placement import (
 )
 from wavetank.checks.ports import port_causes
 from wavetank.checks.quotas import quota_causes
-from wavetank.checks.references import granted, reference_causes
+from wavetank.checks.references import reference_causes
 from wavetank.checks.requests import request_causes
 from wavetank.checks.rollouts import drain_causes, paused_causes, rollout_causes, slow_causes
 from wavetank.checks.selectors import selector_causes
+from wavetank.checks.showing import shown
+from wavetank.checks.small import as_created, pods_in
+from wavetank.checks.suspicions import suspicions
 from wavetank.checks.trials import trials
 from wavetank.checks.troubles import failing_images, trouble_causes
-from wavetank.checks.workloads import Workload, workloads
+from wavetank.checks.workloads import workloads
 from wavetank.counted import counted
 from wavetank.extensions import invariants_for
 from wavetank.hunts.budget import Budget as HuntBudget
 from wavetank.hunts.hunt import HuntResult, Progress, hunt
 from wavetank.invariants.feasibility import Infeasible, Undecided
+from wavetank.invariants.invariant import Kind
 from wavetank.manifests import Manifests, read_manifests
 from wavetank.manifests.changes import other_versions
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.runs.failure import watched
 from wavetank.worlds import MANIFESTS, layer_named
 
 CHECKS: tuple[Callable[[Manifests], Iterator[Cause]], ...] = (
@@ -56,6 +63,7 @@ CHECKS: tuple[Callable[[Manifests], Iterator[Cause]], ...] = (
     budget_causes,
     quota_causes,
     reference_causes,
+    need_causes,
     port_causes,
     claim_causes,
     selector_causes,
@@ -71,13 +79,19 @@ FINDINGS_MAX = 5
 PLACING_S = 20.0
 """Seconds for what needs no run, at most; less where the budget is less."""
 
-DAYS_SHARE = 0.4
-"""Of the time that is left, how much ordinary days may take; the hunt has the rest."""
+SHOWING_SHARE = 0.4
+DAYS_SHARE = 0.75
+REQUESTS_SHARE = 0.6
+"""Of the time that is left when it is their turn, how much experiments may take, ordinary days, and
+rollouts while clients ask; the hunt has the rest."""
 
-REQUESTS_SHARE = 0.2
-"""Of what is left then, how much may go into rollouts while clients ask."""
+SHOWN_MAX = 3
+"""Findings of one name that get a run of their own."""
 
-GRACE_S = 1.0
+SECONDS_A_POD = 0.5
+"""With so much time for each pod a large cluster is put up as a whole all the same."""
+
+GRACE_S = 0.3
 """Seconds that a run may go on when the budget is spent, before it is broken off."""
 
 PODS_MAX = 3_000
@@ -91,14 +105,15 @@ NOT_CREATED = ("Node", "ReplicaSet", "Pod", "ControllerRevision", "EndpointSlice
 def config_of(manifests: Manifests) -> tuple[KubeConfig, bool]:
     """A ``kube`` world of what was read, and whether its nodes had to be made up."""
     nodes = nodes_of(manifests)
-    scaled = {about(each.template_of): each for each in workloads(manifests) if each.scaled_by}
+    scaled = {about(each.template_of): each.as_scaled for each in workloads(manifests)}
     objects: tuple[Any, ...] = tuple(
-        _scaled(obj, scaled.get(about(obj)))
+        as_created(scaled.get(about(obj), obj))
         for obj in manifests.objects
         if obj.kind not in NOT_CREATED
+        and (obj.kind, obj.metadata.name) != ("ServiceAccount", "default")
     )
     bare = tuple(
-        evolve(obj, spec=evolve(obj.spec, node_name="")) if obj.kind == "Pod" else obj
+        as_created(obj)
         for kind in ("ReplicaSet", "Pod")
         for obj in manifests.of_kind(kind)
         if not obj.metadata.owner_references
@@ -115,20 +130,13 @@ def config_of(manifests: Manifests) -> tuple[KubeConfig, bool]:
     bad = tuple(f"{image}-bad" for image in images)
     config = KubeConfig(
         nodes=nodes,
-        objects=(*objects, *bare, *made_up_classes(manifests)),
+        objects=(*made_up_pod_classes(manifests), *objects, *bare, *made_up_classes(manifests)),
         edits=tuple(other_versions(manifests.objects)),
         images=(*new, *bad, *images),
         bad_images=(*bad, *sorted(failing_images(manifests))),
-        granted=granted(manifests),
+        granted=granted(manifests.objects),
     )
     return config, not manifests.of_kind("Node")
-
-
-def _scaled(obj: Any, workload: Workload | None) -> Any:
-    """The object with as many replicas as its autoscaler lets it have at least."""
-    if workload is None:
-        return obj
-    return evolve(obj, spec=evolve(obj.spec, replicas=workload.replicas))
 
 
 @frozen
@@ -272,50 +280,90 @@ def check(
     manifests = read_manifests(paths)
     config, made_up = config_of(manifests)
     config = conditions.of(config)
-    causes = tuple(static_causes(manifests, config, ends))
+
+    def share(part: float) -> float | None:
+        return None if limit.seconds is None else max(ends - time.monotonic(), 0.1) * part
+
+    causes = list(static_causes(manifests, config, ends))
     not_hunted = why_not_run(manifests)
-    days = Days()
+    days, result = Days(), HuntResult(MANIFESTS, seed, limit, None, 0, 0, 0.0, ())
+    with at_most(share(SHOWING_SHARE)) as suspecting, watched():
+        causes += _confirmed(suspicions(manifests), config)
+    with at_most(share(SHOWING_SHARE)), watched():
+        _show(causes, config)
     if not not_hunted:
-        left = None if limit.seconds is None else max(ends - time.monotonic(), 0.1)
-        left = None if left is None else left * DAYS_SHARE
-        days = ordinary_days(config, left, on_progress, trials(manifests, config))
-        causes = tuple(judged(joined(causes, days.outcomes), manifests))
-        if days.is_at_rest:
-            left = None if limit.seconds is None else max(ends - time.monotonic(), 0.1)
-            seconds = None if left is None else left * REQUESTS_SHARE
-            causes = (*causes, *request_causes(manifests, config.nodes, seconds))
-    layer = layer_named(MANIFESTS)
-    left = None if limit.seconds is None else max(ends - time.monotonic(), 0.1)
-    result = HuntResult(MANIFESTS, seed, limit, None, 0, 0, 0.0, ())
-    if not not_hunted:
-        with deadline(None if left is None else left + GRACE_S) as end:
-            result = hunt(
-                layer,
-                config,
-                invariants_for(layer),
-                budget=evolve(limit, seconds=left),
-                seed=seed,
-                findings_max=FINDINGS_MAX,
-                on_progress=on_progress,
-            )
-        if end.passed:
-            result = evolve(result, interrupted=False)
-            if not result.episodes:
-                not_hunted = (
-                    f"the time was up before a single run of this cluster was over: {limit}"
-                )
+        some = parts(manifests, config) if is_large(config) else ()
+        has_time = (limit.seconds or 0) >= SECONDS_A_POD * pods_in(config)
+        alone = trials(manifests, config)
+        days = ordinary_days(
+            config, share(DAYS_SHARE), on_progress, alone, () if has_time else some
+        )
+        causes = list(judged(joined(causes, days.outcomes), manifests))
+        with at_most(share(REQUESTS_SHARE)) as asking, watched():
+            causes += request_causes(manifests, config) if days.is_at_rest else ()
+        if suspecting.passed or asking.passed or not days.is_whole:
+            causes.append(_out_of_time(limit))
+        left = evolve(limit, seconds=share(1))
+        result = _hunted(config, left, seed, on_progress) or result
+        if not result.episodes and not result.interrupted:
+            not_hunted = f"the time was up before a single run of this cluster was over: {limit}"
     traces = tuple(evolve(trace, manifests=tuple(paths)) for trace in result.traces)
     return Checked(
         tuple(paths),
         manifests,
         config,
         made_up,
-        causes,
+        tuple(causes),
         evolve(result, budget=limit, traces=traces),
         unseen_workloads(manifests, RUN),
         not_hunted,
         days,
     )
+
+
+def _confirmed(suspected: Iterable[Cause], config: KubeConfig) -> Iterator[Cause]:
+    """Those that a run shows."""
+    tried = (shown(cause, config) for cause in suspected)
+    return (cause for cause in tried if cause.shown is not None)
+
+
+def _show(causes: list[Cause], config: KubeConfig) -> None:
+    """Give the first causes of each name their runs, in place: the time may be up after any."""
+    places: dict[tuple[str, Weight], list[int]] = {}
+    for place, cause in enumerate(causes):
+        places.setdefault((cause.name, cause.weight), []).append(place)
+    for nth in range(SHOWN_MAX):
+        for place in (alike[nth] for alike in places.values() if nth < len(alike)):
+            causes[place] = shown(causes[place], config)
+
+
+def _out_of_time(limit: HuntBudget) -> Cause:
+    said = f"the time was up before every rollout and drain had had its run: {limit}"
+    return Cause("not everything was tried", (said,), "a larger --budget", Weight.UNDECIDED)
+
+
+def _hunted(
+    config: KubeConfig, budget: HuntBudget, seed: int, on_progress: Callable[[Progress], None]
+) -> HuntResult | None:
+    """The hunt, None where the time is up before it has begun.
+
+    A large cluster is not waited for to come to rest: once would take all the time there is.
+    """
+    layer, result = layer_named(MANIFESTS), None
+    asked = invariants_for(layer)
+    if is_large(config):
+        asked = tuple(each for each in asked if each.kind is not Kind.EVENTUALLY)
+    with at_most(None if budget.seconds is None else budget.seconds + GRACE_S) as end:
+        result = hunt(
+            layer,
+            config,
+            asked,
+            budget=budget,
+            seed=seed,
+            findings_max=FINDINGS_MAX,
+            on_progress=on_progress,
+        )
+    return evolve(result, interrupted=False) if result is not None and end.passed else result
 
 
 def judged(causes: Iterator[Cause], manifests: Manifests) -> Iterator[Cause]:

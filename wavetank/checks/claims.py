@@ -2,16 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from wavetank.checks.causes import Cause, Weight, about
-from wavetank.checks.workloads import Workload, workloads
+from wavetank.checks.experiment import Experiment, doing, rollout_of
+from wavetank.checks.workloads import Workload, with_at_most, workloads
+from wavetank.invariants.operations.purposes import a_claim_gets_a_volume, what_is_asked_for_runs
 from wavetank.manifests import Manifests
 from wavetank.model.api.claims import CLASS, DEFAULT_CLASS, class_name
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import (
+    PersistentVolumeClaim,
+    PersistentVolumeClaimSpec,
+    StorageClass,
+)
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.users import Cordon
 from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
 
 ON_ONE_NODE = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
 """Access modes that tie all pods of a claim to one node."""
@@ -21,6 +31,13 @@ NOBODY = "kubernetes.io/no-provisioner"
 
 MADE_UP = "disks.example.com"
 """The provisioner of classes that are not among the manifests."""
+
+
+ANY_CLASS = StorageClass(
+    ObjectMeta("default-of-the-cluster", "", annotations=FrozenMap({DEFAULT_CLASS: "true"})),
+    MADE_UP,
+)
+"""The class of claims that name none."""
 
 
 def made_up_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
@@ -42,10 +59,7 @@ def made_up_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
     named = sorted(name for name in wanted if name and name not in there)
     made = [StorageClass(ObjectMeta(name, ""), MADE_UP) for name in named]
     if None in wanted and not has_default:
-        notes = FrozenMap({DEFAULT_CLASS: "true"})
-        made.append(
-            StorageClass(ObjectMeta("default-of-the-cluster", "", annotations=notes), MADE_UP)
-        )
+        made.append(ANY_CLASS)
     return tuple(made)
 
 
@@ -59,6 +73,14 @@ def claim_causes(manifests: Manifests) -> Iterator[Cause]:
                 (f"{about(claim)}: {why}; pods that use it do not start",),
                 "name a StorageClass that makes volumes, or add a PersistentVolume that fits",
                 about=about(claim),
+                experiment=Experiment(
+                    a_claim_gets_a_volume,
+                    (
+                        *manifests.of_kind("StorageClass"),
+                        *manifests.of_kind("PersistentVolume"),
+                        claim,
+                    ),
+                ),
             )
     yield from _rollouts(manifests)
 
@@ -90,7 +112,7 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
 def _rollouts(manifests: Manifests) -> Iterator[Cause]:
     """Rollouts in which the new pod waits for the volume of the old one, which may not go."""
     single = {
-        (claim.metadata.namespace, claim.metadata.name)
+        (claim.metadata.namespace, claim.metadata.name): claim
         for claim in manifests.of_kind("PersistentVolumeClaim")
         if (modes := claim.spec.rest.get("accessModes")) and set(modes) <= ON_ONE_NODE
     }
@@ -114,7 +136,30 @@ def _rollouts(manifests: Manifests) -> Iterator[Cause]:
                 "strategy Recreate, or a StatefulSet with a claim for each pod",
                 Weight.WARNING,
                 about=about(workload.template_of),
+                experiment=_rolled_out_with(
+                    workload, [single[workload.namespace, each] for each in names]
+                ),
             )
+
+
+def _rolled_out_with(workload: Workload, claims: Sequence[PersistentVolumeClaim]) -> Experiment:
+    """One pod has its volumes, and the next one comes to another node."""
+
+    def elsewhere(plane: ControlPlane) -> list[Action]:
+        return [Cordon(pod.spec.node_name) for pod in plane.objects(Pod.kind)]
+
+    fresh = [
+        PersistentVolumeClaim(
+            ObjectMeta(each.metadata.name, each.metadata.namespace),
+            PersistentVolumeClaimSpec(
+                each.spec.resources, ANY_CLASS.metadata.name, each.spec.rest.discard("volumeName")
+            ),
+        )
+        for each in claims
+    ]
+    owner = with_at_most(workload.template_of, 1)
+    steps = (elsewhere, doing(rollout_of(owner)))
+    return Experiment(what_is_asked_for_runs, (ANY_CLASS, *fresh, owner), steps, "not attached")
 
 
 def _claims(workload: Workload) -> Iterator[str]:

@@ -8,19 +8,27 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Sequence
 from typing import Any
 
 from attrs import define, evolve, field, frozen
 
-from wavetank.checks.deadline import deadline
+from wavetank.checks.causes import about
+from wavetank.checks.deadline import at_most
+from wavetank.checks.parts import Part
 from wavetank.checks.plans import NODES_MAX, Kind, Plan, plans
+from wavetank.checks.stories import happened
 from wavetank.checks.trials import Trial
+from wavetank.checks.workloads import pod_of
 from wavetank.counted import counted
 from wavetank.extensions import invariants_for
 from wavetank.hunts.hunt import Progress
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.operations.days import LACKS_PODS
+from wavetank.invariants.operations.purposes import is_asked_alone
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.kubectl import kind_and_key
@@ -33,15 +41,11 @@ from wavetank.runs.shrink import shrink
 from wavetank.traces.trace import Trace
 from wavetank.worlds import ORDINARY_DAYS, layer_named
 
-DAYS_MAX = 200
-"""Things tried at most: what is not tried of a large cluster is said."""
-
 WARM_UP_MAX = 20
 """Fair rounds after which a cluster that has not come to rest is taken as it is."""
 
-SHRINKS_MAX = 400
+SHRINKS_MAX = 40
 """Runs in which to look for a shorter story of one outcome."""
-
 
 OF_ONE_DRAIN = ("a_drain_ends", "a_workload_has_its_pods")
 """What is found with one drain; with two it may only be that they take too much room."""
@@ -53,13 +57,17 @@ class Outcome:
 
     ``plan``: what. ``about``: kind and key of the object that it concerns, as in ``Service
     default/web``. ``trace``: the run that shows it. ``owner``: the workload that is rolled out, as
-    it was at rest; None where none is.
+    it was at rest; None where none is. ``evidence``: what the trace says of this object.
+    ``happened``: the run in a few lines. ``others``: what is alike, and was not tried by itself.
     """
 
     plan: Plan
     about: str
     trace: Trace
+    evidence: tuple[str, ...]
+    happened: tuple[str, ...]
     owner: Any = None
+    others: tuple[str, ...] = ()
 
     @property
     def invariant(self) -> str:
@@ -73,13 +81,16 @@ class Days:
 
     ``outcomes``: what somebody will not like. ``tried``: one thing a run; ``possible``: how many
     such things there are. ``is_at_rest``: whether the cluster could be put up before the time was
-    up.
+    up. ``is_whole``: whether there was time for all. ``parts``: in how many a large cluster was
+    tried, 0 for one that was put up as a whole.
     """
 
     outcomes: tuple[Outcome, ...] = ()
     tried: tuple[Plan, ...] = ()
     possible: int = 0
     is_at_rest: bool = False
+    is_whole: bool = True
+    parts: int = 0
 
     def __str__(self) -> str:
         """``1 rollout and 3 drains``, and of how many where not all were tried."""
@@ -94,20 +105,103 @@ class Days:
 class _Day:
     """A day in the making: what was found, by what was done, what was broken and of what."""
 
+    on_progress: Callable[[Progress], None]
+    layer: Layer[Any] = field(factory=lambda: layer_named(ORDINARY_DAYS))
     outcomes: dict[tuple[Kind, str, str], Outcome] = field(factory=dict)
     tried: list[Plan] = field(factory=list)
+    possible: int = 0
+    is_at_rest: bool = False
+    began: float = field(factory=time.monotonic)
 
-    def add(self, found: Outcome) -> None:
-        """Keep the first of its kind, and nothing that is so anyhow: at rest, or with one drain."""
-        kind, what = found.plan.kind, found.invariant
-        one_suffices = what in OF_ONE_DRAIN or (Kind.DRAIN, what, found.about) in self.outcomes
-        if (kind is Kind.DRAINS and one_suffices) or (
-            kind is Kind.FAILING and what != "a_drain_ends"
-        ):
+    def of_cluster(self, config: KubeConfig, part: Part | None = None) -> None:
+        """Put it up, and try all that is worth it.
+
+        What never comes up is told and taken out, so that it hides nothing of the others. Where a
+        user's own controller throws or hangs nothing is tried: the hunt tells that.
+        """
+        config = evolve(config, warm_up=0, wishes=NODES_MAX, rare_wishes=True)
+        checker = ordinary_checker(self.layer)
+        while True:
+            run = Run(self.layer, config, checker)
+            if not run.settle():
+                break
+            if run.findings[0].invariant in OF_EVERY_WORLD:
+                return
+            self._keep(Plan(Kind.REST), run, part)
+            stuck = _by_object(run.findings[0].evidence)
+            rest = tuple(obj for obj in config.objects if about(obj) not in stuck)
+            if len(rest) == len(config.objects):
+                break
+            config = evolve(config, objects=_without_budgets_of(rest, config, stuck))
+        rounds = WARM_UP_MAX if run.calm is None or run.findings else run.calm.rounds
+        base = Run(self.layer, evolve(config, warm_up=rounds), checker)
+        self.is_at_rest = True
+        asked = tuple(plans(base.world))
+        self.possible += len(asked)
+        for plan in asked:
+            self.of_plan(base, plan, part)
+
+    def of_plan(self, base: Run[Any], plan: Plan, small: Part | Trial | None) -> None:
+        """Try one thing; again without what has broken, for that ends a run and may hide more."""
+        while True:
+            run = Run.resume(base)
+            if not run.follow(plan.actions):
+                run.settle()
+            if not run.findings or run.findings[0].invariant in OF_EVERY_WORLD:
+                break
+            self._keep(plan, run, small, _rolled_out(base.world, plan))
+            if run.calm is not None or isinstance(small, Trial) or plan.kind is Kind.DRAINS:
+                break
+            left = [inv for inv in base.checker.invariants if inv is not run.findings[0].invariant]
+            base = Run(self.layer, base.config, Checker.of(self.layer, left))
+        self.tried.append(plan)
+        doing = f"trying what people do, {len(self.tried):,} of {self.possible:,}"
+        self.on_progress(Progress(len(self.tried), 0, time.monotonic() - self.began, doing))
+
+    def _keep(
+        self, plan: Plan, run: Run[Any], small: Part | Trial | None, owner: Any = None
+    ) -> None:
+        what, found = run.findings[0].invariant.name, _by_object(run.findings[0].evidence)
+        new = [name for name in found if self._is_new(plan.kind, what, name)]
+        is_of_room = what in OF_ONE_DRAIN and plan.kind is not Kind.FAILING
+        if not new or (small is not None and is_of_room):
             return
-        if (Kind.REST, found.invariant, found.about) not in self.outcomes:
-            key = (found.plan.kind, found.invariant, found.about)
-            self.outcomes.setdefault(key, found)
+        run = _shortest(run)
+        trace, others = trace_of(run, None, "ordinary day", None), small.others if small else ()
+        for name in new:
+            its = Run.resume(run)
+            evidence = _by_object(trace.evidence)[name]
+            its.findings, its.calm = (evolve(run.findings[0], evidence=evidence),), run.calm
+            outcome = Outcome(plan, name, trace, evidence, happened(its), owner, others)
+            self.outcomes[plan.kind, what, name] = outcome
+
+    def _is_new(self, kind: Kind, what: str, name: str) -> bool:
+        """Only the first of its kind, and nothing that is so anyhow: at rest, or with one drain."""
+        if kind is Kind.DRAINS and (
+            what in OF_ONE_DRAIN or (Kind.DRAIN, what, name) in self.outcomes
+        ):
+            return False
+        if kind is Kind.FAILING and what != "a_drain_ends":
+            return False
+        return all((each, what, name) not in self.outcomes for each in (kind, Kind.REST))
+
+
+def _without_budgets_of(
+    objects: Sequence[Any], config: KubeConfig, gone: Container[str]
+) -> tuple[Any, ...]:
+    """A budget that counts on pods which were taken out would block drains for that alone."""
+    pods = [pod for obj in config.objects if about(obj) in gone and (pod := pod_of(obj))]
+    return tuple(
+        obj
+        for obj in objects
+        if not isinstance(obj, PodDisruptionBudget)
+        or not any(matches(obj.spec.selector, pod.metadata.labels) for pod in pods)
+    )
+
+
+def ordinary_checker(layer: Layer[Any]) -> Checker[Any]:
+    """Asks what is expected of any ordinary day."""
+    return Checker.of(layer, [inv for inv in invariants_for(layer) if not is_asked_alone(inv)])
 
 
 def ordinary_days(
@@ -115,76 +209,25 @@ def ordinary_days(
     seconds: float | None,
     on_progress: Callable[[Progress], None],
     alone: Iterable[Trial] = (),
+    parts: Sequence[Part] = (),
 ) -> Days:
     """Try them all, for so many seconds at most (None: without a limit).
 
-    ``alone``: what is tried in small clusters of their own, after all else.
+    ``alone``: what is tried in small clusters of their own. ``parts``: what is put up in place of
+    the whole, where that is too large.
     """
-    layer = layer_named(ORDINARY_DAYS)
-    checker = Checker.of(layer, invariants_for(layer))
-    alone = tuple(alone)[:DAYS_MAX]
-    day, possible = _Day(), 0
-    is_at_rest, began = False, time.monotonic()
-    with deadline(seconds) as end, watched():
-        try:
-            base, outcome = _at_rest(layer, config, checker)
-            if base is None:
-                return Days()
-            if outcome is not None:
-                day.add(outcome)
-            is_at_rest = True
-            asked = tuple(plans(base.world))
-            possible = len(asked) + len(alone)
-            tries = [(base, plan) for plan in asked[:DAYS_MAX]]
-            for base, plan in (*tries, *_small(layer, checker, alone)):
-                found = _try(base, plan)
-                if found is not None:
-                    day.add(found)
-                day.tried.append(plan)
-                doing = f"trying what people do, {len(day.tried):,} of {possible:,}"
-                on_progress(Progress(len(day.tried), 0, time.monotonic() - began, doing))
-        except KeyboardInterrupt:
-            if not end.passed:
-                raise
-    return Days(tuple(day.outcomes.values()), tuple(day.tried), possible, is_at_rest)
-
-
-def _small(
-    layer: Layer[Any], checker: Checker[Any], alone: Iterable[Trial]
-) -> Iterator[tuple[Run[Any], Plan]]:
-    for trial in alone:
-        yield Run(layer, evolve(trial.config, wishes=1), checker), trial.plan
-
-
-def _at_rest(
-    layer: Layer[Any], config: KubeConfig, checker: Checker[Any]
-) -> tuple[Run[Any] | None, Outcome | None]:
-    """The cluster after it was put up, and what is missing then, if anything.
-
-    None for one that cannot be: a user's own controller throws or hangs. The hunt tells that.
-    """
-    config = evolve(config, warm_up=0, wishes=NODES_MAX, rare_wishes=True)
-    run = Run(layer, config, checker)
-    run.settle()
-    if run.findings and run.findings[0].invariant in OF_EVERY_WORLD:
-        return None, None
-    rounds = WARM_UP_MAX if run.calm is None else run.calm.rounds
-    if run.findings:
-        rounds = min(rounds, WARM_UP_MAX)
-    outcome = _outcome(Plan(Kind.REST), run) if run.findings else None
-    return Run(layer, evolve(run.config, warm_up=rounds), checker), outcome
-
-
-def _try(base: Run[Any], plan: Plan) -> Outcome | None:
-    run = Run.resume(base)
-    for action in plan.actions:
-        if not run.findings and not run.try_step(action):
-            return None
-    if not run.findings:
-        run.settle()
-    if not run.findings or run.findings[0].invariant in OF_EVERY_WORLD:
-        return None
-    return evolve(_outcome(plan, run), owner=_rolled_out(base.world, plan))
+    day = _Day(on_progress)
+    with at_most(seconds) as end, watched():
+        for part in parts:
+            day.of_cluster(part.config, part)
+        if not parts:
+            day.of_cluster(config)
+        for trial in alone if day.is_at_rest else ():
+            day.possible += 1
+            base = Run(day.layer, evolve(trial.config, wishes=1), ordinary_checker(day.layer))
+            day.of_plan(base, trial.plan, trial)
+    found = tuple(day.outcomes.values())
+    return Days(found, tuple(day.tried), day.possible, day.is_at_rest, not end.passed, len(parts))
 
 
 def _rolled_out(plane: ControlPlane, plan: Plan) -> Any:
@@ -196,17 +239,24 @@ def _rolled_out(plane: ControlPlane, plan: Plan) -> Any:
     return next(owner for owner in plane.objects(kind) if key_of(owner) == key)
 
 
-def _outcome(plan: Plan, run: Run[Any]) -> Outcome:
-    """The outcome with the shortest run that shows it."""
+def _shortest(run: Run[Any]) -> Run[Any]:
+    """A run that shows the same of the same object, in fewer steps if there is one."""
+    if run.calm is not None:
+        return run
     left = iter(range(SHRINKS_MAX))
-    trace = trace_of(run, None, "ordinary day", None)
-    if run.calm is None:
-        best = shrink(run, enough=lambda: next(left, None) is None).run
-        shorter = trace_of(best, None, "ordinary day", None)
-        if _about(shorter) == _about(trace):  # else it tells of another object, and of another plan
-            trace = shorter
-    return Outcome(plan, _about(trace), trace)
+    shrunk = shrink(run, enough=lambda: next(left, None) is None)
+    if shrunk.interrupted:
+        raise KeyboardInterrupt
+    is_same = shrunk.run.findings[0].evidence[0] == run.findings[0].evidence[0]
+    return shrunk.run if is_same else run
 
 
-def _about(trace: Trace) -> str:
-    return " ".join(trace.evidence[0].split()[:2])
+def _by_object(evidence: Sequence[str]) -> dict[str, tuple[str, ...]]:
+    """The sentences, by kind and key of what they are about."""
+    found: dict[str, tuple[str, ...]] = {}
+    name = ""
+    for line in evidence:
+        if not name or line.endswith(LACKS_PODS):
+            name = " ".join(line.split()[:2])
+        found[name] = (*found.get(name, ()), line)
+    return found

@@ -49,3 +49,15 @@ def deadline(seconds: float | None) -> Iterator[Deadline]:
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
         signal.signal(signal.SIGALRM, signal.SIG_DFL)
+
+
+@contextmanager
+def at_most(seconds: float | None) -> Iterator[Deadline]:
+    """Leave the block after so many seconds, and go on behind it."""
+    end = Deadline()
+    try:
+        with deadline(seconds) as end:
+            yield end
+    except KeyboardInterrupt:
+        if not end.passed:
+            raise

@@ -50,7 +50,7 @@ def all_found(checked: Checked) -> Iterator[Found]:
 
 
 def _of_cause(cause: Cause, place: Place | None) -> Found:
-    lines = (*cause.story, f"try: {cause.suggestion}")
+    lines = (*cause.story, f"try: {cause.suggestion}", *cause.happened)
     return Found(cause.name, lines, cause.weight, place)
 
 

@@ -7,7 +7,7 @@ stands under the one outcome that it is mostly meant to prevent; that is called 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 KUBE_LINTER, KUBE_SCORE, POLARIS = "kube-linter", "kube-score", "polaris"
 
@@ -120,3 +120,22 @@ def linted_as(cause: str) -> tuple[str, ...]:
     return tuple(
         f"{tool}/{check}" for tool, names in SHOWN.get(name, {}).items() for check in names
     )
+
+
+CONFIRMED, HARMLESS, OPEN = "confirmed", "no harm in what was explored", "not explored"
+
+
+def verdicts(causes: Iterable[str], *, is_whole: bool) -> dict[str, str]:
+    """What has come of each check that speaks of an outcome, given the names of the causes found.
+
+    ``is_whole``: whether everything was run; else nothing is called harmless.
+    """
+    found = {
+        f"{tool}/{check}": HARMLESS if is_whole else OPEN
+        for checks in (*SHOWN.values(), NO_HARM)
+        for tool, names in checks.items()
+        for check in names
+    }
+    for cause in causes:
+        found |= dict.fromkeys(linted_as(cause), f"{CONFIRMED}: {cause}")
+    return dict(sorted(found.items()))

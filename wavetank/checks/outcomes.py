@@ -11,8 +11,9 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.checks.causes import Cause, Weight
+from wavetank.checks.causes import Cause, Weight, the_same_of
 from wavetank.checks.days import Outcome
+from wavetank.checks.needs import NO_KEY
 from wavetank.checks.plans import Kind
 from wavetank.checks.troubles import DO_NOT_RUN
 from wavetank.model.api.daemon_set import DaemonSet
@@ -34,6 +35,8 @@ class _Words:
 
 
 BLOCKED = "a budget blocks every drain"
+NEVER_READY = "pods never become ready"
+CHURN = "pods are replaced without end"
 ALL_AT_ONCE = "a rollout takes all pods at once"
 
 WORDS: dict[tuple[Kind, str], _Words] = {
@@ -49,7 +52,7 @@ WORDS: dict[tuple[Kind, str], _Words] = {
         BLOCKED, "let the budget allow one disruption: maxUnavailable 1"
     ),
     (Kind.REST, "a_workload_has_its_pods"): _Words(
-        "pods never become ready", "see in the run what they wait for", about_nodes=True
+        NEVER_READY, "see in the run what they wait for", about_nodes=True
     ),
     (Kind.ROLLOUT, "a_workload_has_its_pods"): _Words(
         "a rollout never completes",
@@ -89,6 +92,23 @@ WORDS: dict[tuple[Kind, str], _Words] = {
         "kubernetes.io/hostname",
         Weight.WARNING,
     ),
+    (Kind.SCALE, "a_service_keeps_a_ready_pod"): _Words(
+        "a scale-down is an outage",
+        "let the Service select all pods of its workload, or delete it with its pod",
+        Weight.WARNING,
+    ),
+    (Kind.PEAK, "a_workload_has_its_pods"): _Words(
+        "an autoscaler asks for more than there is room for",
+        "add nodes or raise the quota, unless that happens by itself; or lower maxReplicas",
+        Weight.WARNING,
+        about_nodes=True,
+    ),
+    (Kind.NODE, "a_workload_has_its_pods"): _Words(
+        "the loss of a node leaves pods without a place",
+        "keep so much room on the other nodes, or relax what ties the pods to this one",
+        Weight.WARNING,
+        about_nodes=True,
+    ),
     (Kind.APPLY, "an_apply_takes_no_pod_away"): _Words(
         "an autoscaler fights the manifest",
         "leave replicas out of the manifest: the autoscaler decides",
@@ -118,21 +138,49 @@ WAITS_FOR_OTHERS = _Words(
 def joined(causes: Sequence[Cause], outcomes: Sequence[Outcome]) -> Iterator[Cause]:
     """All causes, each with the run that shows it, if any; then what only a run has shown."""
     left = {(_words(outcome).name, outcome.about): outcome for outcome in outcomes}
-    has_no_room = any(cause.name.startswith((NO_ROOM, REFUSED)) for cause in causes)
+    stuck = {each.about: each for each in outcomes if _words(each).name == NEVER_READY}
     for cause in causes:
         outcome = left.pop((cause.name, cause.about), None)
-        yield cause if outcome is None else evolve(cause, shown=outcome.trace)
-    blocked = {cause.about for cause in causes if cause.name == BLOCKED}
-    fails = any(cause.name == DO_NOT_RUN for cause in causes)
+        if cause.name.startswith(NO_ROOM):
+            said = " ".join(cause.story).replace(",", " ") + " "
+            its = (
+                each for name, each in stuck.items() if f"{name.replace(' default/', ' ')} " in said
+            )
+            outcome = next(its, None)
+        if outcome is None or cause.shown is not None:
+            yield cause
+        else:
+            yield evolve(cause, shown=outcome.trace, happened=outcome.happened)
     for outcome in left.values():
-        if outcome.plan.kind is Kind.FAILING and outcome.about in blocked:
-            continue
-        is_known = has_no_room or (fails and outcome.plan.kind is Kind.REST)
-        if not (is_known and outcome.invariant == "a_workload_has_its_pods"):
+        if not any(_explains(cause, outcome) for cause in causes):
             yield _cause_of(outcome)
 
 
+def _explains(cause: Cause, outcome: Outcome) -> bool:
+    """Whether the outcome is only what comes of something that is told already."""
+    kind, is_same = outcome.plan.kind, cause.about == outcome.about
+    if outcome.invariant == "a_drain_ends":
+        is_twice = cause.name == "two budgets select one pod"
+        return is_twice or (is_same and cause.name == BLOCKED)
+    if outcome.invariant == "a_service_keeps_a_ready_pod":
+        return is_same and kind in (Kind.ZONE, Kind.DRAINS) and cause.name == "a drain is an outage"
+    if outcome.invariant != "a_workload_has_its_pods":
+        return False
+    if kind is Kind.REST and (cause.name == DO_NOT_RUN or (is_same and cause.name == NO_KEY)):
+        return True
+    if kind is Kind.ROLLOUT and is_same and cause.name == "a rollout waits for a volume":
+        return True
+    return cause.name.startswith((NO_ROOM, REFUSED))
+
+
 def _words(outcome: Outcome) -> _Words:
+    if outcome.invariant == "pods_are_not_replaced_without_end":
+        return _Words(
+            CHURN,
+            "leave nodeName out, so that the scheduler keeps them off a node that cannot have them",
+            Weight.WRONG if outcome.plan.kind in (Kind.REST, Kind.ROLLOUT) else Weight.WARNING,
+            about_nodes=True,
+        )
     words = WORDS.get((outcome.plan.kind, outcome.invariant), _in_its_own(outcome.invariant))
     return _as_it_is_rolled_out(outcome.owner, words) if words.name == ALL_AT_ONCE else words
 
@@ -161,15 +209,17 @@ def _as_it_is_rolled_out(owner: Any, words: _Words) -> _Words:
 def _cause_of(outcome: Outcome) -> Cause:
     waits = outcome.plan.kind is Kind.DRAIN and outcome.invariant == "a_drain_ends"
     words = WAITS_FOR_OTHERS if waits else _words(outcome)
-    first = outcome.trace.evidence[0]
+    first = outcome.evidence[0]
     said = outcome.plan.sentence()
     when = f" when {said}" if said else ""
     return Cause(
         words.name,
-        (f"{first}{when}", *outcome.trace.evidence[1:]),
+        (f"{first}{when}", *outcome.evidence[1:], *the_same_of(outcome.others)),
         words.suggestion,
         words.weight,
-        about_nodes=words.about_nodes,
+        about_nodes=words.about_nodes
+        and not any(line.startswith("ResourceQuota") for line in outcome.evidence),
         about=outcome.about,
         shown=outcome.trace,
+        happened=outcome.happened,
     )

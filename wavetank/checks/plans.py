@@ -9,16 +9,19 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.checks.causes import about
+from wavetank.checks.experiment import rollout_of
+from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import Service
+from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.kubectl import WORKLOADS
 from wavetank.model.cluster.rare_wishes import SwitchOff
-from wavetank.model.cluster.users import Drain, RollOut
+from wavetank.model.cluster.users import Drain, Scale
 from wavetank.model.sorts import NodeName
 from wavetank.model.world import Action
 
@@ -26,6 +29,10 @@ ZONE = "topology.kubernetes.io/zone"
 
 NODES_MAX = 40
 """So many nodes at most are taken away in one run."""
+
+
+PEAK_MOST = 30
+"""Pods of one workload at a peak of load, however many its autoscaler allows."""
 
 
 class Kind(Enum):
@@ -37,6 +44,8 @@ class Kind(Enum):
     DRAINS = "drain of two nodes at once", "drains of two nodes at once"
     ZONE = "loss of a zone", "losses of a zone"
     NODE = "loss of a node", "losses of a node"
+    SCALE = "scale-down", "scale-downs"
+    PEAK = "peak of load", "peaks of load"
     APPLY = "manifest applied again", "manifests applied again"
     FAILING = "drain of pods that fail", "drains of pods that fail"
     RUN = "run that hangs", "runs that hang"
@@ -62,6 +71,7 @@ def plans(plane: ControlPlane) -> Iterator[Plan]:
     yield from _rollouts(plane)
     yield from _zones(plane, on)
     yield from _of_services(plane)
+    yield from _scalings(plane)
 
 
 def _pods_by_node(plane: ControlPlane) -> dict[NodeName, tuple[str, ...]]:
@@ -86,9 +96,27 @@ def _drains(on: dict[NodeName, tuple[str, ...]]) -> Iterator[Plan]:
 def _rollouts(plane: ControlPlane) -> Iterator[Plan]:
     for kind in WORKLOADS:
         for owner in plane.objects(kind.kind):
-            image = owner.spec.template.spec.containers[0].image
-            name = key_of(owner) if kind is Deployment else about(owner)
-            yield Plan(Kind.ROLLOUT, (RollOut(name, f"{image}-next"),))
+            yield Plan(Kind.ROLLOUT, (rollout_of(owner),))
+
+
+def _scalings(plane: ControlPlane) -> Iterator[Plan]:
+    """All workloads get a pod less; each that has an autoscaler as many as that may ask for."""
+    most = {
+        f"{to.kind} {each.metadata.namespace}/{to.name}": each.spec.max_replicas
+        for each in plane.objects(HorizontalPodAutoscaler.kind)
+        for to in (each.spec.scale_target_ref,)
+    }
+    fewer = []
+    for owner in (*plane.objects(Deployment.kind), *plane.objects(StatefulSet.kind)):
+        name, replicas = rollout_of(owner).deployment, owner.spec.replicas
+        peak = min(most.get(about(owner), 0), PEAK_MOST)
+        if peak > replicas:
+            said = f"its autoscaler asks for {peak} pods"
+            yield Plan(Kind.PEAK, (Scale(name, peak),), said)
+        elif replicas > 1 and not peak:
+            fewer.append(Scale(name, replicas - 1))
+    if fewer:
+        yield Plan(Kind.SCALE, tuple(fewer[:NODES_MAX]), "each workload is scaled down by one pod")
 
 
 def _zones(plane: ControlPlane, on: dict[NodeName, tuple[str, ...]]) -> Iterator[Plan]:

@@ -6,11 +6,14 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from wavetank.checks.causes import Cause, about
+from wavetank.checks.experiment import WHOLE_MOST, Experiment, doing, rounds
 from wavetank.checks.workloads import Workload, workloads
 from wavetank.invariants.feasibility.problem import named, requests_of
+from wavetank.invariants.operations.purposes import pods_are_let_in
 from wavetank.manifests import Manifests
 from wavetank.model.api.pod import Container
 from wavetank.model.api.quantity import NotAQuantity, format_amount, parse_amount
+from wavetank.model.cluster.users import Apply
 
 
 def quota_causes(manifests: Manifests) -> Iterator[Cause]:
@@ -42,6 +45,7 @@ def quota_causes(manifests: Manifests) -> Iterator[Cause]:
                     ),
                     "raise the quota, or want less",
                     about=about(quota),
+                    experiment=_within(quota, *inside),
                 )
 
 
@@ -66,7 +70,16 @@ def _unsaid(quota: Any, inside: Sequence[Workload]) -> Iterator[Cause]:
                 ),
                 "let each container say it, or add a LimitRange with defaults",
                 about=about(workload.template_of),
+                experiment=_within(quota, workload),
             )
+
+
+def _within(quota: Any, *some: Workload) -> Experiment:
+    """The workloads are created where the quota is in force."""
+    owners = tuple(each.as_scaled for each in some)
+    steps = (doing(*(Apply(about(each)) for each in owners)), *rounds(8))
+    small = sum(each.replicas for each in some) <= WHOLE_MOST
+    return Experiment(pods_are_let_in, (quota,), steps * small, "quota", {"edits": owners})
 
 
 def _says(container: Container, name: str) -> bool:

@@ -8,60 +8,34 @@ then a rollout is an outage, which an ordinary day shows.
 
 from __future__ import annotations
 
-import time
 from collections.abc import Hashable, Iterator, Sequence
-from itertools import islice
 from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight, about
-from wavetank.checks.deadline import deadline
+from wavetank.checks.causes import Cause, Weight, about, the_same_of
+from wavetank.checks.days import ordinary_checker
+from wavetank.checks.experiment import next_of, rollout_of
 from wavetank.checks.rollouts import services_of
-from wavetank.checks.workloads import Workload, daemons, workloads
-from wavetank.counted import counted
-from wavetank.extensions import invariants_for
-from wavetank.invariants.checker import Checker
+from wavetank.checks.small import alone
+from wavetank.checks.stories import happened
+from wavetank.checks.workloads import Workload, daemons, with_at_most, workloads
 from wavetank.manifests import Manifests
-from wavetank.model.api.meta import key_of
-from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, PodSpec, Probe
 from wavetank.model.api.service import Service
 from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.users import RollOut
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.runs.failure import watched
 from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run
-from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
 
 ROLLED_OUT = ("Deployment", "StatefulSet", "DaemonSet")
 """Kinds that replace their pods one after the other."""
 
-NEEDED = (
-    "ConfigMap",
-    "Namespace",
-    "PersistentVolume",
-    "PersistentVolumeClaim",
-    "PriorityClass",
-    "RuntimeClass",
-    "Secret",
-    "ServiceAccount",
-    "StorageClass",
-)
-"""What pods may need to start, beside a node."""
-
 PODS_MOST = 3
 """Pods of a workload that is tried: one is asked, and others answer."""
-
-NODES_MOST = 8
-"""Nodes on which it is tried, those first that differ."""
-
-SORTS_MOST = 12
-"""Sorts of pods that are tried, where there is time."""
 
 WARM_UP = 8
 """Fair rounds until such a small cluster is at rest."""
@@ -79,30 +53,21 @@ PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
 NAME = "requests fail during a rollout"
 
 
-def request_causes(
-    manifests: Manifests, nodes: Sequence[Node], seconds: float | None
-) -> Iterator[Cause]:
-    """The workloads of which a rollout costs requests, for so many seconds at most, None: all."""
+def request_causes(manifests: Manifests, config: KubeConfig) -> Iterator[Cause]:
+    """The workloads of which a rollout costs requests.
+
+    Not those behind a headless Service: its clients choose their pod, and no node has rules for it.
+    """
     alike: dict[Hashable, list[tuple[Workload, tuple[Service, ...]]]] = {}
     for workload in (*workloads(manifests), *daemons(manifests)):
         serving = services_of(manifests, workload)
-        reached = tuple(each for each in serving if each.spec.ports)
+        reached = tuple(s for s in serving if s.spec.ports and s.spec.cluster_ip != "None")
         if workload.kind in ROLLED_OUT and reached:
             alike.setdefault(_manner(workload), []).append((workload, reached))
-    ends = time.monotonic() + (float("inf") if seconds is None else seconds)
-    for group in islice(alike.values(), SORTS_MOST):
-        left = None if seconds is None else ends - time.monotonic()
-        if left is not None and left <= 0:
-            return
-        trace = None
-        try:
-            with deadline(left) as end, watched():
-                trace = _tried(manifests, nodes, *group[0])
-        except KeyboardInterrupt:
-            if not end.passed:
-                raise
-        if trace is not None:
-            yield _cause(trace, [workload for workload, _ in group], group[0][1][0])
+    for group in alike.values():
+        run = _tried(config, *group[0])
+        if run is not None:
+            yield _cause(run, [workload for workload, _ in group], group[0][1][0])
 
 
 def _manner(workload: Workload) -> Hashable:
@@ -117,22 +82,15 @@ def _manner(workload: Workload) -> Hashable:
     return workload.kind, order, workload.replicas > 1, frozenset(containers), grace
 
 
-def _tried(
-    manifests: Manifests, nodes: Sequence[Node], workload: Workload, serving: Sequence[Service]
-) -> Trace | None:
+def _tried(whole: KubeConfig, workload: Workload, serving: Sequence[Service]) -> Run[Any] | None:
     """The run in which a request fails that would not if the pods got ready and stopped with care;
     None when there is none."""
-    owner = workload.template_of
-    if hasattr(owner.spec, "replicas"):
-        owner = evolve(owner, spec=evolve(owner.spec, replicas=min(workload.replicas, PODS_MOST)))
-    needed = tuple(each for each in manifests.objects if each.kind in NEEDED)
+    owner = with_at_most(workload.as_scaled, PODS_MOST)
     images = {each.image for each in owner.spec.template.spec.containers}
-    config = KubeConfig(
-        nodes=tuple(different_first(nodes))[:NODES_MOST],
-        objects=(*needed, *serving, owner),
+    config = evolve(
+        alone(whole, (*serving, owner)),
         warm_up=WARM_UP,
         wishes=1,
-        faults=FrozenMap(),
         behaviours=FrozenMap(dict.fromkeys((*images, *map(next_of, images)), USUAL)),
     )
     run = _rolled_out(config, owner)
@@ -141,18 +99,18 @@ def _tried(
     template = owner.spec.template
     template = evolve(template, spec=with_care(template.spec))
     careful = evolve(owner, spec=evolve(owner.spec, template=template))
-    if _loses_requests(_rolled_out(evolve(config, objects=(*needed, *serving, careful)), careful)):
+    if _loses_requests(
+        _rolled_out(evolve(config, objects=(*config.objects[:-1], careful)), careful)
+    ):
         return None
-    return trace_of(_without_idle_steps(run), None, "ordinary day", None)
+    return _without_idle_steps(run)
 
 
 def _rolled_out(config: KubeConfig, owner: Any) -> Run[Any]:
     """The workload gets another image, and the cluster comes to rest; or something is found."""
     layer = layer_named("traffic")
-    run = Run(layer, config, Checker.of(layer, invariants_for(layer)))
-    name = key_of(owner) if owner.kind == "Deployment" else about(owner)
-    image = owner.spec.template.spec.containers[0].image
-    if not run.findings and run.try_step(RollOut(name, next_of(image))):
+    run = Run(layer, config, ordinary_checker(layer))
+    if not run.findings and run.try_step(rollout_of(owner)):
         run.settle()
     return run
 
@@ -189,39 +147,24 @@ def _without_idle_steps(run: Run[Any]) -> Run[Any]:
     return again if again.findings else run
 
 
-def next_of(image: str) -> str:
-    """The image that it is rolled out to."""
-    return f"{image}-next"
-
-
-def different_first(nodes: Sequence[Node]) -> Iterator[Node]:
-    """One node of each sort, by what pods may ask of it, then the others."""
-    first: dict[Hashable, Node] = {}
-    for node in nodes:
-        labels: Any = {
-            key: value
-            for key, value in node.metadata.labels.items()
-            if key != "kubernetes.io/hostname"
-        }
-        sort = (FrozenMap(labels), node.spec.taints, node.status.allocatable)
-        first.setdefault(sort, node)
-    chosen = tuple(first.values())
-    yield from chosen
-    yield from (node for node in nodes if not any(node is each for each in chosen))
-
-
-def _cause(trace: Trace, alike: Sequence[Workload], service: Service) -> Cause:
+def _cause(run: Run[Any], alike: Sequence[Workload], service: Service) -> Cause:
     """In the words of the other findings."""
+    trace = trace_of(run, None, "ordinary day", None)
     why, suggestion = TOO_EARLY if "does not listen" in trace.evidence[1] else TOO_SOON
     story = [
         f"{alike[0].title}: while it is rolled out, some requests to Service "
         f"{service.metadata.name} fail, though other pods could answer: {why}",
     ]
-    others = [each.title for each in alike[1:]]
-    if others:
-        more = f" and {counted(len(others) - 3, 'other')}" if len(others) > 3 else ""
-        story.append(f"the same of {', '.join(others[:3])}{more}")
-    return Cause(NAME, tuple(story), suggestion, Weight.WARNING, about=about(service), shown=trace)
+    story += the_same_of([each.title for each in alike[1:]])
+    return Cause(
+        NAME,
+        tuple(story),
+        suggestion,
+        Weight.WARNING,
+        about=about(service),
+        shown=trace,
+        happened=happened(run),
+    )
 
 
 TOO_SOON = (

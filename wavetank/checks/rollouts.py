@@ -8,15 +8,18 @@ from collections.abc import Iterator, Sequence
 from attrs import evolve
 
 from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.experiment import Experiment, Step, doing, drain, rollout_of, rounds
 from wavetank.checks.placement import group_of
-from wavetank.checks.workloads import Workload, workloads
+from wavetank.checks.workloads import Workload, behind, workloads
 from wavetank.counted import counted
 from wavetank.invariants.feasibility import Feasible, Infeasible, Problem, Undecided, feasible
 from wavetank.invariants.kube.patience import is_waited_for
+from wavetank.invariants.operations.days import a_service_keeps_a_ready_pod
+from wavetank.invariants.operations.purposes import what_is_asked_for_runs
 from wavetank.manifests import Manifests
-from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import Service
 from wavetank.model.controllers.scaling import Strategy
+from wavetank.model.same import once
 
 
 def rollout_causes(manifests: Manifests, problem: Problem, ends: float) -> Iterator[Cause]:
@@ -84,12 +87,19 @@ def _no_room(workload: Workload, problem: Problem, ends: float) -> Iterator[Caus
             "set maxUnavailable to 1, or add a node that fits",
             about_nodes=True,
             about=about(workload.template_of),
+            experiment=Experiment(
+                what_is_asked_for_runs,
+                (workload.as_scaled,),
+                (doing(rollout_of(workload.template_of)),),
+                "without a node",
+                whole=True,
+            ),
         )
 
 
 def _all_at_once(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
     """All pods may be unavailable, and a Service sends requests to them."""
-    serving = services_of(manifests, workload)
+    serving = _served_alone(manifests, workload)
     if serving:
         unavailable = workload.template_of.spec.strategy.max_unavailable
         yield Cause(
@@ -101,27 +111,45 @@ def _all_at_once(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
                 "meanwhile",
             ),
             "set maxUnavailable to fewer pods than there are",
+            Weight.WRONG if workload.replicas > 1 else Weight.WARNING,
             about=about(serving[0]),
+            experiment=_outage(workload, serving[0], doing(rollout_of(workload.template_of))),
         )
 
 
 def services_of(manifests: Manifests, workload: Workload) -> tuple[Service, ...]:
     """The Services that send requests to its pods."""
-    return tuple(
+    return tuple(_services(manifests).get(workload.title, ()))
+
+
+@once
+def _services(manifests: Manifests) -> dict[str, list[Service]]:
+    found: dict[str, list[Service]] = {}
+    for service in manifests.of_kind("Service"):
+        for workload in behind(manifests, service):
+            found.setdefault(workload.title, []).append(service)
+    return found
+
+
+def _served_alone(manifests: Manifests, workload: Workload) -> list[Service]:
+    """The Services for which no other workload answers."""
+    return [
         service
-        for service in manifests.of_kind("Service")
-        if service.spec.selector
-        and workload.is_selected_by(
-            LabelSelector(service.spec.selector), service.metadata.namespace
-        )
-    )
+        for service in services_of(manifests, workload)
+        if sum(each.kind not in ("Job", "CronJob") for each in behind(manifests, service)) == 1
+    ]
+
+
+def _outage(workload: Workload, service: Service, step: Step) -> Experiment:
+    objects = (workload.template_of, service)
+    return Experiment(a_service_keeps_a_ready_pod, objects, (step, *rounds(3)))
 
 
 def drain_causes(manifests: Manifests) -> Iterator[Cause]:
     """One pod alone answers for a Service: a drain of its node is an outage. A warning."""
     for workload in workloads(manifests):
-        serving = services_of(manifests, workload)
-        if workload.kind == "Deployment" and workload.replicas == 1 and serving:
+        serving = _served_alone(manifests, workload)
+        if workload.kind != "Job" and workload.replicas == 1 and serving:
             yield Cause(
                 "a drain is an outage",
                 (
@@ -131,6 +159,7 @@ def drain_causes(manifests: Manifests) -> Iterator[Cause]:
                 "two replicas, and a PodDisruptionBudget with maxUnavailable 1",
                 Weight.WARNING,
                 about=about(serving[0]),
+                experiment=_outage(workload, serving[0], drain),
             )
 
 
@@ -146,6 +175,7 @@ def paused_causes(manifests: Manifests) -> Iterator[Cause]:
                 "take paused out, or kubectl rollout resume",
                 Weight.WARNING,
                 about=about(workload.template_of),
+                experiment=Experiment(what_is_asked_for_runs, (workload.template_of,)),
             )
 
 

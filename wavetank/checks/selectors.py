@@ -2,87 +2,70 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from wavetank.checks.causes import Cause, Weight, about
-from wavetank.checks.ports import lists
-from wavetank.checks.workloads import Workload, workloads
+from wavetank.checks.experiment import Experiment
+from wavetank.checks.ports import asked_at, lists
+from wavetank.checks.workloads import Workload, behind, workloads
 from wavetank.invariants.feasibility.problem import named
+from wavetank.invariants.operations.purposes import a_selector_finds_its_own_pods
 from wavetank.manifests import Manifests
-from wavetank.model.api.batch import CronJob
 from wavetank.model.api.selectors import LabelSelector
 
 
 def selector_causes(manifests: Manifests) -> Iterator[Cause]:
     """Pods that are taken for those of somebody else."""
-    spaces: dict[str, list[Workload]] = {}
-    for workload in workloads(manifests):
-        spaces.setdefault(workload.namespace, []).append(workload)
-    for inside in spaces.values():
-        yield from _two_owners(inside)
-    yield from _strangers(manifests, spaces)
+    yield from _two_owners(manifests)
+    yield from _strangers(manifests)
 
 
-def _two_owners(inside: Sequence[Workload]) -> Iterator[Cause]:
+def _two_owners(manifests: Manifests) -> Iterator[Cause]:
     """Workloads that select each other's pods; a Job has a selector of its own making."""
-    by_selector: dict[LabelSelector, list[Workload]] = {}
-    for workload in inside:
+    by_selector: dict[tuple[str, LabelSelector], Workload] = {}
+    for workload in workloads(manifests):
         if workload.selector is not None and workload.kind != "Job":
-            by_selector.setdefault(workload.selector, []).append(workload)
-    for selector, owners in by_selector.items():
-        others = [
-            other.title
-            for other in inside
-            if other is not owners[0] and other.is_selected_by(selector, other.namespace)
-        ]
+            by_selector.setdefault((workload.namespace, workload.selector), workload)
+    for owner in by_selector.values():
+        others = [each for each in behind(manifests, owner.template_of) if each is not owner]
         if others:
             yield Cause(
                 "a workload selects the pods of another",
                 (
-                    f"{owners[0].title} selects the pods of {others[0]} too: autoscalers, budgets "
-                    "and whoever else goes by its selector take them for its own",
+                    f"{owner.title} selects the pods of {others[0].title} too: autoscalers, "
+                    "budgets and whoever else goes by its selector take them for its own",
                 ),
                 "give each workload a label of its own, in its selector and its template",
                 Weight.WARNING,
-                about=about(owners[0].template_of),
+                about=about(owner.template_of),
+                experiment=Experiment(
+                    a_selector_finds_its_own_pods, (owner.template_of, others[0].template_of)
+                ),
             )
 
 
-def _strangers(manifests: Manifests, spaces: dict[str, list[Workload]]) -> Iterator[Cause]:
-    """Services that reach pods without the port beside some that have it."""
-    scheduled = [_of_cron_job(each) for each in manifests.of_kind("CronJob")]
+def _strangers(manifests: Manifests) -> Iterator[Cause]:
+    """Services that reach pods without the port beside some that have it.
+
+    A port with a name leads only to pods that have that name.
+    """
     for service in manifests.of_kind("Service"):
-        meta, selector = service.metadata, LabelSelector(service.spec.selector)
-        reached = [
-            workload
-            for workload in (*spaces.get(meta.namespace, ()), *scheduled)
-            if service.spec.selector and workload.is_selected_by(selector, meta.namespace)
-        ]
+        meta, reached = service.metadata, behind(manifests, service)
         for port in service.spec.ports if len(reached) > 1 else ():
             target = port.target_port or port.port
-            listen = {
-                workload.title
-                for workload in reached
-                if any(lists(each, target) for each in workload.spec.containers)
-            }
-            deaf = [workload.title for workload in reached if workload.title not in listen]
-            if listen and deaf:
+            listen = [each for each in reached if lists(each, target)]
+            deaf = [each for each in reached if not lists(each, target)]
+            if listen and deaf and isinstance(target, int):
                 yield Cause(
                     "a service sends requests to pods that do not listen",
                     (
                         f"{named('Service', meta.namespace, meta.name)} selects the pods of "
-                        f"{min(listen)}, and those of {deaf[0]} too, which have no port {target}: "
-                        "part of its requests fails while they run",
+                        f"{listen[0].title}, and those of {deaf[0].title} too, which have no "
+                        f"port {target}: part of its requests fails while they run",
                     ),
                     "add a label to the selector that only the pods with the port have",
                     Weight.WARNING,
                     about=about(service),
+                    experiment=asked_at(service, port, listen[0], deaf[0]),
                 )
                 break
-
-
-def _of_cron_job(obj: CronJob) -> Workload:
-    """The pods of a CronJob's Jobs."""
-    meta, template = obj.metadata, obj.spec.job_template.spec.template
-    labels, spec = template.labels, template.spec
-    return Workload("CronJob", meta.namespace, meta.name, 1, labels, spec, None, obj)

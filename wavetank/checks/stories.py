@@ -6,44 +6,62 @@ The whole story, with what every controller looked at, is that of the trace.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import groupby
+from operator import itemgetter
 from typing import Any
 
 from wavetank.counted import counted
 from wavetank.invariants.kube.patience import SECONDS_A_ROUND
+from wavetank.invariants.operations.reasons import containers_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.rare_wishes import SwitchOff
-from wavetank.model.cluster.users import Apply, Drain, RollOut
+from wavetank.model.cluster.users import (
+    Apply,
+    Cordon,
+    DeleteObject,
+    DeletePod,
+    Drain,
+    RollOut,
+    Scale,
+)
 from wavetank.model.services.outcome import ANSWERED, Requested
-from wavetank.runs.replay import Moment, story
-from wavetank.traces.trace import Trace
+from wavetank.runs.run import Run
 
 SCALED = ("Deployment", "ReplicaSet", "StatefulSet")
 
-LINES_MAX = 6
+LINES_MAX = 5
 """Of what happened; the end is what counts."""
 
 
-def happened(trace: Trace) -> list[str]:
-    """What somebody asked for, and what became of pods, nodes and ReplicaSets: a line each."""
-    asked: list[str] = []
-    lines: list[str] = []
-    for moment in story(trace):
-        if isinstance(moment, Moment):
-            if isinstance(moment.action, Drain | RollOut | Apply | SwitchOff):
-                asked.append(moment.action.sentence())
-            lines.extend(_told(moment.transition.observed))
-        else:
-            minutes = counted(moment.rounds * SECONDS_A_ROUND // 60, "minute")
-            lines.append(f"{minutes} later: {_last_of(trace)}")
-    left_out = len(lines) - LINES_MAX
-    if left_out > 0:
-        lines = [f"... {counted(left_out, 'thing')} later", *lines[left_out:]]
-    return [*asked, *lines]
+ASKED = (Drain, RollOut, Apply, SwitchOff, Scale, Cordon, DeleteObject, DeletePod)
 
 
-def _last_of(trace: Trace) -> str:
-    """What is still so at the end: of several sentences the second says how things stand."""
-    return trace.evidence[min(1, len(trace.evidence) - 1)]
+def happened(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
+    """What somebody asked for in a run with a finding, and what became of pods, nodes and sets.
+
+    ``with_evidence``: it ends with all that the invariant says, for the finding has other words.
+    """
+    lines: list[tuple[str, bool]] = []
+    world = run.layer.start(run.config)
+    for action in run.actions:
+        moved = run.layer.step(world, action)
+        world = moved.world
+        if isinstance(action, ASKED):
+            lines.append((action.sentence(), True))
+        lines += [(line, False) for line in _told(moved.observed)]
+    told = [] if lines and lines[0][1] else ["the manifests are applied"]
+    for is_asked, some in groupby(lines[:-LINES_MAX], key=itemgetter(1)):
+        said = [line for line, _ in some]
+        told += said if is_asked or len(said) == 1 else [f"... {len(said):,} things later"]
+    told += [line for line, _ in lines[-LINES_MAX:]]
+    evidence = run.findings[0].evidence
+    if run.calm is not None:
+        first, *rest = evidence[1:4] or evidence
+        minutes = counted(run.calm.rounds * SECONDS_A_ROUND // 60, "minute")
+        told += [f"{minutes} later: {first}", *(rest if with_evidence else ())]
+    elif with_evidence and evidence[0] not in told:
+        told.append(evidence[0])
+    return tuple(told)
 
 
 def _told(observed: tuple[Any, ...]) -> Iterator[str]:
@@ -81,6 +99,11 @@ def _of_pod(seen: ApiEvent) -> str:
         return f"is told to stop by {seen.by}"
     if now.spec.node_name != was.spec.node_name:
         return f"goes to {now.spec.node_name}"
+    if now.status.phase == "Failed" != was.status.phase and now.status.reason:
+        return f"fails: {now.status.reason}"
+    for old, new in zip(containers_of(was), containers_of(now), strict=False):
+        if new.restart_count > old.restart_count:
+            return f"has its container {new.name} started again"
     if now.status.ready != was.status.ready:
         return "is ready" if now.status.ready else "is not ready any more"
     return ""

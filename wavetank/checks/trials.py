@@ -6,18 +6,19 @@ little and its story is about nothing else.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from typing import Any
 
 from attrs import evolve, frozen
 
 from wavetank.checks.causes import about
 from wavetank.checks.plans import Kind, Plan
-from wavetank.checks.workloads import Workload, workloads
+from wavetank.checks.small import alone
+from wavetank.checks.workloads import Workload, behind, scaler_of, with_at_most, workloads
 from wavetank.manifests import Manifests
+from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of
-from wavetank.model.api.namespace import Namespace
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.rare_wishes import loaded
 from wavetank.model.cluster.users import Apply, Drain
@@ -25,6 +26,9 @@ from wavetank.model.machines.container import EXIT_CODES, HANGS
 
 AT_REST = 4
 """Fair rounds before a manifest is applied again: the autoscaler has looked by then."""
+
+MORE_MOST = 8
+"""Pods that the load asks for beyond those of the manifest, where the autoscaler allows so many."""
 
 MADE_ANEW = ("Deployment", "ReplicaSet", "StatefulSet")
 
@@ -34,68 +38,87 @@ DEADLINE_MAX = 60
 
 @frozen
 class Trial:
-    """A small cluster and what is done in it."""
+    """A small cluster and what is done in it.
+
+    ``others``: the objects for which it stands too, as they are alike in all that matters.
+    """
 
     config: KubeConfig
     plan: Plan
+    others: tuple[str, ...] = ()
 
 
 def trials(manifests: Manifests, config: KubeConfig) -> Iterator[Trial]:
     """What is worth trying with single workloads of these manifests."""
-    for workload in workloads(manifests):
-        if workload.scaled_by and about(workload.template_of) in manifests.sized:
-            yield from _applied_again(manifests, config, workload)
-    yield from _drained_while_failing(manifests, config)
-    for kind in (Job, CronJob):
-        for obj in manifests.of_kind(kind.kind):
-            if controller_of(obj) is None and not obj.spec.suspend:
-                yield Trial(_alone(manifests, config, _hanging(obj)), Plan(Kind.RUN))
+    scaled = (
+        ((each.template_of.spec.replicas, *_bounds(scaler_of(manifests, each))), each.title, each)
+        for each in workloads(manifests)
+        if each.scaled_by and about(each.template_of) in manifests.sized
+    )
+    for workload, others in _sorts(scaled):
+        for trial in _applied_again(manifests, config, workload):
+            yield evolve(trial, others=others)
+    for (budget, workload), others in _sorts(_guarded(manifests)):
+        yield evolve(_drained_while_failing(config, budget, workload), others=others)
+    runs = (
+        (_ends_by(obj), about(obj), obj)
+        for obj in (*manifests.of_kind(Job.kind), *manifests.of_kind(CronJob.kind))
+        if controller_of(obj) is None and not obj.spec.suspend
+    )
+    for obj, others in _sorts(runs):
+        yield Trial(alone(config, (_hanging(obj),)), Plan(Kind.RUN), others)
 
 
-def _drained_while_failing(manifests: Manifests, config: KubeConfig) -> Iterator[Trial]:
-    """Pods that a budget guards never become ready, and the only node is drained."""
+def _sorts(some: Iterable[tuple[Hashable, str, Any]]) -> Iterator[tuple[Any, tuple[str, ...]]]:
+    """Of (sort, name, thing): the first thing of each sort, with the names of the others."""
+    alike: dict[Hashable, list[tuple[str, Any]]] = {}
+    for sort, name, thing in some:
+        alike.setdefault(sort, []).append((name, thing))
+    for (_, first), *others in alike.values():
+        yield first, tuple(name for name, _ in others)
+
+
+def _bounds(scaler: HorizontalPodAutoscaler) -> tuple[Hashable, ...]:
+    return scaler.spec.min_replicas, scaler.spec.max_replicas, scaler.spec.metrics
+
+
+def _ends_by(obj: Any) -> Hashable:
+    """What may end a run of a Job or CronJob."""
+    job = obj.spec.job_template.spec if isinstance(obj, CronJob) else obj.spec
+    return getattr(obj.spec, "concurrency_policy", ""), job.active_deadline_seconds is None
+
+
+def _guarded(manifests: Manifests) -> Iterator[tuple[Hashable, str, Any]]:
     for budget in manifests.of_kind("PodDisruptionBudget"):
-        guarded = (
-            each
-            for each in workloads(manifests)
-            if each.kind in MADE_ANEW
-            and each.replicas
-            and each.is_selected_by(budget.spec.selector, budget.metadata.namespace)
-        )
-        workload = next(guarded, None)
-        if workload is None or budget.spec.rest.get("unhealthyPodEvictionPolicy") == "AlwaysAllow":
-            continue
-        small = _alone(manifests, config, workload.template_of, budget)
-        images = {container.image for container in workload.spec.containers}
-        (node, *_) = config.nodes
-        small = evolve(small, nodes=(node,), bad_images=tuple(sorted(images)), warm_up=AT_REST)
-        said = f"its node is drained while the pods of {about(workload.template_of)} fail"
-        yield Trial(small, Plan(Kind.FAILING, (Drain(node.metadata.name),), said))
+        guarded = [w for w in behind(manifests, budget) if w.kind in MADE_ANEW and w.replicas]
+        if guarded and budget.spec.rest.get("unhealthyPodEvictionPolicy") != "AlwaysAllow":
+            sort = evolve(budget.spec, selector=None), guarded[0].replicas
+            yield sort, about(budget), (budget, guarded[0])
 
 
-def _alone(manifests: Manifests, config: KubeConfig, *objects: Any) -> KubeConfig:
-    spaces = {obj.metadata.namespace for obj in objects}
-    there = (each for each in manifests.of_kind(Namespace.kind) if each.metadata.name in spaces)
-    return evolve(config, objects=(*there, *objects), edits=())
+def _drained_while_failing(config: KubeConfig, budget: Any, workload: Workload) -> Trial:
+    """Pods that a budget guards never become ready, and the only node is drained."""
+    small = alone(config, (with_at_most(workload.as_scaled, MORE_MOST), budget), nodes=1)
+    images = {container.image for container in workload.spec.containers}
+    small = evolve(small, bad_images=tuple(sorted(images)), warm_up=AT_REST)
+    said = f"its node is drained while the pods of {about(workload.template_of)} fail"
+    return Trial(small, Plan(Kind.FAILING, (Drain(small.nodes[0].metadata.name),), said))
 
 
 def _applied_again(manifests: Manifests, config: KubeConfig, workload: Workload) -> Iterator[Trial]:
-    """There is enough to do for as many pods as there may be, and somebody applies the manifest."""
+    """There is enough to do for many more pods, and somebody applies the manifest."""
     wanted = workload.template_of
-    scaler = next(
-        each
-        for each in manifests.of_kind("HorizontalPodAutoscaler")
-        if (each.metadata.namespace, each.metadata.name) == (workload.namespace, workload.scaled_by)
-    )
-    busy = loaded(wanted, scaler, scaler.spec.max_replicas)
+    scaler = scaler_of(manifests, workload)
+    most = min(scaler.spec.max_replicas, workload.replicas + MORE_MOST)
+    busy = loaded(wanted, scaler, most)
     if busy is None:  # it looks at what is not known here: then only its lower bound is sure
         busy, pods = wanted, scaler.spec.min_replicas
     else:
-        pods = scaler.spec.max_replicas
+        pods = most
     if wanted.spec.replicas >= pods:
         return
     scaled = evolve(busy, spec=evolve(busy.spec, replicas=pods))
-    small = _alone(manifests, config, scaled, scaler)
+    small = alone(config, (scaled, scaler))
     name = about(wanted)
     yield Trial(
         evolve(small, edits=(busy,), warm_up=AT_REST),

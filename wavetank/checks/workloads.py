@@ -15,12 +15,15 @@ from attrs import evolve, frozen
 from wavetank.invariants.feasibility.problem import named
 from wavetank.manifests import Manifests
 from wavetank.model.api.affinity import PodAffinityTerm
+from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.codec import decode
-from wavetank.model.api.meta import controller_of
-from wavetank.model.api.pod import PodSpec
+from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
+from wavetank.model.api.pod import Pod, PodSpec, PodTemplate
 from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.api.service import Service
 from wavetank.model.api.wire import thaw
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.same import once
 
 PLACED = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 """Kinds whose pods are counted; those of a DaemonSet are tied to their nodes."""
@@ -53,11 +56,18 @@ class Workload:
         """``Deployment web``; with its namespace where that is not ``default``."""
         return named(self.kind, self.namespace, self.name)
 
+    @property
+    def as_scaled(self) -> Any:
+        """The object, with as many replicas as its autoscaler lets it have at least."""
+        obj = self.template_of
+        return evolve(obj, spec=evolve(obj.spec, replicas=self.replicas)) if self.scaled_by else obj
+
     def is_selected_by(self, selector: LabelSelector | None, namespace: str) -> bool:
         """Whether its pods are selected by somebody in a namespace."""
         return self.namespace == namespace and matches(selector, self.labels)
 
 
+@once
 def workloads(manifests: Manifests) -> tuple[Workload, ...]:
     """Everything that wants pods, but DaemonSets: of those see :func:`daemons`."""
     spaces = _namespaces(manifests)
@@ -99,6 +109,7 @@ def _at_once(spec: Any) -> int:
     return parallelism if spec.completions is None else min(parallelism, spec.completions)
 
 
+@once
 def daemons(manifests: Manifests) -> tuple[Workload, ...]:
     """DaemonSets; ``replicas`` is 0, for it is the nodes that decide."""
     spaces = _namespaces(manifests)
@@ -115,6 +126,80 @@ def daemons(manifests: Manifests) -> tuple[Workload, ...]:
         )
         for obj in manifests.of_kind("DaemonSet")
     )
+
+
+@once
+def with_pods(manifests: Manifests) -> tuple[Workload, ...]:
+    """Both, and CronJobs and pods that nobody manages, each with one pod."""
+    others = [
+        Workload(obj.kind, meta.namespace, meta.name, 1, meta.labels, pod.spec, None, obj)
+        for obj in (*manifests.of_kind("CronJob"), *manifests.of_kind("Pod"))
+        if controller_of(obj) is None and (pod := pod_of(obj)) is not None
+        for meta in (pod.metadata,)
+    ]
+    return (*workloads(manifests), *daemons(manifests), *others)
+
+
+def pod_of(obj: Any) -> Pod | None:
+    """A pod as the object wants them, under its own name; None for one that has none."""
+    if isinstance(obj, Pod):
+        return obj
+    spec: Any = getattr(obj, "spec", None)
+    template = getattr(getattr(getattr(spec, "job_template", None), "spec", spec), "template", None)
+    if not isinstance(template, PodTemplate):
+        return None
+    meta = ObjectMeta(obj.metadata.name, obj.metadata.namespace, labels=template.labels)
+    return Pod(meta, template.spec)
+
+
+_OF_EACH_POD = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
+_OF_JOBS = ("job-name", "batch.kubernetes.io/job-name")
+"""Labels that controllers add to those of a template."""
+
+
+@once
+def _by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Workload, Any]]]:
+    """Workloads with the labels of a pod of theirs: by namespace, and by that with each label."""
+    found: dict[tuple[str, ...], list[tuple[Workload, Any]]] = {}
+    for each in with_pods(manifests):
+        added = [dict.fromkeys(_OF_JOBS, each.name) if each.kind == "Job" else {}]
+        if each.kind == "StatefulSet":
+            start = each.template_of.spec.start
+            numbers = range(start, start + min(each.replicas or 1, 100))
+            added = [
+                dict(zip(_OF_EACH_POD, (f"{each.name}-{n}", str(n)), strict=True)) for n in numbers
+            ]
+        for labels in map(each.labels.update, added):
+            for label in ((), *labels.items()):
+                found.setdefault((each.namespace, *label), []).append((each, labels))
+    return found
+
+
+def behind(manifests: Manifests, obj: Any) -> tuple[Workload, ...]:
+    """Whose pods a Service, a budget or a workload selects."""
+    selector = obj.spec.selector
+    if isinstance(obj, Service):
+        selector = LabelSelector(selector) if selector else None
+    if selector is None:
+        return ()
+    index, space = _by_label(manifests), obj.metadata.namespace
+    some = min(
+        (index.get((space, *by), []) for by in ((), *selector.match_labels.items())), key=len
+    )
+    return tuple({each.title: each for each, labels in some if matches(selector, labels)}.values())
+
+
+def scaler_of(manifests: Manifests, workload: Workload) -> HorizontalPodAutoscaler:
+    """The autoscaler of a workload that has one."""
+    scalers: tuple[HorizontalPodAutoscaler, ...] = manifests.of_kind("HorizontalPodAutoscaler")
+    return next(s for s in scalers if key_of(s) == f"{workload.namespace}/{workload.scaled_by}")
+
+
+def with_at_most(obj: Any, replicas: int) -> Any:
+    """The object, with no more replicas than these if it has any."""
+    if getattr(getattr(obj, "spec", None), "replicas", 0) <= replicas:
+        return obj
+    return evolve(obj, spec=evolve(obj.spec, replicas=replicas))
 
 
 # -- namespace selectors ----------------------------------------------------------------------

@@ -9,13 +9,13 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.checks.causes import Cause, Weight
-from wavetank.checks.checks import Checked, check, not_run_remark
+from wavetank.checks.checks import SECONDS_A_POD, Checked, check, not_run_remark
 from wavetank.checks.conditions import Conditions, parse_faults
 from wavetank.checks.formats import as_junit, as_sarif
-from wavetank.checks.linters import linted_as
+from wavetank.checks.linters import linted_as, verdicts
 from wavetank.checks.nodes import nodes_remark
 from wavetank.checks.placement import unlooked
-from wavetank.checks.stories import happened
+from wavetank.checks.small import pods_in
 from wavetank.cli.shared import add_extensions, add_saving, complain, folder_of, skipped_lines
 from wavetank.cli.terminal import progress, say
 from wavetank.counted import counted
@@ -71,6 +71,12 @@ def add_to(commands: Any) -> None:
     parser.add_argument(
         "--json", action="store_const", const="json", dest="format", help="--format json"
     )
+    parser.add_argument(
+        "--linters",
+        action="store_true",
+        help="say of each check of kube-linter, kube-score and polaris whether its harm came about",
+    )
+    parser.add_argument("--strict", action="store_true", help="a warning is a problem too: exit 1")
     parser.set_defaults(run=run)
 
 
@@ -90,11 +96,13 @@ def run(options: argparse.Namespace) -> int:
         )
     kept = keep((*shown_in(checked), *checked.result.traces), folder)
     if options.format == "text":
+        for name, verdict in _linted(checked).items() if options.linters else ():
+            say(f"{name}: {verdict}")
         _print(checked, kept)
     else:
         print(FORMATS[options.format](checked, kept))
     complain(kept)
-    if checked.problems:
+    if checked.problems or (options.strict and checked.warnings):
         return 1
     if checked.result.interrupted:
         return 130
@@ -110,7 +118,12 @@ NAMED_MAX = 20
 
 def shown_in(checked: Checked) -> tuple[Trace, ...]:
     """The runs that show a cause, in order."""
-    return tuple(cause.shown for cause in checked.causes if cause.shown is not None)
+    return tuple(dict.fromkeys(c.shown for c in checked.causes if c.shown is not None))
+
+
+def _linted(checked: Checked) -> dict[str, str]:
+    is_whole = not checked.not_hunted and not any(cause.undecided for cause in checked.causes)
+    return verdicts((c.name for c in checked.causes if not c.undecided), is_whole=is_whole)
 
 
 def _print(checked: Checked, kept: Kept) -> None:
@@ -158,7 +171,7 @@ def _say_causes(alike: Sequence[Cause], saved: Mapping[Trace, Path | None]) -> N
             say(f"  try: {cause.suggestion}")
         if cause.shown is not None:
             say("  seen in a run in which nothing else happens:")
-            for line in happened(cause.shown):
+            for line in cause.happened:
                 say(f"    {line}")
             _say_saved(cause.shown, saved[cause.shown])
     others = [cause.about or cause.story[0] for cause in alike[TOLD_MAX:]]
@@ -188,6 +201,12 @@ def _say_what_was_hunted(checked: Checked) -> None:
     else:
         why = "there was nothing to ask for" if days.is_at_rest else "the cluster did not come up"
         say(f"\ntried no rollout or drain: {why}")
+    if days.parts:
+        seconds = round(SECONDS_A_POD * pods_in(config)) + 1
+        say(
+            f"a large cluster is tried in parts, one for each sort of workload ({days.parts:,}); "
+            f"whether there is room after a drain or the loss of a zone takes --budget {seconds}s"
+        )
     say(
         f"hunted {counted(len(config.objects), 'object')} on "
         f"{counted(len(config.nodes), 'node')}; {counted(len(asked), 'invariant')}; "
@@ -244,7 +263,7 @@ def _as_json(checked: Checked, kept: Kept) -> str:
                 "undecided": cause.undecided,
                 "about": cause.about,
                 "linted_as": list(linted_as(cause.name)),
-                "shown_by": [] if cause.shown is None else happened(cause.shown),
+                "shown_by": list(cause.happened),
             }
             for cause in checked.causes
         ],
@@ -257,6 +276,7 @@ def _as_json(checked: Checked, kept: Kept) -> str:
             }
             for trace in result.traces
         ],
+        "linters": _linted(checked),
         "saved": [str(path) for path in kept.saved],
     }
     return json.dumps(data, indent=2)

@@ -77,8 +77,13 @@ def skipped_lines(manifests: Manifests) -> list[str]:
         counted = sorted(manifests.not_acted_on.items())
         kinds = ", ".join(f"{kind} ({n})" for kind, n in counted)
         lines.append(f"stored, nothing in the model acts on these kinds: {kinds}")
+    if manifests.stood_in:
+        kind = f"ReplicationController ({manifests.stood_in})"
+        lines.append(f"run and told as ReplicaSets, which do the same: {kind}")
     lines.extend(f"passed over: {line}" for line in manifests.passed_over)
     if manifests.ignored:
-        names = ", ".join(sorted(manifests.ignored))
+        names = ", ".join(
+            sorted({path.rpartition("template.spec.")[2] for path in manifests.ignored})
+        )
         lines.append(f"ignored, the model does not look at these fields: {names}")
     return lines

@@ -16,6 +16,7 @@ from attrs import evolve, field, frozen
 
 from wavetank.bad_input import BadInput
 from wavetank.manifests.source import Located, Place, documents, read_text
+from wavetank.manifests.stand_ins import as_replica_set, promised_by
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
@@ -48,12 +49,13 @@ _LOOKED_INTO = (CustomResourceDefinition, LimitRange, PodDisruptionBudget, Resou
 """Classes of which the API server reads what is carried untyped."""
 
 _OF_PODS = re.compile(
-    r"\bvolumes$|\b(containers|initContainers)\."
+    r"\b(volumes|hostNetwork|serviceAccount(Name)?|(priority|runtime)ClassName)$"
+    r"|\b(containers|initContainers)\."
     r"(env|envFrom|lifecycle|startupProbe|volumeMounts"
     r"|(liveness|readiness)Probe\.(exec|grpc|httpGet|tcpSocket|timeoutSeconds"
     r"|terminationGracePeriodSeconds))$"
 )
-"""Fields that a kubelet reads from what is carried untyped."""
+"""Fields that a kubelet or admission reads from what is carried untyped."""
 
 _OF_STORAGE = ("StorageClass", "PersistentVolume", "PersistentVolumeClaim")
 """The controllers of volumes act on these in a world that begins with one of the first two."""
@@ -68,6 +70,8 @@ class Manifests:
     that the model does not look at, with their number. ``files``: how many there were.
     ``passed_over``: files of a directory that are no manifests, each with the reason. ``sized``:
     kind and key of what somebody wrote a number of replicas for; not of what a cluster has told.
+    ``promised``: names of Secrets that operators are asked to make. ``stood_in``: how many of the
+    ReplicaSets were written as ReplicationControllers.
     """
 
     objects: tuple[KubeObject, ...]
@@ -77,10 +81,15 @@ class Manifests:
     files: int = 0
     passed_over: tuple[str, ...] = ()
     sized: frozenset[str] = frozenset()
+    promised: frozenset[str] = frozenset()
+    stood_in: int = 0
+    _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 
     def of_kind(self, kind: str) -> tuple[Any, ...]:
         """The objects of a kind."""
-        return tuple(obj for obj in self.objects if obj.kind == kind)
+        if kind not in self._by_kind:
+            self._by_kind[kind] = tuple(obj for obj in self.objects if obj.kind == kind)
+        return self._by_kind[kind]
 
     @property
     def may_make_more_pods(self) -> bool:
@@ -133,7 +142,10 @@ def read_manifests_text(texts: Sequence[tuple[str, str]]) -> Manifests:
     ignored: dict[str, int] = {}
     sized: list[str] = []
     defined = _definitions(found)
-    for item, place in found:
+    stood_in = 0
+    for written, place in found:
+        item = as_replica_set(written)
+        stood_in += item is not written
         row = _row_of(item, place, defined)
         if row is None:
             kind = _qualified(item)
@@ -151,7 +163,14 @@ def read_manifests_text(texts: Sequence[tuple[str, str]]) -> Manifests:
                 ignored[path] = ignored.get(path, 0) + 1
     _check_names(objects, places)
     return Manifests(
-        tuple(objects), tuple(places), skipped, ignored, len(texts), sized=frozenset(sized)
+        tuple(objects),
+        tuple(places),
+        skipped,
+        ignored,
+        len(texts),
+        sized=frozenset(sized),
+        promised=frozenset(name for item, _ in found for name in promised_by(item)),
+        stood_in=stood_in,
     )
 
 
@@ -202,7 +221,10 @@ def _texts(path: str) -> Iterator[tuple[str, str]]:
 def _no_manifest(text: str, name: str) -> str | None:
     """Why a file of a directory is no manifest at all, None when it is one (good or bad)."""
     if "{{" in text and "}}" in text:
-        return "a template, not a manifest"
+        try:  # rules of alerts and dashboards have such braces too
+            read_manifests_text([(name, text)])
+        except BadInput:
+            return "a template, not a manifest"
     try:
         values = [document.value for _, document in documents(text, name)]
     except BadInput:

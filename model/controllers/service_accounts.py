@@ -1,0 +1,44 @@
+"""The ServiceAccount controller: every namespace has the account ``default``.
+
+Models ``pkg/controller/serviceaccount/serviceaccounts_controller.go``. Rules of this file: a key is
+a namespace; one that is on its way out gets nothing new.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.meta import ObjectMeta, is_deleting
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.apiserver.requests import Create, Response
+from wavetank.model.client.asks import Reconciled, Reconciling
+from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.view import View
+from wavetank.model.program import program
+from wavetank.model.sorts import ProcessName
+
+DEFAULT = "default"
+
+
+@program
+def reconcile(view: View, key: str) -> Reconciling:
+    """Make the account of one namespace, where it is missing."""
+    namespace = view.get(Namespace, key)
+    if namespace is None or is_deleting(namespace):
+        return None
+    if view.get(ServiceAccount, f"{key}/{DEFAULT}") is None:
+        made: Response = yield Create(ServiceAccount(ObjectMeta(DEFAULT, key)))
+        if made.reason == "AlreadyExists":
+            return Reconciled(note="it has its account")
+    return None
+
+
+def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+    return (event.obj.metadata.namespace or event.key,)
+
+
+SERVICE_ACCOUNTS = Controller(
+    name=ProcessName("serviceaccount-controller"),
+    watches=(Namespace.kind, ServiceAccount.kind),
+    reconcile=reconcile,
+    keys=_keys,
+)

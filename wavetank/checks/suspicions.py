@@ -1,0 +1,237 @@
+"""What has befallen others with such manifests. Each is told only where a run shows it of these."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from attrs import evolve
+
+from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.experiment import Experiment, doing, rollout_of, rounds, waiting
+from wavetank.checks.outcomes import CHURN
+from wavetank.checks.workloads import Workload, behind, scaler_of, with_pods, workloads
+from wavetank.invariants.operations.purposes import (
+    a_deletion_ends,
+    pods_are_let_in,
+    the_same_load_needs_no_more_pods,
+    what_is_asked_for_runs,
+)
+from wavetank.invariants.operations.runs import GENERATIONS_MOST, pods_are_not_replaced_without_end
+from wavetank.manifests import Manifests
+from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
+from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.quantity import parse_quantity
+from wavetank.model.apiserver.admission.behaviour import ANNOTATION
+from wavetank.model.cluster.calm import calm_round
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.users import Apply, DeleteObject, DeletePod
+from wavetank.model.cluster.work import CatchUp
+from wavetank.model.controllers.autoscaling.metrics import USAGE
+from wavetank.model.controllers.deployment import DEPLOYMENT
+from wavetank.model.controllers.endpoints import ENDPOINTS
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+
+OF_KUBERNETES = re.compile(r"(^|\.)(kubernetes|k8s)\.io/|^(kubernetes|orphan|foregroundDeletion)$")
+"""Finalizers that the cluster itself takes off."""
+
+OPERATOR = re.compile("operator|controller|manager")
+"""What workloads are called that look after other objects."""
+
+JUST_BELOW = 89
+"""Percent of its target that a pod uses: a little less than what an autoscaler lets pass."""
+
+
+def suspicions(manifests: Manifests) -> Iterator[Cause]:
+    """What may come about, each with its experiment."""
+    yield from _deletions(manifests)
+    yield from _webhooks(manifests)
+    for workload in with_pods(manifests):
+        yield from _churn(manifests, workload)
+        if workload.kind == "StatefulSet":
+            yield from _rollback(workload)
+        if workload.kind == "Deployment" and workload.scaled_by:
+            yield from _surge(workload, scaler_of(manifests, workload))
+
+
+def _deletions(manifests: Manifests) -> Iterator[Cause]:
+    """A namespace is deleted, and with it whoever would take the finalizers off what is in it."""
+    spaces = {each.metadata.name: each for each in manifests.of_kind(Namespace.kind)}
+    for obj in manifests.objects:
+        space = obj.metadata.namespace
+        foreign = [each for each in obj.metadata.finalizers if not OF_KUBERNETES.search(each)]
+        if not foreign or is_deleting(obj) or controller_of(obj) is not None:
+            continue
+        beside = [
+            w for w in workloads(manifests) if w.namespace == space and OPERATOR.search(w.name)
+        ]
+        stays = f"{about(obj)} stays until somebody takes its finalizer {foreign[0]} off"
+        if beside and space in spaces:
+            deleted, operator = spaces[space], beside[0]
+            yield Cause(
+                "a namespace is never gone",
+                (
+                    f"{stays}; if that is {operator.title}, nobody does once namespace {space} is "
+                    "deleted, for its pods go first",
+                ),
+                "run the operator in another namespace, or delete what it looks after first",
+                about=about(obj),
+                experiment=Experiment(
+                    a_deletion_ends,
+                    (deleted, obj, operator.template_of),
+                    (doing(DeleteObject(about(deleted))), *rounds(6)),
+                ),
+            )
+        elif not obj.metadata.uid:  # in a dump somebody has put it there, and is at work
+            yield Cause(
+                "a deletion does not end",
+                (f"{stays}, and nothing that is run here does",),
+                "see that its controller runs when it is deleted, or leave the finalizer out",
+                Weight.WARNING,
+                about=about(obj),
+                experiment=Experiment(a_deletion_ends, (obj,), (doing(DeleteObject(about(obj))),)),
+            )
+
+
+def _webhooks(manifests: Manifests) -> Iterator[Cause]:
+    """All pods of a webhook are lost, and it is asked whether new ones may be made."""
+
+    def all_are_lost(plane: ControlPlane) -> list[Action]:
+        return [*(DeletePod(key, force=True) for key in plane.pods), CatchUp(ENDPOINTS.name)]
+
+    services = {key_of(each): each for each in manifests.of_kind("Service")}
+    for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
+        for obj in manifests.of_kind(kind):
+            for hook in obj.rest.get("webhooks") or ():
+                to = hook["clientConfig"].get("service") or {}
+                service = services.get(f"{to.get('namespace')}/{to.get('name')}")
+                asked = {each for rule in hook.get("rules") or () for each in rule["resources"]}
+                if service is None or hook.get("matchConditions"):
+                    continue
+                notes = FrozenMap({f"{ANNOTATION}{hook['name']}": "in-cluster"})
+                guard = evolve(obj, metadata=evolve(obj.metadata, annotations=notes))
+                for workload in behind(manifests, service) if asked & {"pods", "*", "*/*"} else ():
+                    space = workload.namespace
+                    known = (n for n in manifests.of_kind("Namespace") if n.metadata.name == space)
+                    labels = FrozenMap({"kubernetes.io/metadata.name": space})
+                    around = next(known, Namespace(ObjectMeta(space, "", labels=labels)))
+                    yield Cause(
+                        "a webhook keeps its own pods out",
+                        (
+                            f"webhook {hook['name']} has to answer before a pod of "
+                            f"{workload.title} is made, and those are the pods that answer: once "
+                            "they are lost together none comes back",
+                        ),
+                        "leave its own namespace out with a namespaceSelector",
+                        about=about(obj),
+                        experiment=Experiment(
+                            pods_are_let_in,
+                            (around, workload.template_of, service),
+                            (doing(Apply(about(guard))), all_are_lost, *rounds(3)),
+                            hook["name"],
+                            {"edits": (guard,)},
+                        ),
+                    )
+
+
+def _churn(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
+    """A pod that stands a taint for a while is sent to its node, driven out, and sent again."""
+    for stood in workload.spec.tolerations:
+        if stood.toleration_seconds is None or stood.key.startswith("node.kubernetes.io/"):
+            continue
+        taints = (taint for node in manifests.of_kind("Node") for taint in node.spec.taints)
+        if any(each.effect == "NoExecute" and each.key == stood.key for each in taints):
+            yield Cause(
+                CHURN,
+                (
+                    f"the pods of {workload.title} are let onto nodes with the taint {stood.key}, "
+                    f"and evicted from there after {stood.toleration_seconds:,} seconds",
+                ),
+                "leave tolerationSeconds out, or give the nodes the same taint with NoSchedule too",
+                about=about(workload.template_of),
+                experiment=Experiment(
+                    pods_are_not_replaced_without_end,
+                    (workload.template_of,),
+                    waiting(max(stood.toleration_seconds, 1)) * (GENERATIONS_MOST + 2),
+                ),
+            )
+
+
+def _rollback(workload: Workload) -> Iterator[Cause]:
+    """A version that never gets ready is rolled out, and back (kubernetes/kubernetes#67250)."""
+    owner, good = workload.template_of, workload.spec.containers[0].image
+    if owner.spec.pod_management_policy == "Parallel":
+        return
+    bad = f"{good}-bad"
+    yield Cause(
+        "a bad version cannot be rolled back",
+        (
+            f"{workload.title} waits for a pod that never gets ready before it replaces any, that "
+            "one included: after a bad version no good one arrives",
+        ),
+        "delete that pod by hand after the rollback, or podManagementPolicy Parallel",
+        Weight.WARNING,
+        about=about(owner),
+        experiment=Experiment(
+            what_is_asked_for_runs,
+            (owner,),
+            (doing(rollout_of(owner, bad)), *rounds(3), doing(rollout_of(owner, good))),
+            "was started and is not ready",
+            {"bad_images": (bad,)},
+        ),
+    )
+
+
+def _surge(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[Cause]:
+    """The autoscaler looks while new pods are ready and the old ones are still there.
+
+    Not of cpu: what new pods take of that is taken from the others at once.
+    """
+
+    def before_old_pods_go(plane: ControlPlane) -> list[Action]:
+        return [each for each in calm_round(plane) if each != CatchUp(DEPLOYMENT.name)]
+
+    use = dict(_usual_use(workload, scaler))
+    steady = [name for name in use if name != "cpu"]
+    if not steady:
+        return
+    owner, template = workload.template_of, workload.template_of.spec.template
+    notes = {f"{USAGE}{name}": f"{use[name] if name in steady else 0}m" for name in use}
+    template = evolve(template, metadata=evolve(template.metadata, annotations=FrozenMap(notes)))
+    owner = evolve(owner, spec=evolve(owner.spec, template=template, replicas=workload.replicas))
+    yield Cause(
+        "an autoscaler fights a rollout",
+        (
+            f"HorizontalPodAutoscaler {scaler.metadata.name} counts the extra pods of a rollout of "
+            f"{workload.title} too: if each stays at {JUST_BELOW} % of the target for {steady[0]}, "
+            "as memory and averages over minutes do, it adds pods that nobody needs",
+        ),
+        "behavior.scaleUp.stabilizationWindowSeconds longer than a rollout, or a smaller maxSurge",
+        Weight.WARNING,
+        about=about(scaler),
+        experiment=Experiment(
+            the_same_load_needs_no_more_pods,
+            (owner, scaler),
+            (
+                doing(rollout_of(owner), *(CatchUp(DEPLOYMENT.name),) * 4),
+                *(before_old_pods_go,) * 3,
+            ),
+            whole=True,
+        ),
+    )
+
+
+def _usual_use(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[tuple[str, int]]:
+    """(metric, thousandths of it) of one pod that is just below its target."""
+    for metric in scaler.spec.metrics:
+        of = metric.get("resource") or metric.get("pods")
+        if not of:
+            continue
+        name, target = of.get("name") or of["metric"]["name"], of["target"]
+        if target.get("averageValue"):
+            yield name, parse_quantity(str(target["averageValue"]), 1000) * JUST_BELOW // 100
+        elif target.get("averageUtilization"):
+            asked = sum(each.requests.get(name, 0) for each in workload.spec.containers)
+            yield name, asked * target["averageUtilization"] * JUST_BELOW // 10

@@ -1,0 +1,53 @@
+"""What the model makes of kinds that it does not run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.manifests.source import Located
+
+OLD_KIND = "ReplicationController"
+
+_MAKE_THEIR_NAMESAKE = ("SealedSecret", "ExternalSecret", "OnePasswordItem", "Bundle")
+"""Custom kinds of which an operator makes a Secret or ConfigMap of the same name."""
+
+
+def as_replica_set(item: Located) -> Located:
+    """A ReplicationController as the ReplicaSet that does the same; anything else as it is.
+
+    Kubernetes runs both by one controller (pkg/controller/replication/conversion.go). Without a
+    selector it selects the labels of its template.
+    """
+    kind, spec = _at(item, "kind"), _at(item, "spec")
+    if kind is None or kind.value != OLD_KIND or spec is None:
+        return item
+    labels = _at(spec, "selector")
+    if labels is None or not labels.value:
+        labels = _at(spec, "template", "metadata", "labels")
+    if labels is None:
+        return item
+    selector = Located({"matchLabels": labels}, labels.line)
+    said = {
+        "apiVersion": Located("apps/v1", kind.line),
+        "kind": Located("ReplicaSet", kind.line),
+        "spec": Located({**spec.value, "selector": selector}, spec.line),
+    }
+    return Located({**item.value, **said}, item.line)
+
+
+def promised_by(item: Located) -> Iterator[str]:
+    """The names of the Secrets that an operator is asked to make by a custom resource."""
+    kind = _at(item, "kind")
+    paths = [("spec", "secretName"), ("spec", "target", "name"), ("spec", "destination", "name")]
+    if kind is not None and kind.value in _MAKE_THEIR_NAMESAKE:
+        paths.append(("metadata", "name"))
+    for path in paths:
+        found = _at(item, *path)
+        if found is not None and isinstance(found.value, str):
+            yield found.value
+
+
+def _at(item: Located | None, *path: str) -> Located | None:
+    for name in path:
+        item = item.value.get(name) if item is not None and isinstance(item.value, dict) else None
+    return item
