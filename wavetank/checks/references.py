@@ -89,7 +89,7 @@ def nearest_to(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> lis
 
     def likeness(each: Workload) -> int:
         same = sum(each.labels.get(key) == value for key, value in labels.items())
-        return same + (each.name == obj.metadata.name)
+        return same + int(each.name == obj.metadata.name)
 
     return sorted(filter(likeness, with_pods(manifests)), key=likeness)[-1:]
 
