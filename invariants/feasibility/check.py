@@ -1,302 +1,339 @@
-"""The independent checker: is this assignment a placement? Plain Python, no solver.
+"""The independent checker: is each pod let in when it comes? Plain Python, no solver.
 
-It places the pods one after the other and asks of each what the scheduler's filters would ask,
-and of those already there whether they stand it. Pods of a group that nothing keeps apart go to
-their node all at once, so that a million of them cost no more than one.
+It asks of each pod what the scheduler's filters would ask, and of those already there whether they
+stand it. It knows nothing of the numbers that the deciders work on. Counts are kept as pods come
+and go, so that a question costs the same among ten pods as among 150,000.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
+from attrs import define, field
+
+from wavetank.invariants.feasibility.answers import Step
+from wavetank.invariants.feasibility.deadline import Left, go_on, unlimited
 from wavetank.invariants.feasibility.problem import (
+    HostPort,
+    Label,
     NodeRoom,
     PodGroup,
     Problem,
-    Running,
+    anchors,
     anti_affinity_of,
     applies,
     domain,
-    requests_of,
+    node_terms_of,
     selector_allows,
     spread_counts,
     spreads_over,
     taint_against,
 )
+from wavetank.invariants.feasibility.volumes import Claim, Volume, reaches
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.pod import TopologySpreadConstraint
-from wavetank.model.frozen_map import FrozenMap
-
-Assignment = Mapping[tuple[int, str], int]
-"""(number of the group, name of the node) -> pods of that group there."""
-
-ONE_BY_ONE_MAX = 5_000
-"""So many pods are placed one by one at most; for more, first fit gives up."""
+from wavetank.model.api.selectors import LabelSelector
 
 
-class _Spread:
-    """One topology spread constraint of a group, and how many pods count in each domain."""
+def _add(counts: dict[Any, int], key: Hashable, count: int) -> None:
+    """What comes to 0 is taken out."""
+    counts[key] = now = counts.get(key, 0) + count
+    if not now:
+        del counts[key]
 
-    def __init__(
-        self, constraint: TopologySpreadConstraint, group: PodGroup, problem: Problem
-    ) -> None:
-        self.constraint, self.group = constraint, group
-        key = constraint.topology_key
-        self.domains = {room.name: domain(room.node, key) for room in problem.nodes}
-        self.over = {
-            room.name: self.domains[room.name]
-            for room in problem.nodes
-            if spreads_over(constraint, group, room.node)
-        }
-        self.number = dict.fromkeys(filter(None, self.over.values()), 0)
-        self.own = self.counts(group.namespace, group.labels)
 
-    def counts(self, namespace: str, labels: FrozenMap[str, str]) -> bool:
-        """Whether a pod like this counts."""
-        return spread_counts(self.constraint, namespace, labels, self.group)
+@define(eq=False)
+class Domains:
+    """The value of the label ``key`` ``of`` each node that counts; how many ``nodes`` have each."""
 
-    def put(self, pod: Running, name: str) -> None:
-        """The pod is on the node."""
-        value = self.over.get(name)
-        if value is not None and self.counts(pod.namespace, pod.labels):
-            self.number[value] += 1
+    key: str
+    of: Mapping[str, str]
+    nodes: dict[str, int]
 
-    def objection(self, name: str) -> str | None:
-        """Why one more pod of the group may not go to the node."""
-        key, value = self.constraint.topology_key, self.domains[name]
-        if value is None:
-            return f"{name} has no {key}, over which pods are spread"
-        few = self.constraint.min_domains
-        least = min(self.number.values(), default=0)
-        if few is not None and len(self.number) < few:
-            least = 0
-        if self.number.get(value, 0) + self.own - least > self.constraint.max_skew:
-            return f"too many pods of {self.group.name} in {key}={value}"
-        return None
+
+@define(eq=False)
+class Tally:
+    """By domain: the ``number`` of pods that a rule ``counts``, and of pods that ``repel`` them.
+
+    ``levels``: how many domains have each number above 0.
+    """
+
+    domains: Domains
+    counts: Callable[[PodGroup], bool]
+    number: dict[str, int] = field(factory=dict)
+    repel: dict[str, int] = field(factory=dict)
+    levels: dict[int, int] = field(factory=dict)
+
+    def add(self, node: str, count: int) -> None:
+        """So many more pods that count are on the node."""
+        value = self.domains.of.get(node)
+        if value is not None:
+            before = self.number.get(value, 0)
+            _add(self.number, value, count)
+            if before:
+                _add(self.levels, before, -1)
+            if before + count:
+                _add(self.levels, before + count, 1)
+
+    def least(self, min_domains: int | None) -> int:
+        """The number in the emptiest domain; 0 while there are too few domains."""
+        is_full = len(self.number) == len(self.domains.nodes) >= (min_domains or 1)
+        return min(self.levels) if is_full else 0
+
+
+@define(eq=False)
+class Pods:
+    """The pods of a ``group``: ``where`` they are, who counts them, and their own rules."""
+
+    group: PodGroup
+    where: dict[str, int] = field(factory=dict)
+    counted_by: list[Tally] = field(factory=list)
+    apart: list[Tally] = field(factory=list)
+    near: list[Tally] = field(factory=list)
+    spread: list[tuple[TopologySpreadConstraint, Tally]] = field(factory=list)
 
 
 class Placing:
-    """Nodes that fill up as pods are placed."""
+    """Nodes to which pods come, and from which they go. Raises ``OutOfTime`` when it is made."""
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: Problem, left: Left = unlimited) -> None:
         self.problem = problem
         self.rooms = {room.name: room for room in problem.nodes}
         self.free = {room.name: dict(room.free.items()) for room in problem.nodes}
-        self.on: dict[str, list[Running]] = {room.name: [] for room in problem.nodes}
-        self.there: dict[tuple[str, str], list[Running]] = {}
-        groups = problem.groups
-        self.keys = sorted(
-            {t.topology_key for g in groups for t in (*anti_affinity_of(g.spec), *problem.terms(g))}
-            | {s.topology_key for g in groups for s in problem.spreads(g)}
-            | {t.topology_key for n in problem.nodes for r in n.running for t in r.anti_affinity}
-        )
-        self.watched = frozenset(
-            [(t, g.namespace) for g in groups for t in anti_affinity_of(g.spec)]
-            + [(t, g.namespace) for g in groups for t in problem.terms(g)]
-            + [(t, r.namespace) for n in problem.nodes for r in n.running for t in r.anti_affinity]
-        )
-        self.spread = tuple(
-            _Spread(spread, g, problem)
-            for g in dict.fromkeys(groups)
-            for spread in problem.spreads(g)
-        )
-        self.plain: dict[PodGroup, bool] = {}
-        for room in problem.nodes:
+        self.gone: set[str] = set()
+        self._pods: dict[PodGroup, Pods] = {}
+        self._domains: dict[Hashable, Domains] = {}
+        self._tallies: dict[Hashable, Tally] = {}
+        self._pods_with: dict[Label | None, list[Pods]] = defaultdict(list)
+        self._tallies_of: dict[Label | None, list[Tally]] = defaultdict(list)
+        self._ports: dict[str, dict[HostPort, int]] = defaultdict(dict)
+        self._attached: dict[tuple[str, str], dict[Claim, int]] = defaultdict(dict)
+        self._users: dict[Claim, int] = {}
+        self._bound: dict[tuple[Claim, str], list[Volume]] = defaultdict(list)
+        self._taken: set[Volume] = set()
+        for name, room in self.rooms.items():
+            go_on(left)
             for pod in room.running:
-                self._put(pod, room)
+                self._count(self.pods(pod.group), name, 1)
 
-    def _put(self, pod: Running, room: NodeRoom) -> None:
-        self.on[room.name].append(pod)
-        for spread in self.spread:
-            spread.put(pod, room.name)
-        for key in self.keys:
-            value = domain(room.node, key)
-            if value is not None:
-                self.there.setdefault((key, value), []).append(pod)
-
-    def is_plain(self, group: PodGroup) -> bool:
-        """Whether nothing but room decides how many pods of the group a node can take.
-
-        It has no rule about other pods, and none of theirs is about it.
-        """
-        found = self.plain.get(group)
+    def pods(self, group: PodGroup) -> Pods:
+        """What is known of the pods of a group."""
+        found = self._pods.get(group)
         if found is None:
-            found = self.plain[group] = not (
-                self.problem.ports(group)
-                or anti_affinity_of(group.spec)
-                or self.problem.terms(group)
-                or self.problem.spreads(group)
-                or any(applies(t, ns, group.namespace, group.labels) for t, ns in self.watched)
-                or any(each.counts(group.namespace, group.labels) for each in self.spread)
-            )
+            found = self._pods[group] = Pods(group)
+            for label in (None, *group.labels.items()):
+                self._pods_with[label].append(found)
+                found.counted_by += [t for t in self._tallies_of[label] if t.counts(group)]
+            space, terms = group.namespace, self.problem.terms(group)
+            found.apart = [self._of_terms((t,), t, space) for t in anti_affinity_of(group.spec)]
+            found.near = [self._of_terms(terms, term, space) for term in terms]
+            found.spread = [(s, self._of_spread(s, group)) for s in self.problem.spreads(group)]
         return found
 
-    def room_for(self, group: PodGroup, name: str) -> int:
-        """How many pods of the group the node still has resources for."""
-        free = self.free[name]
-        asked = requests_of(group.spec).items()
-        return max(min(free.get(resource, 0) // amount for resource, amount in asked if amount), 0)
+    def selected(self, selector: LabelSelector | None) -> list[Pods]:
+        """The pods that the selector may select, and few others."""
+        return [pods for label in anchors(selector) for pods in self._pods_with[label]]
+
+    def _of_terms(
+        self, terms: tuple[PodAffinityTerm, ...], term: PodAffinityTerm, space: str
+    ) -> Tally:
+        """The pods that all of the terms are about, in the domains of one of them."""
+        return self._tally(
+            (terms, space),
+            self._over(term.topology_key, None, lambda room: True),
+            term.label_selector,
+            lambda other: all(applies(t, space, other.namespace, other.labels) for t in terms),
+        )
+
+    def _of_spread(self, spread: TopologySpreadConstraint, group: PodGroup) -> Tally:
+        spec, keys = group.spec, tuple(each.topology_key for each in self.problem.spreads(group))
+        wanted = spread.node_affinity_policy == "Honor" and (spec.node_selector, node_terms_of(spec))
+        stood = spread.node_taints_policy == "Honor" and spec.tolerations
+
+        def has_a_say(room: NodeRoom) -> bool:
+            keyed = all(domain(room.node, key) is not None for key in keys)
+            return keyed and spreads_over(spread, group, room.node)
+
+        return self._tally(
+            (spread, group.namespace, tuple(map(group.labels.get, spread.match_label_keys))),
+            self._over(spread.topology_key, (keys, wanted, stood), has_a_say),
+            spread.label_selector,
+            lambda it: not it.stopping and spread_counts(spread, it.namespace, it.labels, group),
+        )
+
+    def _over(self, key: str, same: Hashable, counts: Callable[[NodeRoom], bool]) -> Domains:
+        if (key, same) not in self._domains:
+            of = {
+                name: value
+                for name, room in self.rooms.items()
+                if (value := domain(room.node, key)) is not None and counts(room)
+            }
+            nodes = Counter(value for name, value in of.items() if name not in self.gone)
+            self._domains[key, same] = Domains(key, of, nodes)
+        return self._domains[key, same]
+
+    def _tally(
+        self,
+        same: Hashable,
+        domains: Domains,
+        selector: LabelSelector | None,
+        counts: Callable[[PodGroup], bool],
+    ) -> Tally:
+        found = self._tallies.get((same, domains))
+        if found is None:
+            found = self._tallies[same, domains] = Tally(domains, counts)
+            for label in anchors(selector):
+                self._tallies_of[label].append(found)
+                for pods in self._pods_with[label]:
+                    if counts(pods.group):
+                        pods.counted_by.append(found)
+                        for name, count in pods.where.items():
+                            found.add(name, count)
+        return found
+
+    # -- the filters ------------------------------------------------------------------------------
 
     def objection(self, group: PodGroup, name: str) -> str | None:
         """Why one more pod of the group may not go to the node; None when it may."""
+        return self.objection_of_node(group, name) or self._of_spreads(self.pods(group), name)
+
+    def objection_of_node(self, group: PodGroup, name: str, count: int = 1) -> str | None:
+        """The same for all but topology spread; of resources for ``count`` pods."""
         room = self.rooms.get(name)
-        if room is None:
+        if room is None or name in self.gone:
             return f"there is no node {name}"
+        free, spec = self.free[name], group.spec
+        for resource, amount in group.requests.items():
+            if amount * count > free.get(resource, 0):
+                return f"{name} has not enough {resource} for {group.name}"
         taint = taint_against(group, room.node)
         if taint is not None:
             return f"{group.name} does not tolerate the taint {taint.key} of {name}"
-        if not selector_allows(group, room.node):
+        if spec.node_name not in ("", name):
+            return f"{group.name} names the node {spec.node_name}"
+        if (spec.node_selector or spec.affinity) and not selector_allows(group, room.node):
             return f"{name} does not match the node selector or affinity of {group.name}"
-        for resource, amount in requests_of(group.spec).items():
-            if amount > self.free[name].get(resource, 0):
-                return f"{name} has not enough {resource} for {group.name}"
-        if self.is_plain(group):
-            return None
         for port in self.problem.ports(group):
-            if any(port.clashes(other) for pod in self.on[name] for other in pod.ports):
+            if any(map(port.clashes, self._ports[name])):
                 return f"host port {port.sentence()} of {name} is taken"
-        return (
-            self._anti_affinity(group, room)
-            or self._affinity(group, room)
-            or self._spread(group, room)
-        )
+        of_claims = self._of_claims(group, room) if group.claims else None
+        return of_claims or self._of_affinity(self.pods(group), name)
 
-    def _anti_affinity(self, group: PodGroup, room: NodeRoom) -> str | None:
-        for key in self.keys:
-            value = domain(room.node, key)
+    def _of_affinity(self, pods: Pods, name: str) -> str | None:
+        for tallies, is_own in ((pods.apart, True), (pods.counted_by, False)):
+            for tally in tallies:
+                key, value = tally.domains.key, tally.domains.of.get(name)
+                if value in (tally.number if is_own else tally.repel):
+                    return f"anti-affinity keeps {pods.group.name} out of {key}={value}"
+        if not pods.near or all(each.domains.of.get(name) in each.number for each in pods.near):
+            return None
+        is_first = all(
+            name in each.domains.of and not each.number and each in pods.counted_by
+            for each in pods.near
+        )
+        return None if is_first else f"no pod near {name} that {pods.group.name} must be near to"
+
+    def _of_spreads(self, pods: Pods, name: str) -> str | None:
+        for spread, tally in pods.spread:
+            value = tally.domains.of.get(name)
             if value is None:
-                continue
-            for pod in self.there.get((key, value), ()):
-                ours = any(
-                    t.topology_key == key and applies(t, group.namespace, pod.namespace, pod.labels)
-                    for t in anti_affinity_of(group.spec)
-                )
-                theirs = any(
-                    t.topology_key == key
-                    and applies(t, pod.namespace, group.namespace, group.labels)
-                    for t in pod.anti_affinity
-                )
-                if ours or theirs:
-                    return f"anti-affinity keeps {group.name} out of {key}={value}"
+                return f"{name} lacks a label over which {pods.group.name} is spread"
+            here = tally.number.get(value, 0) + (tally in pods.counted_by)
+            if here - tally.least(spread.min_domains) > spread.max_skew:
+                return f"too many pods of {pods.group.name} in {spread.topology_key}={value}"
         return None
 
-    def _near(self, term: PodAffinityTerm, group: PodGroup, room: NodeRoom) -> bool:
-        value = domain(room.node, term.topology_key)
-        return value is not None and any(
-            applies(term, group.namespace, pod.namespace, pod.labels)
-            for pod in self.there.get((term.topology_key, value), ())
-        )
+    def _of_claims(self, group: PodGroup, room: NodeRoom) -> str | None:
+        for claim in group.claims:
+            if claim.refusal:
+                return f"claim {claim.key} {claim.refusal}"
+            if claim.one_pod and claim in self._users:
+                return f"claim {claim.key} is for one pod, and another has it"
+            ways = (claim.reach, *(each.reach for each in self._bound.get((claim, ""), ())))
+            if not all(reaches(each, room.node) for each in ways):
+                return f"{room.name} cannot have the volume of claim {claim.key}"
+        for claim, volume in self._choose(group, room):
+            if volume is None:
+                return f"{room.name} has no free volume for claim {claim.key}"
+        for driver, most in room.attachable.items():
+            there = self._attached[room.name, driver]
+            more = sum(c.driver == driver and (c.each or c not in there) for c in group.claims)
+            if more and more + sum(n if c.each else 1 for c, n in there.items()) > most:
+                return f"{room.name} can attach no more volumes of {driver}"
+        return None
 
-    def _affinity(self, group: PodGroup, room: NodeRoom) -> str | None:
-        """Each term has a pod near; or none has one anywhere, and the pod would do itself."""
-        terms = self.problem.terms(group)
-        if all(self._near(term, group, room) for term in terms):
-            return None
-        keyed = all(domain(room.node, term.topology_key) is not None for term in terms)
-        itself = all(applies(t, group.namespace, group.namespace, group.labels) for t in terms)
-        anywhere = any(self._near(t, group, other) for t in terms for other in self.problem.nodes)
-        if keyed and itself and not anywhere:
-            return None
-        return f"no pod near {room.name} that {group.name} must be near to"
+    def _choose(self, group: PodGroup, room: NodeRoom) -> Iterator[tuple[Claim, Volume | None]]:
+        """For each claim that still needs one, the smallest volume that is left for the node."""
+        chosen: list[Volume | None] = []
+        for claim in sorted(group.claims, key=lambda claim: len(claim.choices or ())):
+            if claim.choices is not None and (claim.each or claim not in self._users):
+                left = (v for v in claim.choices if v not in self._taken and v not in chosen)
+                chosen.append(next((v for v in left if reaches(v.reach, room.node)), None))
+                yield claim, chosen[-1]
 
-    def _spread(self, group: PodGroup, room: NodeRoom) -> str | None:
-        found = (each.objection(room.name) for each in self.spread if each.group == group)
-        return next((each for each in found if each is not None), None)
+    # -- coming and going -------------------------------------------------------------------------
 
     def place(self, group: PodGroup, name: str, count: int = 1) -> None:
-        """Pods of the group go to the node; several at once only where nothing looks at them."""
-        for resource, amount in requests_of(group.spec).items():
-            self.free[name][resource] = self.free[name].get(resource, 0) - amount * count
-        if count == 1:
-            ports = self.problem.ports(group)
-            anti = anti_affinity_of(group.spec)
-            self._put(Running(group.namespace, group.labels, anti, ports), self.rooms[name])
+        """Pods of the group come to the node, unasked; below 0 they leave it."""
+        free = self.free[name]
+        for resource, amount in group.requests.items():
+            free[resource] = free.get(resource, 0) - amount * count
+        for _ in range(count if group.claims else 0):
+            for claim, volume in self._choose(group, self.rooms[name]):
+                held = self._bound[claim, name if claim.each else ""]
+                if volume is not None and (claim.each or not held):
+                    held.append(volume)
+                    self._taken.add(volume)
+        self._count(self.pods(group), name, count)
+        for claim in group.claims * -count:
+            held = self._bound[claim, name if claim.each else ""]
+            if held and (claim.each or claim not in self._users):
+                self._taken.remove(held.pop())
 
+    def _count(self, pods: Pods, name: str, count: int) -> None:
+        _add(pods.where, name, count)
+        for tally in pods.counted_by:
+            tally.add(name, count)
+        for tally in pods.apart:
+            if name in tally.domains.of:
+                _add(tally.repel, tally.domains.of[name], count)
+        for port in pods.group.ports:
+            _add(self._ports[name], port, count)
+        for claim in pods.group.claims:
+            _add(self._users, claim, count)
+            _add(self._attached[name, claim.driver], claim, count)
 
-def objections(problem: Problem, assignment: Assignment) -> Iterator[str]:
-    """What is wrong with an assignment; nothing when it is a placement of all pods.
+    def set_gone(self, name: str, is_gone: bool) -> None:
+        """A node without pods is taken out of the cluster, or put back."""
+        (self.gone.add if is_gone else self.gone.remove)(name)
+        for domains in self._domains.values():
+            if name in domains.of:
+                _add(domains.nodes, domains.of[name], -1 if is_gone else 1)
 
-    The pods are placed in any order in which each is let in when it comes.
-    """
-    placing = Placing(problem)
-    placed = [0] * len(problem.groups)
-    left: dict[tuple[int, str], int] = {}
-    for (number, name), count in sorted(assignment.items()):
-        group = problem.groups[number]
-        placed[number] += count
-        if not placing.is_plain(group):
-            left[number, name] = count
-            continue
-        objection = placing.objection(group, name)
-        if objection is None and count > placing.room_for(group, name):
-            objection = f"{name} has not enough room for {count} of {group.name}"
-        if objection is not None:
-            yield objection
-            return
-        placing.place(group, name, count)
-    objection = _place_in_some_order(placing, left)
-    if objection is not None:
-        yield objection
-    for group, total in zip(problem.groups, placed, strict=True):
-        if total != group.count:
-            yield f"{total} of {group.count} pods of {group.name} are placed"
+    def take(self, steps: Iterable[Step], left: Left = unlimited) -> str | None:
+        """Takes the steps up to the first that is refused, and says why. Raises ``OutOfTime``.
 
-
-def _place_in_some_order(placing: Placing, left: dict[tuple[int, str], int]) -> str | None:
-    """Why one of the pods that are ``left`` is never let in; None when all are."""
-    while left:
-        refused = None
-        moved = False
-        for number, name in sorted(left):
-            group = placing.problem.groups[number]
-            objection = placing.objection(group, name)
-            if objection is not None:
-                refused = refused or objection
+        Pods without a rule of their own come to a node all at once: a million cost no more than one.
+        """
+        for step in steps:
+            go_on(left)
+            group, name, pods = step.group, step.node, self.pods(step.group)
+            if step.count < 0:
+                if pods.where.get(name, 0) < -step.count:
+                    return f"no pod of {group.name} is on {name}"
+                self.place(group, name, step.count)
                 continue
-            placing.place(group, name)
-            moved = True
-            left[number, name] -= 1
-            if not left[number, name]:
-                del left[number, name]
-        if not moved:
-            return refused
-    return None
+            ruled = pods.apart or pods.spread or group.ports or group.claims
+            for count in (1,) * step.count if ruled else (step.count,):
+                wrong = self.objection_of_node(group, name, count) or self._of_spreads(pods, name)
+                if wrong is not None:
+                    return wrong
+                self.place(group, name, count)
+        return None
 
-
-def place_greedily(
-    problem: Problem, seconds: Callable[[], float] = lambda: 1.0
-) -> Assignment | None:
-    """First fit, the most demanding groups first: a witness, or None, which proves nothing.
-
-    It gives up when no ``seconds`` are left.
-    """
-    placing = Placing(problem)
-    names = [room.name for room in problem.nodes]
-    found: dict[tuple[int, str], int] = {}
-    budget = ONE_BY_ONE_MAX
-    for number in sorted(range(len(problem.groups)), key=lambda n: _weight(problem, n)):
-        group = problem.groups[number]
-        left, start = group.count, 0
-        is_plain, spreads = placing.is_plain(group), bool(problem.spreads(group))
-        while left:
-            places = range(0 if spreads else start, len(names))
-            position = next((p for p in places if placing.objection(group, names[p]) is None), None)
-            if position is None or not budget or seconds() <= 0:
-                return None
-            name = names[position]
-            many = min(left, placing.room_for(group, name)) if is_plain else 1
-            start = position
-            placing.place(group, name, many)
-            found[number, name] = found.get((number, name), 0) + many
-            left -= many
-            budget -= not is_plain
-    return found
-
-
-def _weight(problem: Problem, number: int) -> tuple[int, int, int, int]:
-    """Those with rules about each other first, then the largest; those that follow others last."""
-    group = problem.groups[number]
-    asked = requests_of(group.spec)
-    largest = max(asked.get("cpu", 0) * 2**21, asked.get("memory", 0))
-    is_free = not anti_affinity_of(group.spec) and not problem.spreads(group)
-    return (bool(problem.terms(group)), is_free, -largest, number)
+    def undo(self, steps: Sequence[Step]) -> None:
+        """Takes back the steps that were taken last."""
+        for step in reversed(steps):
+            self.place(step.group, step.node, -step.count)

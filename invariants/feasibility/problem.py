@@ -7,28 +7,55 @@ anti-affinity.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from collections.abc import Mapping
+from functools import cached_property
 
 from attrs import frozen
 
+from wavetank.invariants.feasibility.volumes import Claim
 from wavetank.invariants.selection import first_against, node_is_wanted, selects
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec, TopologySpreadConstraint
-from wavetank.model.api.selectors import Taint
+from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Taint
 from wavetank.model.frozen_map import FrozenMap
+
+
+HOSTNAME = "kubernetes.io/hostname"
+
+PODS_MAX = 10_000_000
+"""So many pods are placed at most; counting refutes any number of them."""
+
+Label = tuple[str, str]
 
 
 @frozen(cache_hash=True)
 class PodGroup:
-    """So many equal pods, known to the user as ``name`` (``Deployment web``, ``Pod db``)."""
+    """So many equal pods, known to the user as ``name`` (``Deployment web``, ``Pod db``).
+
+    ``claims``: what the volumes of ``spec`` ask of a node. ``tied``: they end with their node, as
+    those of a DaemonSet do. ``stopping``: they are being deleted; they hold their room, count for
+    no spread, and need no other place.
+    """
 
     name: str
     count: int
     namespace: str
     labels: FrozenMap[str, str]
     spec: PodSpec
+    claims: tuple[Claim, ...] = ()
+    tied: bool = False
+    stopping: bool = False
+
+    @cached_property
+    def requests(self) -> Mapping[str, int]:
+        """What each of the pods asks for, by resource; none of it is 0."""
+        return {name: amount for name, amount in requests_of(self.spec).items() if amount}
+
+    @cached_property
+    def ports(self) -> tuple[HostPort, ...]:
+        """The ports of its node that each of the pods takes."""
+        return host_ports_of(self.spec)
 
 
 @frozen(order=True)
@@ -51,21 +78,23 @@ class HostPort:
 
 @frozen
 class Running:
-    """A pod that is bound already, as far as it matters to others."""
+    """A pod that is bound already: its ``name``, and the ``group`` of those like it."""
 
-    namespace: str
-    labels: FrozenMap[str, str]
-    anti_affinity: tuple[PodAffinityTerm, ...] = ()
-    ports: tuple[HostPort, ...] = ()
+    name: str
+    group: PodGroup
 
 
 @frozen
 class NodeRoom:
-    """A node: what is free of each resource, and which pods run on it."""
+    """A node: what is free of each resource, and which pods run on it.
+
+    ``attachable``: how many volumes it can have in all, by CSI driver; of other drivers any number.
+    """
 
     node: Node
     free: FrozenMap[str, int]
     running: tuple[Running, ...] = ()
+    attachable: FrozenMap[str, int] = FrozenMap()
 
     @property
     def name(self) -> str:
@@ -96,7 +125,12 @@ class Problem:
 
     def ports(self, group: PodGroup) -> tuple[HostPort, ...]:
         """Which ports of its node a pod of the group takes."""
-        return host_ports_of(group.spec) if self.whole else ()
+        return group.ports if self.whole else ()
+
+    @property
+    def pods(self) -> int:
+        """How many are to be placed."""
+        return sum(group.count for group in self.groups)
 
 
 def requests_of(spec: PodSpec) -> FrozenMap[str, int]:
@@ -154,9 +188,10 @@ def spreads_of(spec: PodSpec) -> tuple[TopologySpreadConstraint, ...]:
 def host_ports_of(spec: PodSpec) -> tuple[HostPort, ...]:
     """The ports of the node that a pod takes, each once: on its network all that are listed."""
     on_its_network = spec.rest.get("hostNetwork") is True
+    sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
     found = {
         HostPort(number, port.protocol, "" if port.host_ip == "0.0.0.0" else port.host_ip)
-        for container in spec.containers
+        for container in (*spec.containers, *sidecars)
         for port in container.ports
         if (number := port.host_port or (port.container_port if on_its_network else 0))
     }
@@ -188,19 +223,42 @@ def applies(term: PodAffinityTerm, own: str, namespace: str, labels: FrozenMap[s
     return namespace in spaces and selects(term.label_selector, labels)
 
 
+def anchors(selector: LabelSelector | None) -> tuple[Label | None, ...]:
+    """Labels of which whatever is selected has exactly one; ``(None,)`` where there are none such.
+
+    With an index by label, nobody has to hold each selector against each pod.
+    """
+    if selector is None:
+        return ()
+    for pair in reversed(tuple(selector.match_labels.items())):
+        return (pair,)
+    for each in selector.match_expressions:
+        if each.operator == "In":
+            return tuple((each.key, value) for value in dict.fromkeys(each.values))
+    return (None,)
+
+
+def taints_of(node: Node) -> tuple[Taint, ...]:
+    """Its taints, with that which stands for a cordon."""
+    cordon = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
+    return (cordon, *node.spec.taints) if node.spec.unschedulable else node.spec.taints
+
+
 def taint_against(group: PodGroup, node: Node) -> Taint | None:
     """The first taint that keeps the group off the node."""
-    if node.spec.unschedulable:
-        cordon = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
-        found = first_against((cordon,), group.spec.tolerations)
-        if found is not None:
-            return found
-    return first_against(node.spec.taints, group.spec.tolerations)
+    if not node.spec.taints and not node.spec.unschedulable:
+        return None
+    return first_against(taints_of(node), group.spec.tolerations)
+
+
+def node_terms_of(spec: PodSpec) -> tuple[NodeSelectorTerm, ...] | None:
+    """The terms of a pod's required node affinity, None where it has none."""
+    return None if spec.affinity is None else spec.affinity.node
 
 
 def selector_allows(group: PodGroup, node: Node) -> bool:
     """Whether node selector and required node affinity let the group onto the node."""
-    required = None if group.spec.affinity is None else group.spec.affinity.node
+    required = node_terms_of(group.spec)
     meta = node.metadata
     return node_is_wanted(group.spec.node_selector, required, meta.labels, meta.name)
 
@@ -208,48 +266,9 @@ def selector_allows(group: PodGroup, node: Node) -> bool:
 def domain(node: Node, key: str) -> str | None:
     """The node's value for a topology key; its name stands in for a missing hostname label."""
     value: str | None = node.metadata.labels.get(key)
-    if value is None and key == "kubernetes.io/hostname":
+    if value is None and key == HOSTNAME:
         return node.metadata.name
     return value
-
-
-def problem_of(
-    nodes: Iterable[Node],
-    pods: Iterable[Pod],
-    groups: Sequence[PodGroup] = (),
-    *,
-    whole: bool = False,
-) -> Problem:
-    """The problem of placing the pods that are not bound, and the groups, on the nodes."""
-    used: dict[str, dict[str, int]] = {}
-    running: dict[str, list[Running]] = {}
-    waiting: dict[Any, list[Pod]] = {}
-    for pod in pods:
-        if pod.status.phase in ("Succeeded", "Failed"):
-            continue
-        if pod.spec.node_name:
-            on = used.setdefault(pod.spec.node_name, {})
-            for name, amount in requests_of(pod.spec).items():
-                on[name] = on.get(name, 0) + amount
-            meta = pod.metadata
-            here = Running(
-                meta.namespace, meta.labels, anti_affinity_of(pod.spec), host_ports_of(pod.spec)
-            )
-            running.setdefault(pod.spec.node_name, []).append(here)
-        else:
-            key = (pod.metadata.namespace, _owner(pod), pod.metadata.labels, pod.spec)
-            waiting.setdefault(key, []).append(pod)
-    rooms = []
-    for node in sorted(nodes, key=lambda node: node.metadata.name):
-        taken = used.get(node.metadata.name, {})
-        free = {k: v - taken.get(k, 0) for k, v in node.status.allocatable.items()}
-        free.setdefault("pods", 110 - taken.get("pods", 0))
-        rooms.append(NodeRoom(node, FrozenMap(free), tuple(running.get(node.metadata.name, ()))))
-    found = [
-        PodGroup(owner or _alike(members), len(members), namespace, labels, spec)
-        for (namespace, owner, labels, spec), members in waiting.items()
-    ]
-    return Problem((*groups, *found), tuple(rooms), whole)
 
 
 def named(kind: str, namespace: str, name: str) -> str:
@@ -257,16 +276,3 @@ def named(kind: str, namespace: str, name: str) -> str:
     return f"{kind} {name}" if namespace in ("", "default") else f"{kind} {namespace}/{name}"
 
 
-def _owner(pod: Pod) -> str:
-    """What the pod belongs to, "" for a pod of its own; those that are alike go together."""
-    for owner in pod.metadata.owner_references:
-        if owner.controller:
-            return named(owner.kind, pod.metadata.namespace, owner.name)
-    return ""
-
-
-def _alike(pods: Sequence[Pod]) -> str:
-    """``Pod a``, ``Pod a and 3 like it``."""
-    meta = pods[0].metadata
-    name = named("Pod", meta.namespace, meta.name)
-    return name if len(pods) == 1 else f"{name} and {len(pods) - 1:,} like it"

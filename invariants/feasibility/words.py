@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from itertools import islice
 
 from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility.problem import PodGroup, Problem, requests_of
@@ -13,17 +14,16 @@ def demand_reason(group: PodGroup) -> str:
     """``3 pods of Deployment web, requesting cpu 40 each, must be placed``."""
     asked = ", ".join(
         f"{name} {format_amount(name, amount)}"
-        for name, amount in requests_of(group.spec).items()
-        if name != "pods" and amount
+        for name, amount in group.requests.items()
+        if name != "pods"
     )
     each = " each" if group.count > 1 else ""
     requesting = f", requesting {asked}{each}," if asked else ""
     return f"{counted(group.count, 'pod')} of {group.name}{requesting} must be placed"
 
 
-def capacity_reason(problem: Problem, resource: str) -> str:
+def capacity_reason(resource: str, free: Sequence[int]) -> str:
     """``free cpu: 12 in all on 3 nodes, at most 4 on one``."""
-    free = [max(room.free.get(resource, 0), 0) for room in problem.nodes]
     total, most = sum(free), max(free, default=0)
     in_all = format_amount(resource, total)
     return (
@@ -32,23 +32,16 @@ def capacity_reason(problem: Problem, resource: str) -> str:
     )
 
 
-def taint_reason(problem: Problem, group: PodGroup, taint: str, nodes: Sequence[int]) -> str:
-    """The group does not tolerate what these nodes have."""
-    return f"{group.name} does not tolerate the taint {taint} of {node_names(problem, nodes)}"
+def some(names: Sequence[str], more: str = "more") -> str:
+    """Up to four by name, else three and how many more."""
+    if len(names) > 4:
+        return f"{', '.join(names[:3])} and {len(names) - 3:,} {more}"
+    return ", ".join(names)
 
 
-def selector_reason(problem: Problem, group: PodGroup, nodes: Sequence[int]) -> str:
-    """Node selector or affinity of the group leave these nodes out."""
-    return (
-        f"the node selector or affinity of {group.name} does not match {node_names(problem, nodes)}"
-    )
-
-
-def node_names(problem: Problem, nodes: Sequence[int]) -> str:
+def node_names(problem: Problem, nodes: Collection[int]) -> str:
     """The nodes in words: up to four by name."""
-    found = [problem.nodes[n].name for n in nodes]
-    if len(found) == len(problem.nodes) and len(found) > 1:
-        return f"any of the {len(found)} nodes"
-    if len(found) > 4:
-        return f"{', '.join(found[:3])} and {len(found) - 3} more nodes"
-    return ", ".join(found)
+    if len(nodes) == len(problem.nodes) > 1:
+        return f"any of the {len(nodes):,} nodes"
+    first = [problem.nodes[n].name for n in islice(nodes, 4)]
+    return some(first + [""] * (len(nodes) - len(first)), "more nodes")

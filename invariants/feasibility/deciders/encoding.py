@@ -1,0 +1,225 @@
+"""The rules as z3 constraints: one number for each kind of pod and class of nodes.
+
+With real numbers over classes it is a relaxation; with integers and a class for each node it is
+exact but for the order. What a scheduler asks when a pod comes is put as what must hold of any
+state that it can come to. Rules of this file: constraints are SMT-LIB text, which z3 reads far
+sooner than its Python terms are made.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import combinations
+from math import gcd
+from typing import Any
+
+import numpy as np
+
+from wavetank.invariants.feasibility.deadline import Left, OutOfTime, go_on
+from wavetank.invariants.feasibility.deciders.instance import Instance, Refuted
+from wavetank.invariants.feasibility.deciders.rules import (
+    COUNTS,
+    OWNS,
+    Apart,
+    Array,
+    Limit,
+    Near,
+    Spread,
+    Topology,
+    having,
+)
+
+Pair = tuple[int, int]
+"""A kind of pod and a class of nodes."""
+
+Row = tuple[list[tuple[int, Pair]], int]
+"""Pairs, each with its weight, and what they may weigh together."""
+
+
+def total(terms: Iterable[str]) -> str:
+    """Their sum."""
+    return f"(+ 0 0 {' '.join(terms)})"
+
+
+def name_of(pair: Pair) -> str:
+    """The variable that says how many pods of the kind go to the class."""
+    return f"x_{pair[0]}_{pair[1]}"
+
+
+def weighed(terms: Iterable[tuple[int, Pair]]) -> str:
+    """The sum of the pairs, each at its weight."""
+    return total(f"(* {weight} {name_of(pair)})" for weight, pair in terms)
+
+
+class Solver:
+    """z3, with a number of a ``sort`` (Int, Real) for each pair, from 0 to its ``most``."""
+
+    def __init__(self, most: Mapping[Pair, int], sort: str) -> None:
+        import z3
+
+        self.z3: Any = z3
+        self.solver = z3.SimpleSolver()
+        self.sort = sort
+        self.text: list[str] = []
+        for pair, bound in most.items():
+            self.add(f"(<= 0 {self.declare(name_of(pair))} {bound})")
+
+    def declare(self, name: str, sort: str = "") -> str:
+        """A new variable."""
+        self.text.append(f"(declare-const {name} {sort or self.sort})")
+        return name
+
+    def add(self, formula: str) -> None:
+        """One more constraint."""
+        self.text.append(f"(assert {formula})")
+
+    def holds(self, left: Left, *switches: str) -> bool:
+        """Whether all can hold with these switches on. Raises ``OutOfTime`` where z3 gives up."""
+        go_on(left)
+        self.solver.from_string("\n".join(self.text))
+        self.text = []
+        go_on(left)
+        self.solver.set("timeout", int(min(max(left() * 950, 1), 2**31)))
+        answer = self.solver.check(*map(self.z3.Bool, switches))
+        if answer == self.z3.unknown:
+            if "keyboard" in self.solver.reason_unknown():
+                raise KeyboardInterrupt
+            raise OutOfTime
+        return bool(answer == self.z3.sat)
+
+    def numbers(self) -> dict[Pair, int]:
+        """The integers that were found, where they are not 0."""
+        model, found = self.solver.model(), {}
+        for variable in model:
+            letter, *pair = variable.name().split("_")
+            if letter == "x" and (number := model[variable].as_long()):
+                found[int(pair[0]), int(pair[1])] = number
+        return dict(sorted(found.items()))
+
+
+class Pairs:
+    """An instance over ``classes`` of nodes: the ``most`` pods of each pair, and sums of pairs."""
+
+    def __init__(self, instance: Instance, classes: Array, left: Left) -> None:
+        self.instance = instance
+        self.first = np.unique(classes, return_index=True)[1]
+        self.classes = Topology(classes, len(self.first))
+        self.most: dict[Pair, int] = {}
+        self.of_kind: list[list[Pair]] = []
+        for kind in instance.kinds:
+            go_on(left)
+            fits = self.classes.sums(instance.fits(kind))
+            own = {(kind, c): int(fits[c]) for c in np.flatnonzero(fits).tolist()}
+            self.most.update(own)
+            self.of_kind.append(list(own))
+
+    def knows(self, topologies: Iterable[Topology]) -> bool:
+        """Whether each class lies within one domain of each."""
+        return all((t.of == t.of[self.first][self.classes.of]).all() for t in topologies)
+
+    def by_domain(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, list[Pair]]:
+        """The pairs of these kinds by domain; without a topology by class."""
+        of = (topology or self.classes).of[self.first].tolist()
+        found = defaultdict(list)
+        for kind in kinds:
+            for pair in self.of_kind[kind]:
+                found[of[pair[1]]].append(pair)
+        return found
+
+    def rows(self, limit: Limit) -> Iterator[tuple[int, Row]]:
+        """The limit in each domain or class in which it might be broken, in lowest terms."""
+        if not self.knows(limit.topologies):
+            return
+        unit = 1 if limit.shared else gcd(*limit.roles.values()) or 1
+        room = limit.room // unit
+        if limit.topology is None:
+            by_node, room = room, np.zeros(self.classes.size, room.dtype)
+            np.add.at(room, self.classes.of, by_node)
+        for at, pairs in self.by_domain(limit.roles, limit.topology).items():
+            terms = [(limit.roles[pair[0]] // unit, pair) for pair in pairs]
+            if limit.shared or sum(w * self.most[pair] for w, pair in terms) > int(room[at]):
+                yield at, (terms, int(room[at]))
+
+
+class Encoding(Solver):
+    """A solver that knows an instance. That a kind must be placed stands under a switch."""
+
+    def __init__(self, pairs: Pairs, sort: str, left: Left) -> None:
+        super().__init__(pairs.most, sort)
+        self.pairs, instance = pairs, pairs.instance
+        self.switches = {f"must_{k}": k for k in instance.kinds if instance.needed[k]}
+        for kind in instance.kinds:
+            pods, count = total(map(name_of, pairs.of_kind[kind])), instance.counts[kind]
+            self.add(f"(<= {pods} {count})")
+            self.add(f"(=> {self.declare(f'must_{kind}', 'Bool')} (>= {pods} {count}))")
+        for number, rule in enumerate(instance.rules):
+            go_on(left)
+            if isinstance(rule, Limit):
+                self._limit(rule)
+            elif not pairs.knows(rule.topologies):
+                continue
+            elif isinstance(rule, Apart):
+                self._apart(rule)
+            elif isinstance(rule, Near):
+                self._near(rule)
+            else:
+                self._spread(rule, self.declare(f"least_{number}"))
+
+    def refuted(self, left: Left) -> Refuted | None:
+        """The kinds that cannot all be placed, None when there is a model. Raises ``OutOfTime``."""
+        if self.holds(left, *self.switches):
+            return None
+        return Refuted({self.switches[each.decl().name()]: 1 for each in self.solver.unsat_core()})
+
+    def _pods(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, str]:
+        """How many pods of these kinds there are in each domain."""
+        found = self.pairs.by_domain(kinds, topology).items()
+        none = None if topology is None else topology.size
+        return {at: total(map(name_of, pairs)) for at, pairs in found if at != none}
+
+    def _limit(self, rule: Limit) -> None:
+        shared = rule.shared if self.sort == "Int" else ()
+        users = [(self._pods(sorted(who), rule.topology), paid) for who, paid in shared]
+        for at, (terms, room) in self.pairs.rows(rule):
+            once = (f"(ite (> {pods[at]} 0) 1 0)" for pods, paid in users if at in pods and not paid[at])
+            self.add(f"(<= {total((weighed(terms), *once))} {room})")
+
+    def _apart(self, rule: Apart) -> None:
+        """Of the three roles one alone is in a domain; a limit sees to those that have both."""
+        roles = [
+            self._pods((k for k in rule.roles if rule.roles[k] == role), rule.topologies[0])
+            for role in (OWNS, COUNTS, OWNS | COUNTS)
+        ]
+        for one, other in combinations(roles, 2):
+            for at in sorted(one.keys() & other.keys()):
+                self.add(f"(or (<= {one[at]} 0) (<= {other[at]} 0))")
+
+    def _near(self, rule: Near) -> None:
+        """Where there are owners, one that counts came without the rule; but for the very first."""
+        may_begin = not any(each[:-1].any() for each in rule.running)
+        for topology, running in zip(rule.topologies, rule.running, strict=True):
+            others = self._pods((k for k in rule.roles if rule.roles[k] == COUNTS), topology)
+            first = self._pods(having(rule, OWNS | COUNTS) if may_begin else (), topology)
+            begun = []
+            for at, owners in self._pods(having(rule, OWNS), topology).items():
+                if not running[at]:
+                    alone = f"(and (> {owners} 0) (< {others.get(at, 0)} 1))"
+                    self.add(f"(=> {alone} (>= {first.get(at, 0)} 1))")
+                    begun.append(alone)
+            if begun:
+                self.add(f"((_ at-most 1) {' '.join(begun)})")
+
+    def _spread(self, rule: Spread, least: str) -> None:
+        """Pods that count and do not own it may come first or last: they count where they help."""
+        (topology,), (running,) = rule.topologies, rule.running
+        every = self._pods(having(rule, COUNTS), topology)
+        both = self._pods(having(rule, OWNS | COUNTS), topology)
+        at_first = 0 if rule.few else int(running[:-1].min())
+        self.add(f"({'=' if rule.few else '>='} {least} {at_first})")
+        for at in range(topology.size):
+            self.add(f"(<= {least} (+ {running[at]} {every.get(at, 0)}))")
+        for at, owners in self._pods(having(rule, OWNS), topology).items():
+            even = f"(<= (+ {running[at]} {both.get(at, 0)}) (+ {least} {rule.skew}))"
+            is_over = running[at] > at_first + rule.skew
+            self.add(f"(or (<= {owners} 0) {even})" if is_over else even)

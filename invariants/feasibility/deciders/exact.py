@@ -1,0 +1,90 @@
+"""z3 with an integer for each kind and node, and a search for the order: it decides, given time."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Mapping
+
+import numpy as np
+
+from wavetank.invariants.feasibility.deadline import Left, OutOfTime, share
+from wavetank.invariants.feasibility.deciders.encoding import Encoding, Pair, Pairs, name_of
+from wavetank.invariants.feasibility.deciders.instance import Instance, Plan, Refuted
+from wavetank.invariants.feasibility.deciders.rules import Ordered
+from wavetank.invariants.feasibility.search import some_order
+
+PAIRS_MAX = 6_000
+"""So many pairs of a kind and a node are given to z3 at most; with more it overruns its limit."""
+
+
+def solve_exactly(instance: Instance, left: Left) -> Plan | Refuted | None:
+    """A model that no order leads to is forbidden, and z3 is asked again."""
+    if pairs_of(instance) > PAIRS_MAX:
+        return None
+    pairs = Pairs(instance, np.arange(instance.nodes), left)
+    encoding = Encoding(pairs, "Int", left)
+    ordered = {kind for rule in instance.rules if isinstance(rule, Ordered) for kind in rule.roles}
+    is_sure = True
+    while (refuted := encoding.refuted(left)) is None:
+        numbers = encoding.numbers()
+        try:
+            plan = in_order(instance, numbers, share(left, 0.25))
+        except OutOfTime:
+            plan, is_sure = None, False
+        if plan is not None:
+            return plan
+        same = (f"(= {name_of(p)} {numbers.get(p, 0)})" for p in pairs.most if p[0] in ordered)
+        encoding.add(f"(not (and true {' '.join(same)}))")
+    return refuted if is_sure else None
+
+
+def pairs_of(instance: Instance) -> int:
+    """How many pairs of a kind and a node there are to choose from."""
+    return sum(int(np.count_nonzero(allowed)) for allowed in instance.allowed)
+
+
+def in_order(instance: Instance, numbers: Mapping[Pair, int], left: Left) -> Plan | None:
+    """The pods, by kind and node, in an order in which affinity and spread let each in.
+
+    None where there is none. Kinds that no rule joins are ordered apart. Raises ``OutOfTime``.
+    """
+    joined = {kind: frozenset((kind,)) for kind in instance.kinds}
+    for rule in instance.rules:
+        if isinstance(rule, Ordered):
+            together = frozenset[int]().union(*(joined[kind] for kind in rule.roles))
+            joined.update(dict.fromkeys(together, together))
+    parts: dict[frozenset[int], dict[Pair, int]] = {}
+    for pair, number in numbers.items():
+        parts.setdefault(joined[pair[0]], {})[pair] = number
+    plan: Plan = []
+    for part in parts.values():
+        order = _order_of(instance, part, left)
+        if order is None:
+            return None
+        plan += [(kind, np.array([node]), np.array([pods])) for (kind, node), pods in order]
+    return plan
+
+
+def _order_of(
+    instance: Instance, waiting: dict[Pair, int], left: Left
+) -> list[tuple[Pair, int]] | None:
+    rules = {k: [r for r in instance.rules_of[k] if isinstance(r, Ordered)] for k, _ in waiting}
+    states = {rule: rule.start() for own in rules.values() for rule in own}
+    if not states:
+        return list(waiting.items())
+
+    def put(kind: int, node: int, count: int) -> None:
+        waiting[kind, node] -= count
+        for rule in rules[kind]:
+            rule.put(states[rule], kind, node, count)
+
+    def moves() -> Generator[Pair]:
+        for (kind, node), pods in sorted(waiting.items(), key=lambda each: -each[1]):
+            if pods and all(rule.admits(states[rule], kind, node) for rule in rules[kind]):
+                put(kind, node, 1)
+                try:
+                    yield kind, node
+                finally:
+                    put(kind, node, -1)
+
+    order = some_order(moves, lambda: not any(waiting.values()), left)
+    return None if order is None else [(pair, 1) for pair in order]

@@ -1,0 +1,344 @@
+"""Each filter of the scheduler as bars and rules over groups of pods, with its reason.
+
+Rules of this file: what runs already is folded in, as less room, as a bar, or as a count. Groups
+with the same term share one rule, so that what they need together can be counted.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+
+import numpy as np
+
+from wavetank.invariants.counted import counted
+from wavetank.invariants.feasibility.deadline import Left, go_on
+from wavetank.invariants.feasibility.deciders.nodes import Nodes
+from wavetank.invariants.feasibility.deciders.rules import (
+    ANY_NUMBER,
+    COUNTS,
+    OWNS,
+    Apart,
+    Array,
+    Bar,
+    Limit,
+    Near,
+    Rule,
+    Spread,
+    Topology,
+)
+from wavetank.invariants.feasibility.problem import (
+    HostPort,
+    Label,
+    PodGroup,
+    Problem,
+    anchors,
+    anti_affinity_of,
+    applies,
+    spread_counts,
+)
+from wavetank.invariants.feasibility.volumes import Claim, Volume, only_on
+from wavetank.invariants.feasibility.words import capacity_reason, some
+from wavetank.model.api.affinity import PodAffinityTerm
+from wavetank.model.api.pod import TopologySpreadConstraint
+from wavetank.model.api.selectors import LabelSelector
+
+Made = Iterator[Bar | Rule]
+
+
+class Filters:
+    """The ``bars`` and ``rules`` of each group, and all ``reasons`` with their place in the telling.
+
+    Raises ``OutOfTime`` when it is made.
+    """
+
+    def __init__(self, problem: Problem, left: Left) -> None:
+        self.problem, self.nodes, self.left = problem, Nodes(problem), left
+        self.groups = {g: group for g, group in enumerate(problem.groups) if group.count}
+        self.running: dict[PodGroup, list[int]] = defaultdict(list)
+        for n, room in enumerate(problem.nodes):
+            for pod in room.running:
+                self.running[pod.group].append(n)
+        self._with: dict[Label | None, list[tuple[int | None, PodGroup]]] = defaultdict(list)
+        for g, group in (*self.groups.items(), *((None, each) for each in self.running)):
+            for label in (None, *group.labels.items()):
+                self._with[label].append((g, group))
+        self.bars: list[list[Bar]] = [[] for _ in problem.groups]
+        self.rules: list[list[Rule]] = [[] for _ in problem.groups]
+        self.reasons: dict[str, int] = {}
+        for plugin in (
+            *(self._access, self._resources, self._ports, self._claims, self._attach_limits),
+            *(self._anti_affinity, self._repelled, self._affinity, self._spread),
+        ):
+            for made in plugin():
+                go_on(left)
+                self.reasons.setdefault(made.reason, len(self.reasons))
+                if not isinstance(made, Bar):
+                    for member in made.roles:
+                        self.rules[member].append(made)
+                elif not made.allowed.all():
+                    self.bars[made.group].append(made)
+
+    def _names(self, groups: Iterable[int]) -> str:
+        return some(list(dict.fromkeys(self.groups[g].name for g in groups)))
+
+    def _selected(
+        self, selector: LabelSelector | None, counts: Callable[[PodGroup], bool]
+    ) -> tuple[list[int], Array]:
+        """The groups to be placed that count, and by node the pods that run and count."""
+        go_on(self.left)
+        found = [each for key in anchors(selector) for each in self._with[key] if counts(each[1])]
+        on = [n for g, group in found if g is None for n in self.running[group]]
+        running = np.bincount(np.array(on, np.int64), minlength=len(self.nodes.all))
+        return [g for g, _ in found if g is not None], running
+
+    def _about(self, terms: Sequence[PodAffinityTerm], space: str) -> tuple[list[int], Array]:
+        return self._selected(
+            terms[0].label_selector,
+            lambda it: all(applies(term, space, it.namespace, it.labels) for term in terms),
+        )
+
+    def _access(self) -> Made:
+        """NodeUnschedulable, TaintToleration, NodeAffinity, NodeName."""
+        nodes = self.nodes
+        for g, group in self.groups.items():
+            for taint, allowed in nodes.untolerated(group.spec):
+                said = f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
+                reason = f"{group.name} does not tolerate the taint {said} of {nodes.but(allowed)}"
+                yield Bar(reason, g, allowed)
+            allowed = nodes.wanted(group.spec)
+            if allowed is not nodes.all:
+                whose = f"the node selector or affinity of {group.name}"
+                yield Bar(f"{whose} does not match {nodes.but(allowed)}", g, allowed)
+            if name := group.spec.node_name:
+                yield Bar(f"{group.name} names the node {name}", g, nodes.reached((only_on(name),)))
+
+    def _resources(self) -> Made:
+        """NodeResourcesFit; with Python's own integers where 64 bits might not do."""
+        asked: dict[str, dict[int, int]] = defaultdict(dict)
+        for g, group in self.groups.items():
+            for resource, amount in group.requests.items():
+                asked[resource][g] = amount
+        for resource, roles in sorted(asked.items()):
+            free = [max(room.free.get(resource, 0), 0) for room in self.problem.nodes]
+            is_huge = max(sum(free), *roles.values()) >= 2**62
+            room = np.array(free, object if is_huge else np.int64)
+            yield Limit(capacity_reason(resource, free), roles, room, resource=resource)
+
+    def _ports(self) -> Made:
+        """NodePorts: each address of a port is had once; who has all addresses has each."""
+        users: dict[HostPort, list[int]] = defaultdict(list)
+        for g, group in self.groups.items():
+            for port in self.problem.ports(group):
+                users[port].append(g)
+        taken = [(p, on) for it, on in self.running.items() if users for p in it.ports]
+        for port, own in users.items():
+            every = [*own, *users.get(HostPort(port.port, port.protocol), ())]
+            reason = f"host port {port.sentence()} of {self._names(every)}: one pod on a node"
+            free = ~self.nodes.mask(n for other, on in taken if port.clashes(other) for n in on)
+            if not free.all():
+                reason += f", and it is taken on {self.nodes.but(free)}"
+            yield Limit(reason, dict.fromkeys(every, 1), free.astype(np.int64))
+
+    # -- volumes ----------------------------------------------------------------------------------
+
+    def _users(self) -> dict[Claim, list[int]]:
+        users: dict[Claim, list[int]] = defaultdict(list)
+        for g, group in self.groups.items():
+            for claim in group.claims:
+                users[claim].append(g)
+        return users
+
+    def _is_shared(self, claim: Claim, users: Iterable[int]) -> bool:
+        return not claim.each and sum(self.groups[g].count for g in users) > 1
+
+    def _claims(self) -> Made:
+        """VolumeBinding, VolumeZone, VolumeRestrictions."""
+        nodes, users = self.nodes, self._users()
+        held = {claim for group in self.running for claim in group.claims if not claim.each}
+        for claim, own in users.items():
+            whose = f"claim {claim.key.removeprefix('default/')} of {self._names(own)}"
+            allowed = ~nodes.all if claim.refusal else nodes.reached(claim.reach)
+            why = claim.refusal or f"cannot have its volume on {nodes.but(allowed)}"
+            yield from (Bar(f"{whose} {why}", g, allowed) for g in own)
+            if claim.one_pod and (claim in held or self._is_shared(claim, own)):
+                reason = f"{whose} is for one pod (ReadWriteOncePod)"
+                reason += ", and one that runs has it" if claim in held else ""
+                cluster = Topology(np.zeros(len(nodes.all), np.int64), 1)
+                room = np.array([claim not in held, 0], np.int64)
+                yield Limit(reason, dict.fromkeys(own, 1), room, cluster)
+        unbound = {c: own for c, own in users.items() if c.choices is not None and c not in held}
+        for choices in dict.fromkeys(claim.choices or () for claim in unbound):
+            among = set(choices)
+            inside = {c: own for c, own in unbound.items() if among.issuperset(c.choices or ())}
+            yield from self._free_volumes(choices, inside)
+
+    def _free_volumes(self, volumes: Sequence[Volume], users: Mapping[Claim, list[int]]) -> Made:
+        """Claims that only these volumes suit are no more than they, wherever they can be had.
+
+        Nodes that a volume joins are one domain. That is exact where volumes are by node or by zone
+        and differ in size alone; elsewhere it lets too much pass, and the checker says so.
+        """
+        of = np.full(len(self.nodes.all), len(volumes))
+        reached = [mask for v in volumes if (mask := self.nodes.reached(v.reach)).any()]
+        for number, mask in enumerate(reached):
+            joined = of[mask]
+            of[mask | np.isin(of, joined[joined < len(volumes)])] = number
+        known = np.unique(of[of < len(volumes)])
+        topology = Topology(np.searchsorted(known, of), len(known))
+        homes = np.array([topology.of[mask.argmax()] for mask in reached], np.int64)
+        room = np.bincount(homes, minlength=topology.size + 1)
+        whose = self._names(g for own in users.values() for g in own)
+        reason = f"the claims of {whose} find {counted(len(volumes), 'free volume')} to suit them"
+        reason += f": {some([volume.name for volume in volumes])}" if volumes else ""
+        yield self._of_volumes(reason, users, room, topology, {})
+        for claim, own in users.items():
+            yield from (Bar(reason, g, topology.of < topology.size) for g in own)
+            if self._is_shared(claim, own):
+                yield Near(reason, _roles(own, own), (topology,), (room * 0,))
+
+    def _attach_limits(self) -> Made:
+        """NodeVolumeLimits: a volume counts once on a node, however many pods use it there."""
+        users = self._users()
+        for driver in sorted({claim.driver for claim in users}):
+            most = [room.attachable.get(driver, ANY_NUMBER) for room in self.problem.nodes]
+            if min(most, default=ANY_NUMBER) == ANY_NUMBER:
+                continue
+            attached: dict[Claim, list[int]] = defaultdict(list)
+            for group, on in self.running.items():
+                for claim in group.claims:
+                    attached[claim] += on if claim.driver == driver else ()
+            for claim, on in attached.items():
+                for n in on if claim.each else set(on):
+                    most[n] = max(most[n] - 1, 0)
+            limited = [each for each in most if each < ANY_NUMBER // 2]
+            reason = capacity_reason(f"attachments for volumes of {driver}", limited)
+            own = {claim: groups for claim, groups in users.items() if claim.driver == driver}
+            yield self._of_volumes(reason, own, np.array(most), None, attached)
+
+    def _of_volumes(
+        self,
+        reason: str,
+        users: Mapping[Claim, list[int]],
+        room: Array,
+        topology: Topology | None,
+        paid: Mapping[Claim, list[int]],
+    ) -> Limit:
+        roles: Counter[int] = Counter()
+        shared = []
+        for claim, own in users.items():
+            is_shared = self._is_shared(claim, own) or (not claim.each and claim in paid)
+            roles.update(dict.fromkeys(own, int(not is_shared)))
+            if is_shared:
+                shared.append((frozenset(own), np.isin(np.arange(len(room)), paid.get(claim, []))))
+        return Limit(reason, roles, room, topology, shared=tuple(shared))
+
+    # -- pods about pods --------------------------------------------------------------------------
+
+    def _anti_affinity(self) -> Made:
+        owners: dict[tuple[PodAffinityTerm, str], list[int]] = defaultdict(list)
+        for g, group in self.groups.items():
+            for term in anti_affinity_of(group.spec):
+                owners[term, group.namespace].append(g)
+        for (term, space), own in owners.items():
+            topology = self.nodes.topology(term.topology_key)
+            selected, running = self._about((term,), space)
+            roles, allowed = _roles(own, selected), _away_from(running, topology)
+            both = {g: 1 for g, role in roles.items() if role == OWNS | COUNTS}
+            who = "no two of the pods it selects" if both else "none of the pods it selects with it"
+            reason = (
+                f"anti-affinity of {self._names(own)}: {who} in the same "
+                f"{term.topology_key}, of which there are {topology.size:,}"
+            )
+            if taken := np.count_nonzero(topology.sums(running)[:-1]):
+                reason += f", {taken:,} of them taken"
+            yield from (Bar(reason, g, allowed) for g in own)
+            room = np.append(np.ones(topology.size, np.int64), ANY_NUMBER)
+            if topology.is_fine:
+                yield Limit(reason, both, room[topology.of])
+            else:
+                yield Limit(reason, both, room, topology)
+            if selected and len(both) < len(roles):
+                yield Apart(reason, roles, (topology,))
+
+    def _repelled(self) -> Made:
+        """The anti-affinity of pods that run."""
+        owners: dict[tuple[PodAffinityTerm, str], list[PodGroup]] = defaultdict(list)
+        for group in self.running:
+            for term in anti_affinity_of(group.spec):
+                owners[term, group.namespace].append(group)
+        for (term, space), own in owners.items():
+            if selected := self._about((term,), space)[0]:
+                on = self.nodes.mask(n for group in own for n in self.running[group])
+                allowed = _away_from(on.astype(np.int64), self.nodes.topology(term.topology_key))
+                reason = (
+                    f"the anti-affinity of running pods of {some(sorted({g.name for g in own}))} "
+                    f"keeps {self._names(selected)} off {self.nodes.but(allowed)}"
+                )
+                yield from (Bar(reason, g, allowed) for g in selected)
+
+    def _affinity(self) -> Made:
+        owners: dict[tuple[tuple[PodAffinityTerm, ...], str], list[int]] = defaultdict(list)
+        for g, group in self.groups.items():
+            if terms := self.problem.terms(group):
+                owners[terms, group.namespace].append(g)
+        for (terms, space), own in owners.items():
+            keys = list(dict.fromkeys(term.topology_key for term in terms))
+            reason = (
+                f"affinity of {self._names(own)}: in the same {' and '.join(keys)} as one of the "
+                "pods it selects"
+            )
+            selected, on = self._about(terms, space)
+            topologies = tuple(map(self.nodes.topology, keys))
+            running = tuple(each.sums(on) for each in topologies)
+            allowed = self.nodes.labelled(keys)
+            has_begun = any(each[:-1].any() for each in running)
+            if not selected or (has_begun and set(selected) <= set(own)):
+                for topology in topologies:  # nobody can open another domain
+                    allowed = allowed & ~_away_from(on, topology)
+            else:
+                yield Near(reason, _roles(own, selected), topologies, running)
+            yield from (Bar(reason, g, allowed) for g in own)
+
+    def _spread(self) -> Made:
+        owners: dict[tuple[TopologySpreadConstraint, Topology, Hashable], list[int]] = {}
+        for g, group in self.groups.items():
+            spreads = self.problem.spreads(group)
+            for spread in spreads:
+                go_on(self.left)
+                over = self.nodes.labelled(each.topology_key for each in spreads)
+                if spread.node_affinity_policy == "Honor":
+                    over = over & self.nodes.wanted(group.spec)
+                if spread.node_taints_policy == "Honor":
+                    for _, allowed in self.nodes.untolerated(group.spec):
+                        over = over & allowed
+                same = (group.namespace, *map(group.labels.get, spread.match_label_keys))
+                topology = self.nodes.topology(spread.topology_key, over)
+                owners.setdefault((spread, topology, same), []).append(g)
+        for (spread, topology, _), own in owners.items():
+            yield from self._spread_of(spread, topology, own)
+
+    def _spread_of(self, spread: TopologySpreadConstraint, over: Topology, own: list[int]) -> Made:
+        first, few = self.groups[own[0]], over.size < (spread.min_domains or 1)
+        selected, on = self._selected(
+            spread.label_selector,
+            lambda it: not it.stopping and spread_counts(spread, it.namespace, it.labels, first),
+        )
+        reason = (
+            f"topology spread of {self._names(own)}: at most {spread.max_skew} more in one "
+            f"{spread.topology_key} than in another, of which there are {over.size:,}"
+        )
+        reason += f", fewer than minDomains {spread.min_domains}" if few and over.size else ""
+        yield Spread(reason, _roles(own, selected), (over,), (over.sums(on),), spread.max_skew, few)
+        labelled = self.nodes.labelled((spread.topology_key,))
+        yield from (Bar(reason, g, labelled) for g in own)
+
+
+def _roles(owners: Iterable[int], selected: Iterable[int]) -> dict[int, int]:
+    roles = dict.fromkeys(owners, OWNS)
+    return roles | {g: roles.get(g, 0) | COUNTS for g in selected}
+
+
+def _away_from(pods: Array, topology: Topology) -> Array:
+    """The nodes that share no domain with any of these pods, which are given by node."""
+    return np.asarray((topology.sums(pods)[topology.of] == 0) | (topology.of == topology.size))

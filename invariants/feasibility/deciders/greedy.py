@@ -1,0 +1,187 @@
+"""Placements made kind by kind, with no step taken back: a witness, or nothing.
+
+*Levelling* gives each node its share of each kind, so that all resources run out together; it suits
+many small pods. *Packing* fills the fullest nodes first; it suits large ones.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator, Sequence
+
+import numpy as np
+
+from wavetank.invariants.feasibility.deadline import Left, go_on
+from wavetank.invariants.feasibility.deciders.instance import Instance, Plan
+from wavetank.invariants.feasibility.deciders.rules import (
+    OWNS,
+    Apart,
+    Array,
+    Limit,
+    Near,
+    Ordered,
+    Rule,
+    Spread,
+)
+
+
+def place_greedily(instance: Instance, left: Left) -> Plan | None:
+    """The first of a few ways that places all. The best of the others is kept to go on from."""
+    sizes, least = _sizes(instance), np.inf
+    for order in _orders(instance, sizes):
+        for levels in (True, False):
+            filling = _Filling(instance, levels, left)
+            filling.fill(order)
+            out = [kind for kind in order if filling.waiting[kind] and instance.needed[kind]]
+            if not out:
+                return filling.plan
+            instance.keep(filling.plan)
+            size = sum(sizes[kind] * filling.waiting[kind] for kind in out)
+            if size < least and all(is_plain(r) for k in out for r in instance.rules_of[k]):
+                instance.start, least = filling.plan, size
+    return None
+
+
+def is_plain(rule: Rule) -> bool:
+    """Whether it is a sum on each node, and no more."""
+    return isinstance(rule, Limit) and rule.topology is None and not rule.shared
+
+
+def _sizes(instance: Instance) -> list[float]:
+    """By kind, the largest share of the cluster that a pod takes; what is scarce counts more."""
+    sizes = [0.0 for _ in instance.kinds]
+    for limit in instance.limits:
+        if limit.resource:
+            free = max(int(limit.room.sum()), 1)
+            full = sum(weight * instance.needed[k] for k, weight in limit.roles.items()) / free
+            for kind, weight in limit.roles.items():
+                sizes[kind] = max(sizes[kind], weight / free * full)
+    return sizes
+
+
+def _orders(instance: Instance, sizes: Sequence[float]) -> Iterator[list[int]]:
+    """Those with little choice first, or the largest; who follows others tries again after them."""
+    rules = instance.rules_of
+    large = sorted(instance.kinds, key=lambda k: (not instance.needed[k], -sizes[k]))
+    choosy = sorted(
+        large,
+        key=lambda k: (
+            not instance.needed[k],
+            not any(isinstance(rule, Near) for rule in rules[k]),
+            any(isinstance(rule, Near) and rule.roles[k] == OWNS for rule in rules[k]),
+            round(float(np.log2(instance.allowed[k].sum() + 1))),
+        ),
+    )
+    ruled = sorted(choosy, key=lambda k: (not instance.needed[k], all(map(is_plain, rules[k]))))
+    yield from map(list, dict.fromkeys(map(tuple, (choosy, ruled, large))))
+
+
+class _Filling:
+    """Nodes that fill up, with the ``plan`` so far and the pods of each kind still ``waiting``."""
+
+    def __init__(self, instance: Instance, levels: bool, left: Left) -> None:
+        self.instance, self.levels, self.left = instance, levels, left
+        self.states = {rule: rule.start() for rule in instance.rules}
+        self.waiting = list(instance.counts)
+        self.plan: Plan = []
+
+    def fill(self, order: Sequence[int]) -> None:
+        before = -1
+        while before < len(self.plan):
+            before = len(self.plan)
+            for kind in order:
+                if self.waiting[kind]:
+                    go_on(self.left)
+                    self._place(kind)
+
+    def _place(self, kind: int) -> None:
+        rules, states = self.instance.rules_of[kind], self.states
+        fits = self.instance.fits(kind, states)
+        roomy = np.full(len(fits), 1e18)
+        stepwise: list[Rule] = []
+        levels = self.levels
+        for rule in rules:
+            role = rule.roles[kind]
+            if isinstance(rule, Apart):
+                fits = fits * rule.admits(states[rule], kind, slice(None))
+                levels = False  # each domain that it enters is lost for the others
+            elif isinstance(rule, Ordered):
+                stepwise += [rule] if role & OWNS else []
+            elif rule.resource:
+                roomy = np.minimum(roomy, (states[rule][0] / role).astype(float, copy=False))
+            elif rule.topology is not None or any(kind in who for who, _ in rule.shared):
+                stepwise.append(rule)
+        nodes = np.flatnonzero(fits)
+        if stepwise or not levels:
+            nodes = nodes[np.argsort(-roomy[nodes] if levels else roomy[nodes], kind="stable")]
+            for rule in rules:
+                if isinstance(rule, Apart):
+                    nodes = nodes[np.argsort(rule.topologies[0].of[nodes], kind="stable")]
+        if stepwise:
+            nodes = np.array(self._one_by_one(kind, nodes, fits, stepwise), np.int64)
+            counts = np.ones_like(nodes)
+        elif levels:
+            counts = _levelled(self.waiting[kind], fits[nodes], roomy[nodes])
+        else:
+            counts = packed(self.waiting[kind], fits[nodes])
+        nodes, counts = nodes[counts > 0], counts[counts > 0]
+        if len(nodes):
+            self.plan.append((kind, nodes, counts))
+            self.waiting[kind] -= int(counts.sum())
+            for rule in rules:
+                if rule not in stepwise:
+                    rule.put(states[rule], kind, nodes, counts)
+
+    def _one_by_one(self, kind: int, nodes: Array, fits: Array, rules: list[Rule]) -> list[int]:
+        """A pod to each cell in turn: nodes to which the rules about zones all say the same."""
+        coarse = [r for r in rules if r.topologies and not any(t.is_fine for t in r.topologies)]
+        fine = [rule for rule in rules if rule not in coarse]
+        keys = np.zeros_like(nodes)
+        for topology in (each for rule in coarse for each in rule.topologies):
+            keys = keys * (topology.size + 1) + topology.of[nodes]
+        firsts = np.sort(np.unique(keys, return_index=True)[1])
+        cells = [deque(nodes[keys == key].tolist()) for key in keys[firsts]]
+        found: list[int] = []
+        before = -1
+        while before < len(found):
+            go_on(self.left)
+            before = len(found)
+            for cell in cells:
+                if cell and all(rule.admits(self.states[rule], kind, cell[0]) for rule in coarse):
+                    node = self._next_of(cell, kind, fits, fine)
+                    if node is not None:
+                        found.append(node)
+                        for rule in rules:
+                            rule.put(self.states[rule], kind, node, 1)
+                        if len(found) == self.waiting[kind]:
+                            return found
+        return found
+
+    def _next_of(self, cell: deque[int], kind: int, fits: Array, rules: list[Rule]) -> int | None:
+        for _ in range(len(cell)):
+            node = cell.popleft()
+            against = [rule for rule in rules if not rule.admits(self.states[rule], kind, node)]
+            if not against:
+                fits[node] -= 1
+                if fits[node]:
+                    (cell.append if self.levels else cell.appendleft)(node)
+                return node
+            if all(isinstance(rule, Spread) for rule in against):
+                cell.append(node)
+        return None
+
+
+def packed(pods: int, fits: Array) -> Array:
+    """How many of the pods each node gets when they are filled one after the other."""
+    return np.asarray(np.clip(pods - (np.cumsum(fits) - fits), 0, fits))
+
+
+def _levelled(pods: int, fits: Array, roomy: Array) -> Array:
+    """The same when each gets its share, and those with most room the rest."""
+    places = int(fits.sum())
+    if places <= pods:
+        return fits
+    counts = fits * pods // places
+    if rest := pods - int(counts.sum()):
+        counts[np.argpartition(counts - roomy, rest - 1)[:rest]] += 1
+    return counts

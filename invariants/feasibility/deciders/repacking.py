@@ -1,0 +1,178 @@
+"""Room for the pods that greed has left out, by moving the others: all at once, or part by part.
+
+Rules of this file: a pod moves only within its *cell*, the nodes that its rules about zones cannot
+tell apart; so what they said of the plan, and of its order, still holds. A pod with a rule about
+single nodes that is more than a sum stays where it is. What remains is vector bin packing.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from contextlib import suppress
+from itertools import count
+from math import gcd
+
+import numpy as np
+
+from wavetank.invariants.feasibility.deadline import Left, OutOfTime, go_on, share
+from wavetank.invariants.feasibility.deciders.encoding import Solver, weighed
+from wavetank.invariants.feasibility.deciders.greedy import is_plain
+from wavetank.invariants.feasibility.deciders.instance import Instance, Plan, Refuted, classes_of
+from wavetank.invariants.feasibility.deciders.patterns import Packing, fill
+from wavetank.invariants.feasibility.deciders.rules import Array, Topology
+
+CELLS_MAX = 20_000_000
+"""Kinds times nodes that are held as a table at most."""
+
+ROWS_MAX = 1_500
+"""Kinds of pod and of node together up to which one linear program is made of all."""
+
+PARTS = (24, 4, 60, 10, 150)
+"""Nodes that are packed anew together, in turn; the fewest by z3."""
+
+
+def by_patterns(instance: Instance, left: Left) -> Plan | Refuted | None:
+    """All nodes at once."""
+    moving = _Moving.of(instance, left)
+    if moving is None or moving.packing.classes().max() + len(moving.cells) > ROWS_MAX:
+        return None
+    is_all = all(map(is_plain, instance.rules))
+    found = fill(moving.packing, moving.placed, np.random.default_rng(0), left, refutes=is_all)
+    return found if isinstance(found, Refuted) else moving.plan(found)
+
+
+def by_parts(instance: Instance, left: Left) -> Plan | None:
+    """Some nodes at a time, those with room to spare more often, while there is time."""
+    moving = _Moving.of(instance, left)
+    if moving is None:
+        return None
+    packing, placed, dice = moving.packing, moving.placed, np.random.default_rng(1)
+    out, free = packing.out(placed), packing.room - placed @ packing.weights
+    left = share(left, 0.97)
+    for turn in count():
+        if not out.any() or left() <= 0:
+            break
+        size = PARTS[turn % len(PARTS)]
+        spare = free @ packing.scarcity + 1e-9
+        helps = packing.most[:, dice.choice(np.flatnonzero(out))] > 0
+        odds = (spare / spare.mean() + 0.5) * (0.2 + helps / max(helps.mean(), 1e-9))
+        nodes = dice.choice(len(odds), min(size, len(odds)), replace=False, p=odds / odds.sum())
+        more = dice.binomial(out, min(2 * spare[nodes].sum() / spare.sum() + 2 / out.sum(), 1))
+        pods = placed[nodes].sum(axis=0) + more
+        if not more.any():
+            continue
+        part, at = packing.part(nodes, pods), np.ix_(nodes, np.flatnonzero(pods))
+        if size == min(PARTS):
+            found: Array | Refuted = _exactly(part, placed[at], share(left, 1, 0.05))
+        else:
+            found = fill(part, placed[at], dice, left)
+        assert not isinstance(found, Refuted)
+        out[pods > 0] += (placed[at] - found).sum(axis=0)
+        placed[at], free[nodes] = found, part.room - found @ part.weights
+    return moving.plan(placed)
+
+
+def _exactly(part: Packing, placed: Array, left: Left) -> Array:
+    """With one pod more, if z3 finds a way."""
+    pairs = {(k, n): int(part.most[n, k]) for n, k in np.argwhere(part.most).tolist()}
+    solver = Solver(pairs, "Int")
+    for kind, (least, most) in enumerate(zip(placed.sum(axis=0), part.pods, strict=True)):
+        solver.add(f"(<= {least} {weighed((1, p) for p in pairs if p[0] == kind)} {most})")
+    for (node, resource), room in np.ndenumerate(part.room):
+        asked = weighed((part.weights[p[0], resource], p) for p in pairs if p[1] == node)
+        solver.add(f"(<= {asked} {room})")
+    solver.add(f"(> {weighed((1, pair) for pair in pairs)} {placed.sum()})")
+    with suppress(OutOfTime):
+        if solver.holds(left):
+            placed = placed * 0
+            for (kind, node), pods in solver.numbers().items():
+                placed[node, kind] = pods
+    return placed
+
+
+class _Moving:
+    """The plan to go on from, as a ``packing`` whose kinds are ``cells``: a kind, and its nodes."""
+
+    @classmethod
+    def of(cls, instance: Instance, left: Left) -> _Moving | None:
+        if instance.start is None or any(each.room.dtype == object for each in instance.limits):
+            return None
+        used: dict[int, list[Array]] = defaultdict(list)
+        for kind, nodes, counts in instance.start:
+            used[kind].append(np.repeat(nodes, counts))
+        cells: list[tuple[int, Array]] = []
+        known: dict[tuple[Topology, ...], Array] = {}
+        for kind in instance.kinds:
+            go_on(left)
+            rules = [rule for rule in instance.rules_of[kind] if not is_plain(rule)]
+            over = tuple(each for rule in rules for each in rule.topologies)
+            if not rules:
+                cells.append((kind, instance.allowed[kind]))
+            elif used[kind] and all(r.topologies for r in rules) and not any(t.is_fine for t in over):
+                if over not in known:
+                    known[over] = classes_of((each.of for each in over), instance.nodes)
+                of = known[over]
+                cells += [(kind, of == cell) for cell in np.unique(of[np.concatenate(used[kind])])]
+            if len(cells) * instance.nodes > CELLS_MAX:
+                return None
+        return cls(instance, instance.start, cells, left)
+
+    def __init__(
+        self, instance: Instance, start: Plan, cells: list[tuple[int, Array]], left: Left
+    ) -> None:
+        self.instance, self.start, self.cells = instance, start, cells
+        self.columns: dict[int, list[int]] = defaultdict(list)
+        for column, (kind, _) in enumerate(cells):
+            self.columns[kind].append(column)
+        self.plain = [kind for kind in self.columns if all(map(is_plain, instance.rules_of[kind]))]
+        states = {rule: rule.start() for rule in instance.rules}
+        self.placed = np.zeros((instance.nodes, len(cells)), np.int64)
+        for kind, nodes, counts in start:
+            go_on(left)
+            for column in self.columns.get(kind, ()):
+                np.add.at(self.placed[:, column], nodes, counts * cells[column][1][nodes])
+            for rule in () if kind in self.columns else instance.rules_of[kind]:
+                rule.put(states[rule], kind, nodes, counts)
+        pods, most = self.placed.sum(axis=0), np.zeros_like(self.placed)
+        for kind in self.plain:
+            pods[self.columns[kind]] = instance.needed[kind]
+        for column, (kind, cell) in enumerate(cells):
+            go_on(left)
+            most[:, column] = instance.fits(kind, states) * cell
+        weights, rooms = [], []
+        for limit in instance.limits:
+            if is_plain(limit) and (limit.resource or len(limit.roles) > 1):
+                asked = np.array([limit.roles.get(kind, 0) for kind, _ in cells])
+                if unit := gcd(*asked.tolist()):
+                    weights.append(asked // unit)
+                    rooms.append(states[limit][0] // unit)
+        by_kind = np.array(weights or [pods * 0]).T
+        room = np.array(rooms or [most[:, 0] * 0]).T
+        free = np.maximum(room.sum(axis=0), 1)
+        full = (pods * 1.0 @ by_kind / free) ** 4 + 1e-9
+        self.packing = Packing(pods, by_kind, room, most, full / full.sum() * len(room) / free)
+
+    def plan(self, placed: Array) -> Plan | None:
+        """The plan, if all are placed. Else it is kept to go on from, where its order holds."""
+        out, plain = self.packing.out(placed), set(self.plain)
+        if any(self.cells[column][0] not in plain for column in np.flatnonzero(out)):
+            return None
+        every = np.arange(len(placed))
+        new: dict[int, Array] = {}
+        plan: Plan = []
+        for kind, nodes, counts in self.start:
+            if kind not in self.columns:
+                plan.append((kind, nodes, counts))
+            elif kind not in plain:
+                moved = np.repeat(nodes, counts)
+                for column in self.columns[kind]:
+                    inside = self.cells[column][1][moved]
+                    still = new[column] if column in new else np.repeat(every, placed[:, column])
+                    moved[inside], new[column] = np.split(still, [inside.sum()])
+                plan.append((kind, moved, np.ones_like(moved)))
+        for kind in self.plain:
+            counts = placed[:, self.columns[kind][0]]
+            plan.append((kind, every[counts > 0], counts[counts > 0]))
+        self.instance.keep(plan)
+        self.instance.start = plan
+        return None if out.any() else plan

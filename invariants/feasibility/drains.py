@@ -1,0 +1,127 @@
+"""Is there an order of evictions in which every state of a drain has a placement?
+
+All nodes are cordoned first, as ``kubectl drain`` does. A pod's successor is made when it has left,
+and is placed beside the pods that have not left yet. A budget says how many may wait at once.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
+
+from attrs import frozen
+
+from wavetank.invariants.counted import counted
+from wavetank.invariants.feasibility.answers import (
+    NO_TIME,
+    Answer,
+    Feasible,
+    Infeasible,
+    Outcome,
+    Step,
+    Undecided,
+)
+from wavetank.invariants.feasibility.changes import after, cordoned, drained, leaves
+from wavetank.invariants.feasibility.check import Placing
+from wavetank.invariants.feasibility.course import Course, Move
+from wavetank.invariants.feasibility.deadline import Left, OutOfTime, go_on, share, within
+from wavetank.invariants.feasibility.problem import PodGroup, Problem
+from wavetank.invariants.feasibility.solve import feasible
+from wavetank.invariants.feasibility.words import some
+from wavetank.invariants.selection import selects
+from wavetank.model.api.selectors import LabelSelector
+
+
+@frozen
+class Budget:
+    """Of the pods that it selects in its namespace, ``allowed`` many may be without a node."""
+
+    name: str
+    namespace: str
+    selector: LabelSelector | None
+    allowed: int
+
+    def guards(self, group: PodGroup) -> bool:
+        """Whether it is about these pods."""
+        return group.namespace == self.namespace and selects(self.selector, group.labels)
+
+    def sentence(self) -> str:
+        """As a reason."""
+        return f"{self.name} lets {counted(max(self.allowed, 0), 'pod')} go at a time"
+
+
+def during_drain(
+    problem: Problem,
+    names: Collection[str],
+    budgets: Sequence[Budget] = (),
+    left: Left | None = None,
+) -> Outcome:
+    """Evictions and placements that empty the nodes, or why there are none.
+
+    The end must also have a placement by itself: no pod may count on being near one that is about
+    to be evicted. ``left``: 20 seconds unless given.
+    """
+    try:
+        answer = _drain(cordoned(problem, names), set(names), budgets, left or within(20))
+    except OutOfTime:
+        answer = Undecided(NO_TIME)
+    states = len(answer.steps) if isinstance(answer, Feasible) else 0
+    return Outcome(answer, f"while draining {some(list(names), 'more nodes')}", tuple(names), states)
+
+
+def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: Left) -> Answer:
+    rooms = [room for room in problem.nodes if room.name in names]
+    every = [leaves(pod, room.name) for room in rooms for pod in room.running if not pod.group.tied]
+    evictions = [step for step in every if not step.group.stopping]
+    guards: dict[PodGroup, list[Budget]] = {}
+    for group in dict.fromkeys((*problem.groups, *(step.group for step in evictions))):
+        go_on(left)
+        guards[group] = [budget for budget in budgets if budget.guards(group)]
+    for step in evictions:
+        own, must = guards[step.group], f"pod {step.pod} must leave {step.node}"
+        if len(own) > 1:
+            both = f"{own[0].name} and {own[1].name} both select it, and so it cannot be evicted"
+            return Infeasible((must, both), minimal=True, by="counting")
+        if own and own[0].allowed <= 0:
+            return Infeasible((must, own[0].sentence()), minimal=True, by="counting")
+    end = feasible(drained(problem, names), left=share(left, 0.8))
+    if not isinstance(end, Feasible):
+        return end
+    said = dict.fromkeys(each.sentence() for step in evictions for each in guards[step.group])
+    if not said:
+        return Feasible(steps=(*every, *end.steps), by=end.by)
+    stopped = [step for step in every if step.group.stopping]
+    drain = _Drain(Placing(after(problem, stopped), left), problem.groups, end.steps, left)
+    drain.begin(evictions, guards)
+    steps = drain.search()
+    if steps is None:
+        return drain.dead_end(some(list(said)), left)
+    return Feasible(steps=(*stopped, *steps), by="search")
+
+
+class _Drain(Course):
+    def begin(self, evictions: list[Step], guards: dict[PodGroup, list[Budget]]) -> None:
+        self.evictions, self.guards = evictions, guards
+        self.evicted: set[Step] = set()
+        self.down: Counter[str] = Counter()
+        for group, pods in self.waiting.items():
+            self.down.update({budget.name: pods for budget in guards[group]})
+
+    def moves(self) -> Iterator[Move]:
+        yield from super().moves()
+        first = len(self.evicted)
+        for at in range(first - len(self.evictions), first):
+            step = self.evictions[at]
+            has_room = all(self.down[each.name] < each.allowed for each in self.guards[step.group])
+            if has_room and step not in self.evicted:
+                yield (step,)
+
+    def note(self, step: Step, sign: int) -> None:
+        self.wait(step.group, -sign * step.count)
+        for budget in self.guards[step.group]:
+            self.down[budget.name] -= sign * step.count
+        if step.count < 0:
+            self.evicted ^= {step}
+
+    def is_done(self) -> bool:
+        return not self.waiting and len(self.evicted) == len(self.evictions)

@@ -1,0 +1,169 @@
+"""From nodes and pods to a problem: pods that placement cannot tell apart become one group.
+
+Rules of this file: a pod's *shape* is all that a filter reads of it. Its image, its environment
+and the name of its token's volume are not part of it; nor, for a waiting pod without an owner, are
+labels that no rule asks about.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Sequence
+
+from attrs import evolve
+
+from wavetank.invariants.feasibility.deadline import Left, go_on, unlimited
+from wavetank.invariants.feasibility.problem import (
+    NodeRoom,
+    PodGroup,
+    Problem,
+    Running,
+    affinity_of,
+    anti_affinity_of,
+    named,
+    node_terms_of,
+    spreads_of,
+)
+from wavetank.invariants.feasibility.volumes import Storage
+from wavetank.model.api.meta import controller_of, is_deleting
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, PodSpec
+from wavetank.model.frozen_map import FrozenMap
+
+PODS_A_NODE = 110
+"""How many pods a kubelet takes unless it says otherwise."""
+
+Admit = Callable[[PodGroup], PodGroup]
+"""Says of pods what other objects say of them: their priority, the namespaces that they select."""
+
+
+def problem_of(
+    nodes: Iterable[Node],
+    pods: Iterable[Pod],
+    groups: Sequence[PodGroup] = (),
+    *,
+    whole: bool = False,
+    storage: Storage | None = None,
+    admit: Admit = lambda group: group,
+    left: Left = unlimited,
+) -> Problem:
+    """The problem of placing the pods that are not bound, and the groups, on the nodes.
+
+    Without ``storage`` claims are in nobody's way. Pods on nodes that are not there are left out.
+    Raises ``OutOfTime``.
+    """
+
+    def complete(group: PodGroup) -> PodGroup:
+        go_on(left)
+        return with_claims(admit(group), storage)
+
+    alike: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
+    met: dict[Hashable, list[Pod]] = {}
+    for pod in pods:
+        if pod.status.phase in ("Succeeded", "Failed"):
+            continue
+        parts = _parts(pod)
+        if parts not in met:
+            group = complete(_group_of(pod))
+            key = (group.name, group.labels, bool(pod.spec.node_name), shape_of(group))
+            met[parts] = alike.setdefault(key, (group, []))[1]
+        met[parts].append(pod)
+    given = [complete(group) for group in groups]
+    seen = _seen_of_labels([*given, *(group for group, _ in alike.values())])
+    running: dict[str, list[Running]] = {}
+    waiting: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
+    for group, members in alike.values():
+        go_on(left)
+        if members[0].spec.node_name:
+            group = _of_members(group, members)
+            for pod in members:
+                running.setdefault(pod.spec.node_name, []).append(Running(pod.metadata.name, group))
+        elif not group.stopping:
+            same = (group.name, group.labels if group.name else seen(group), shape_of(group))
+            waiting.setdefault(same, (group, []))[1].extend(members)
+    rooms = []
+    for node in sorted(nodes, key=lambda node: node.metadata.name):
+        name = node.metadata.name
+        limits = FrozenMap({} if storage is None else storage.attachable.get(name, {}))
+        free = FrozenMap({"pods": PODS_A_NODE, **(node.status.allocatable or node.status.capacity)})
+        rooms.append(with_running(NodeRoom(node, free, (), limits), running.get(name, ())))
+    found = (_of_members(group, members) for group, members in waiting.values())
+    return Problem((*given, *found), tuple(rooms), whole)
+
+
+def with_claims(group: PodGroup, storage: Storage | None) -> PodGroup:
+    """The group with what its volumes ask of a node."""
+    claims = () if storage is None else storage.claims_of(group.namespace, group.spec)
+    return evolve(group, claims=claims) if claims else group
+
+
+def with_running(room: NodeRoom, running: Iterable[Running]) -> NodeRoom:
+    """The node with these pods instead of its own, and with what is free then."""
+    now, free = tuple(running), dict(room.free)
+    for sign, pods in ((1, room.running), (-1, now)):
+        for pod in pods:
+            for name, amount in pod.group.requests.items():
+                free[name] = free.get(name, 0) + sign * amount
+    return NodeRoom(room.node, FrozenMap(free), now, room.attachable)
+
+
+def shape_of(group: PodGroup) -> Hashable:
+    """All that filters and preemption read of the pods, but their labels."""
+    spec = group.spec
+    return (
+        (group.namespace, tuple(group.requests.items()), group.ports, group.claims),
+        (spec.node_selector, node_terms_of(spec), spec.tolerations, spec.scheduler_name),
+        (affinity_of(spec), anti_affinity_of(spec), spreads_of(spec)),
+        (spec.priority, group.tied, group.stopping),
+        tuple(map(spec.rest.get, ("preemptionPolicy", "resourceClaims", "schedulingGates"))),
+    )
+
+
+def _parts(pod: Pod) -> Hashable:
+    """Pods that share all their parts are alike; that is seen without a look into any."""
+    meta, spec = pod.metadata, pod.spec
+    shared = (
+        *(meta.labels, meta.owner_references, meta.annotations, spec.rest, spec.overhead),
+        *(spec.containers, spec.init_containers, spec.resources, spec.node_selector),
+        *(spec.tolerations, spec.affinity, spec.topology_spread_constraints),
+    )
+    own = (meta.namespace, spec.priority, spec.scheduler_name, not spec.node_name)
+    return (*map(id, shared), *own, meta.deletion_timestamp is None)
+
+
+def _group_of(pod: Pod) -> PodGroup:
+    """The pod alone, by the name of its owner, "" for none."""
+    meta, owner = pod.metadata, controller_of(pod)
+    spec: PodSpec = evolve(pod.spec, node_name="") if pod.spec.node_name else pod.spec
+    name = "" if owner is None else named(owner.kind, meta.namespace, owner.name)
+    tied = "kubernetes.io/config.mirror" in meta.annotations or (
+        owner is not None and owner.kind in ("DaemonSet", "Node")
+    )
+    return PodGroup(name, 1, meta.namespace, meta.labels, spec, (), tied, is_deleting(pod))
+
+
+def _of_members(group: PodGroup, pods: Sequence[Pod]) -> PodGroup:
+    """Counted; without an owner called ``Pod a``, or ``Pod a and 3 like it``."""
+    name = named("Pod", group.namespace, pods[0].metadata.name)
+    alike = name if len(pods) == 1 else f"{name} and {len(pods) - 1:,} like it"
+    return evolve(group, name=group.name or alike, count=len(pods))
+
+
+def _seen_of_labels(groups: Iterable[PodGroup]) -> Callable[[PodGroup], Hashable]:
+    """What the rules of these groups can see of the labels of a group."""
+    values: dict[str, set[str]] = {}
+    compared: set[str] = set()
+    for group in groups:
+        spreads = spreads_of(group.spec)
+        compared.update(key for spread in spreads for key in spread.match_label_keys)
+        terms = (*affinity_of(group.spec), *anti_affinity_of(group.spec))
+        selectors = [t.label_selector for t in terms] + [s.label_selector for s in spreads]
+        for selector in filter(None, selectors):
+            for key, value in selector.match_labels.items():
+                values.setdefault(key, set()).add(value)
+            for each in selector.match_expressions:
+                values.setdefault(each.key, set()).update(each.values)
+    return lambda group: tuple(
+        (key, value if key in compared or value in values[key] else None)
+        for key, value in group.labels.items()
+        if key in compared or key in values
+    )
