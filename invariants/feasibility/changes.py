@@ -16,10 +16,10 @@ from wavetank.invariants.feasibility.problem import (
     Running,
     affinity_of,
     applies,
-    spread_counts,
-    spreads_of,
     named,
     selector_allows,
+    spread_counts,
+    spreads_of,
 )
 from wavetank.invariants.feasibility.words import some
 from wavetank.model.api.selectors import Taint
@@ -58,7 +58,8 @@ def without_nodes(problem: Problem, names: Collection[str], *, not_ready: bool =
     waiting = [
         group
         for group in problem.groups
-        if not group.tied or any(selector_allows(group, room.node) for room in nodes)
+        if not group.tied
+        or (group.spec.node_name not in gone and any(selector_allows(group, r.node) for r in nodes))
     ]
     for room in lost if not_ready else ():
         spec = evolve(room.node.spec, taints=(*room.node.spec.taints, UNREACHABLE))

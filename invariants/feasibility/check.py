@@ -149,7 +149,10 @@ class Placing:
 
     def _of_spread(self, spread: TopologySpreadConstraint, group: PodGroup) -> Tally:
         spec, keys = group.spec, tuple(each.topology_key for each in self.problem.spreads(group))
-        wanted = spread.node_affinity_policy == "Honor" and (spec.node_selector, node_terms_of(spec))
+        wanted = spread.node_affinity_policy == "Honor" and (
+            spec.node_selector,
+            node_terms_of(spec),
+        )
         stood = spread.node_taints_policy == "Honor" and spec.tolerations
 
         def has_a_say(room: NodeRoom) -> bool:
@@ -315,7 +318,7 @@ class Placing:
     def take(self, steps: Iterable[Step], left: Left = unlimited) -> str | None:
         """Takes the steps up to the first that is refused, and says why. Raises ``OutOfTime``.
 
-        Pods without a rule of their own come to a node all at once: a million cost no more than one.
+        Pods without a rule of their own come to a node all at once: a million cost as one does.
         """
         for step in steps:
             go_on(left)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility.answers import (
@@ -34,12 +34,16 @@ from wavetank.model.api.selectors import LabelSelector
 
 @frozen
 class Budget:
-    """Of the pods that it selects in its namespace, ``allowed`` many may be without a node."""
+    """Of the pods that it selects in its namespace, ``allowed`` many may be without a node.
+
+    ``free``: names of pods that are not ready, and may go whatever it allows.
+    """
 
     name: str
     namespace: str
     selector: LabelSelector | None
     allowed: int
+    free: frozenset[str] = frozenset()
 
     def guards(self, group: PodGroup) -> bool:
         """Whether it is about these pods."""
@@ -66,7 +70,9 @@ def during_drain(
     except OutOfTime:
         answer = Undecided(NO_TIME)
     states = len(answer.steps) if isinstance(answer, Feasible) else 0
-    return Outcome(answer, f"while draining {some(list(names), 'more nodes')}", tuple(names), states)
+    return Outcome(
+        answer, f"while draining {some(list(names), 'more nodes')}", tuple(names), states
+    )
 
 
 def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: Left) -> Answer:
@@ -77,12 +83,16 @@ def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: L
     for group in dict.fromkeys((*problem.groups, *(step.group for step in evictions))):
         go_on(left)
         guards[group] = [budget for budget in budgets if budget.guards(group)]
+    free = [step for step in evictions if any(step.pod in b.free for b in guards[step.group])]
+    healed = Counter(budget for step in free for budget in guards[step.group])
+    for own in guards.values():  # their successors will be ready
+        own[:] = [evolve(budget, allowed=budget.allowed + healed[budget]) for budget in own]
     for step in evictions:
         own, must = guards[step.group], f"pod {step.pod} must leave {step.node}"
         if len(own) > 1:
             both = f"{own[0].name} and {own[1].name} both select it, and so it cannot be evicted"
             return Infeasible((must, both), minimal=True, by="counting")
-        if own and own[0].allowed <= 0:
+        if own and own[0].allowed <= 0 and step not in free:
             return Infeasible((must, own[0].sentence()), minimal=True, by="counting")
     end = feasible(drained(problem, names), left=share(left, 0.8))
     if not isinstance(end, Feasible):
@@ -90,9 +100,11 @@ def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: L
     said = dict.fromkeys(each.sentence() for step in evictions for each in guards[step.group])
     if not said:
         return Feasible(steps=(*every, *end.steps), by=end.by)
-    stopped = [step for step in every if step.group.stopping]
+    stopped = [*(step for step in every if step.group.stopping), *free]
     drain = _Drain(Placing(after(problem, stopped), left), problem.groups, end.steps, left)
-    drain.begin(evictions, guards)
+    for step in free:
+        drain.wait(step.group, 1)
+    drain.begin([step for step in evictions if step not in free], guards)
     steps = drain.search()
     if steps is None:
         return drain.dead_end(some(list(said)), left)

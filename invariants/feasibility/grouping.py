@@ -11,7 +11,6 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 
 from attrs import evolve
 
-from wavetank.invariants.feasibility.deadline import Left, go_on, unlimited
 from wavetank.invariants.feasibility.problem import (
     NodeRoom,
     PodGroup,
@@ -32,8 +31,8 @@ from wavetank.model.frozen_map import FrozenMap
 PODS_A_NODE = 110
 """How many pods a kubelet takes unless it says otherwise."""
 
-Admit = Callable[[PodGroup], PodGroup]
-"""Says of pods what other objects say of them: their priority, the namespaces that they select."""
+Admit = Callable[[PodGroup, bool], PodGroup]
+"""Adds what other objects say of pods; it is told whether they are yet to be created."""
 
 
 def problem_of(
@@ -43,18 +42,15 @@ def problem_of(
     *,
     whole: bool = False,
     storage: Storage | None = None,
-    admit: Admit = lambda group: group,
-    left: Left = unlimited,
+    admit: Admit = lambda group, is_new: group,
 ) -> Problem:
     """The problem of placing the pods that are not bound, and the groups, on the nodes.
 
     Without ``storage`` claims are in nobody's way. Pods on nodes that are not there are left out.
-    Raises ``OutOfTime``.
     """
 
-    def complete(group: PodGroup) -> PodGroup:
-        go_on(left)
-        return with_claims(admit(group), storage)
+    def complete(group: PodGroup, is_new: bool = True) -> PodGroup:
+        return with_claims(admit(group, is_new), storage)
 
     alike: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
     met: dict[Hashable, list[Pod]] = {}
@@ -63,7 +59,7 @@ def problem_of(
             continue
         parts = _parts(pod)
         if parts not in met:
-            group = complete(_group_of(pod))
+            group = complete(_group_of(pod), not pod.metadata.uid)
             key = (group.name, group.labels, bool(pod.spec.node_name), shape_of(group))
             met[parts] = alike.setdefault(key, (group, []))[1]
         met[parts].append(pod)
@@ -72,7 +68,6 @@ def problem_of(
     running: dict[str, list[Running]] = {}
     waiting: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
     for group, members in alike.values():
-        go_on(left)
         if members[0].spec.node_name:
             group = _of_members(group, members)
             for pod in members:
@@ -127,7 +122,7 @@ def _parts(pod: Pod) -> Hashable:
         *(spec.tolerations, spec.affinity, spec.topology_spread_constraints),
     )
     own = (meta.namespace, spec.priority, spec.scheduler_name, not spec.node_name)
-    return (*map(id, shared), *own, meta.deletion_timestamp is None)
+    return (*map(id, shared), *own, not meta.uid, meta.deletion_timestamp is None)
 
 
 def _group_of(pod: Pod) -> PodGroup:
@@ -135,10 +130,14 @@ def _group_of(pod: Pod) -> PodGroup:
     meta, owner = pod.metadata, controller_of(pod)
     spec: PodSpec = evolve(pod.spec, node_name="") if pod.spec.node_name else pod.spec
     name = "" if owner is None else named(owner.kind, meta.namespace, owner.name)
-    tied = "kubernetes.io/config.mirror" in meta.annotations or (
-        owner is not None and owner.kind in ("DaemonSet", "Node")
-    )
-    return PodGroup(name, 1, meta.namespace, meta.labels, spec, (), tied, is_deleting(pod))
+    return PodGroup(name, 1, meta.namespace, meta.labels, spec, (), is_tied(pod), is_deleting(pod))
+
+
+def is_tied(pod: Pod) -> bool:
+    """Whether it ends with its node: it is a DaemonSet's, or static."""
+    owner = controller_of(pod)
+    is_static = "kubernetes.io/config.mirror" in pod.metadata.annotations
+    return is_static or (owner is not None and owner.kind in ("DaemonSet", "Node"))
 
 
 def _of_members(group: PodGroup, pods: Sequence[Pod]) -> PodGroup:

@@ -124,7 +124,9 @@ class _Preempting(Course):
         if placing.objection(group, name) is None:
             return []
         there = (leaves(pod, name) for pod in placing.rooms[name].running)
-        lower = [step for step in there if step.group.spec.priority < rank and step not in self.gone]
+        lower = [
+            step for step in there if step.group.spec.priority < rank and step not in self.gone
+        ]
         placing.take(lower)
         if placing.objection(group, name) is not None:
             placing.undo(lower)

@@ -16,10 +16,9 @@ from wavetank.invariants.feasibility.volumes import Claim
 from wavetank.invariants.selection import first_against, node_is_wanted, selects
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, PodSpec, TopologySpreadConstraint
+from wavetank.model.api.pod import PodSpec, TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Taint
 from wavetank.model.frozen_map import FrozenMap
-
 
 HOSTNAME = "kubernetes.io/hostname"
 
@@ -274,5 +273,3 @@ def domain(node: Node, key: str) -> str | None:
 def named(kind: str, namespace: str, name: str) -> str:
     """``Deployment web``; with its namespace where that is not ``default``."""
     return f"{kind} {name}" if namespace in ("", "default") else f"{kind} {namespace}/{name}"
-
-

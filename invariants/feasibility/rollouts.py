@@ -135,7 +135,9 @@ def _from(
 
 def _old(problem: Problem, rollout: Rollout) -> list[Step]:
     rooms = problem.nodes
-    return [leaves(p, room.name) for room in rooms for p in room.running if rollout.replaces(p.group)]
+    return [
+        leaves(p, room.name) for room in rooms for p in room.running if rollout.replaces(p.group)
+    ]
 
 
 def _unavoidable(problem: Problem, rollout: Rollout) -> Iterator[tuple[str, Problem]]:

@@ -46,7 +46,7 @@ def feasible(
 
 
 def first_fit(problem: Problem) -> Feasible | None:
-    """Each pod on the first node that lets it in. That it fails is a proof for a single pod only."""
+    """Each pod on the first node that lets it in. That it fails is a proof for one pod only."""
     placing, steps = Placing(problem), []
     assignment: Counter[tuple[int, str]] = Counter()
     for number, group in enumerate(problem.groups):

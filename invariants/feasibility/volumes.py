@@ -167,7 +167,9 @@ class Storage:
             for each in of.rest.get("allowedTopologies") or ()
         )
         if terms and choices:
-            return evolve(found, unknown="claims of a class with allowedTopologies and free volumes")
+            return evolve(
+                found, unknown="claims of a class with allowedTopologies and free volumes"
+            )
         reach: Reach = (terms,) if terms else ()
         if node := claim.metadata.annotations.get("volume.kubernetes.io/selected-node"):
             reach += (only_on(node),)

@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from itertools import islice
 
 from wavetank.invariants.counted import counted
-from wavetank.invariants.feasibility.problem import PodGroup, Problem, requests_of
+from wavetank.invariants.feasibility.problem import PodGroup, Problem
 from wavetank.model.api.quantity import format_amount
 
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.feasibility import Feasible, feasible, problem_of
+from wavetank.invariants.feasibility.solve import first_fit
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.claims import allowed_by_claims
 from wavetank.invariants.kube.patience import rounds_to_rest
@@ -18,12 +19,10 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 
-SOLVER_MS = 2000
-
 
 @eventually("kube", source="Kubernetes scheduler; z3 [SCHED-LIVE]", within=rounds_to_rest)
 def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
-    """No pod stays pending for which z3 finds a node, next to what runs there."""
+    """No pod stays pending for which there is a node, next to what runs there."""
     pods = plane.objects("Pod")
     running = [pod for pod in pods if pod.spec.node_name]
     for pod in pods:
@@ -34,8 +33,8 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
         if len(allowed_by_claims(plane, pod, nodes)) < len(nodes):
             continue  # the solver knows no volumes
         problem = problem_of(nodes, [*running, pod], whole=True)
-        answer = feasible(problem, SOLVER_MS)
-        if isinstance(answer, Feasible):
+        answer = first_fit(problem)
+        if answer is not None:
             (_, node), *_ = answer.assignment
             yield f"pod {key_of(pod)} is pending, though it fits on {node}"
 
@@ -55,7 +54,7 @@ def what_is_bound_is_a_placement(plane: ControlPlane) -> Iterator[str]:
     open_nodes = [
         evolve(node, spec=evolve(node.spec, unschedulable=False, taints=())) for node in nodes
     ]
-    answer = feasible(problem_of(open_nodes, there), SOLVER_MS)
+    answer = feasible(problem_of(open_nodes, there))
     if not isinstance(answer, Feasible):
         reasons = getattr(answer, "reasons", (getattr(answer, "why", ""),))
         yield f"the {len(there)} pods that are bound cannot be placed: {'; '.join(reasons)}"

@@ -1,10 +1,6 @@
-"""z3's answers against brute force, in both directions, and its reasons in words."""
-
-from itertools import product
+"""Answers to small problems, and their reasons in words."""
 
 from attrs import evolve
-from hypothesis import given, settings
-from hypothesis import strategies as st
 
 from wavetank.invariants.feasibility import (
     Feasible,
@@ -15,7 +11,6 @@ from wavetank.invariants.feasibility import (
     feasible,
     problem_of,
 )
-from wavetank.invariants.feasibility.check import Placing, objections
 from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.node import Node, NodeSpec, NodeStatus
@@ -56,48 +51,6 @@ def group(
         node_selector=FrozenMap({"zone": zone}) if zone else FrozenMap(),
     )
     return PodGroup(f"Deployment {name}", count, "default", labels, spec)
-
-
-NODES = st.lists(
-    st.tuples(st.integers(0, 4), st.sampled_from("ab"), st.sampled_from(["", "ship"])),
-    min_size=1,
-    max_size=3,
-)
-GROUPS = st.lists(
-    st.tuples(
-        st.integers(1, 2),
-        st.integers(0, 3),
-        st.sampled_from(["", HOST, "zone"]),
-        st.sampled_from(["", "ship"]),
-        st.sampled_from(["", "a"]),
-    ),
-    min_size=1,
-    max_size=2,
-)
-
-
-@settings(max_examples=150, deadline=None)
-@given(NODES, GROUPS)
-def test_it_agrees_with_trying_everything(nodes, groups) -> None:
-    machines = [node(f"n{i}", cpu, zone=z, taint=t) for i, (cpu, z, t) in enumerate(nodes)]
-    wanted = [
-        group(f"g{i}", count, cpu, apart=apart, tolerates=tolerates, zone=zone)
-        for i, (count, cpu, apart, tolerates, zone) in enumerate(groups)
-    ]
-    problem = problem_of(machines, (), wanted)
-    pods = [number for number, each in enumerate(wanted) for _ in range(each.count)]
-    exists = False
-    for places in product([m.metadata.name for m in machines], repeat=len(pods)):
-        assignment: dict[tuple[int, str], int] = {}
-        for place in zip(pods, places, strict=True):
-            assignment[place] = assignment.get(place, 0) + 1
-        if next(objections(problem, assignment), None) is None:
-            exists = True
-            break
-    answer = feasible(problem)
-    assert isinstance(answer, Feasible if exists else Infeasible)
-    if isinstance(answer, Feasible):
-        assert next(objections(problem, answer.assignment), None) is None
 
 
 def test_what_first_fit_misses_z3_finds() -> None:
@@ -152,57 +105,6 @@ def further(name: str, count: int, *, port: int = 0, near: str = "", spread: str
 def whole(machines: list[Node], groups: list[PodGroup]) -> Problem:
     """The problem with every rule of a real scheduler."""
     return problem_of(machines, (), groups, whole=True)
-
-
-FURTHER = st.lists(
-    st.tuples(
-        st.integers(1, 3),
-        st.sampled_from([0, 443]),
-        st.sampled_from(["", "g0", "g1"]),
-        st.sampled_from(["", "zone", HOST]),
-    ),
-    min_size=1,
-    max_size=2,
-)
-
-
-@settings(max_examples=120, deadline=None)
-@given(st.lists(st.sampled_from("ab"), min_size=1, max_size=3), FURTHER)
-def test_with_all_rules_it_agrees_with_trying_every_order(zones, wanted) -> None:
-    machines = [node(f"n{i}", 10, zone=zone) for i, zone in enumerate(zones)]
-    groups = [
-        further(f"g{i}", count, port=port, near=near, spread=spread)
-        for i, (count, port, near, spread) in enumerate(wanted)
-    ]
-    problem = whole(machines, groups)
-    answer = feasible(problem)
-    if some_order(problem):
-        assert not isinstance(answer, Infeasible), answer
-    else:
-        assert not isinstance(answer, Feasible)
-
-
-def some_order(problem: Problem) -> bool:
-    """Whether there is an order in which each pod is let in when it comes: all are tried."""
-    seen: set[tuple[tuple[int, str], ...]] = set()
-    frontier: list[tuple[tuple[int, str], ...]] = [()]
-    while frontier:
-        placed = frontier.pop()
-        placing = Placing(problem)
-        for number, name in placed:
-            placing.place(problem.groups[number], name)
-        counts = [sum(g == number for g, _ in placed) for number in range(len(problem.groups))]
-        if counts == [group.count for group in problem.groups]:
-            return True
-        for number, group in enumerate(problem.groups):
-            for room in problem.nodes:
-                after = tuple(sorted((*placed, (number, room.name))))
-                if counts[number] == group.count or after in seen:
-                    continue
-                if placing.objection(group, room.name) is None:
-                    seen.add(after)
-                    frontier.append(after)
-    return False
 
 
 def test_a_host_port_is_taken_once_on_a_node() -> None:

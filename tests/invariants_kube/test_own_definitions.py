@@ -12,12 +12,14 @@ PACKAGES = (wavetank.invariants.kube, wavetank.invariants.feasibility)
 MODULES = [
     module.name
     for package in PACKAGES
-    for module in pkgutil.iter_modules(package.__path__, f"{package.__name__}.")
+    for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}.")
 ]
 
 READS_A_FIELD = {
     "component_of",
     "controller_of",
+    "decode",
+    "encode",
     "evolve",
     "format_amount",
     "format_time",
@@ -30,6 +32,7 @@ READS_A_FIELD = {
     "store_key",
     "store_prefix",
     "streams_of",
+    "thaw",
 }
 """Functions that find, name, copy or remember something, and decide nothing."""
 

@@ -29,11 +29,11 @@ from wavetank.checks.outcomes import joined
 from wavetank.checks.parts import is_large, parts
 from wavetank.checks.placement import (
     RUN,
-    answer_of,
-    manifest_problem,
     unlooked,
     unseen_workloads,
 )
+from wavetank.checks.placing.questions import Question, ask
+from wavetank.checks.placing.wanted import Wanted
 from wavetank.checks.ports import port_causes
 from wavetank.checks.quotas import quota_causes
 from wavetank.checks.references import reference_causes
@@ -194,8 +194,11 @@ def static_causes(
 
 def _placement_causes(manifests: Manifests, config: KubeConfig, ends: float) -> Iterator[Cause]:
     """What the nodes have no room for, now or while something is rolled out."""
-    problem = manifest_problem(manifests, config.nodes)
-    answer = answer_of(problem, manifests, ends)
+    wanted = Wanted(manifests, config.nodes)
+    problem, answer = (
+        wanted.problem,
+        ask(wanted, Question(), lambda: ends - time.monotonic()).answer,
+    )
     if isinstance(answer, Infeasible):
         for reasons in (answer.reasons, *answer.further):
             yield Cause(

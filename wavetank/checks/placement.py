@@ -2,33 +2,36 @@
 
 from __future__ import annotations
 
-import time
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
-from attrs import evolve, frozen
+from attrs import frozen
 
 from wavetank.bad_input import BadInput
-from wavetank.checks.workloads import PLACED, Workload, daemons, workloads
+from wavetank.checks.placing.confirm import confirm
+from wavetank.checks.placing.questions import Question, ask
+from wavetank.checks.placing.remarks import assumptions, not_looked_at
+from wavetank.checks.placing.wanted import Wanted
+from wavetank.checks.workloads import PLACED, Workload
 from wavetank.extensions import loaded_extensions
 from wavetank.invariants.feasibility import (
+    Answer,
     Feasible,
     Infeasible,
+    Outcome,
     PodGroup,
     Problem,
     Undecided,
-    feasible,
-    problem_of,
 )
-from wavetank.invariants.feasibility.problem import selector_allows, taint_against
-from wavetank.manifests import Manifests, read_manifests
-from wavetank.model.api.meta import ObjectMeta, OwnerReference
+from wavetank.invariants.feasibility.changes import cordoned
+from wavetank.invariants.feasibility.deadline import Left, share, within
+from wavetank.invariants.feasibility.preemption import possible_victims
+from wavetank.manifests import Manifests
+from wavetank.manifests.dump import read_dump
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.quantity import format_amount
-from wavetank.model.api.selectors import matches
-from wavetank.model.controllers.daemon_set.nodes import STOOD
-from wavetank.model.sorts import Uid
+
+CONFIRMED_MAX = 10_000
+"""Pods up to which the model's scheduler goes over a placement too."""
 
 WITH_PODS = (*PLACED, "DaemonSet", "CronJob", "ReplicationController")
 """All kinds that have pods."""
@@ -45,71 +48,13 @@ LOOKED_AT = (
 
 
 def manifest_problem(manifests: Manifests, nodes: Sequence[Node]) -> Problem:
-    """All that the manifests want to run on ``nodes``, next to what runs there already.
-
-    A workload's pods that are in the dump count for it; the missing ones are to be placed. Pods of
-    a DaemonSet can be on their node alone, so they are put there.
-    """
-    pods: tuple[Pod, ...] = manifests.of_kind("Pod")
-    groups = []
-    for workload in workloads(manifests):
-        missing = workload.replicas - _there(workload, pods)
-        if missing > 0:
-            groups.append(group_of(workload, missing))
-    tied = [pod for workload in daemons(manifests) for pod in _daemon_pods(workload, nodes, pods)]
-    return problem_of(nodes, [*pods, *tied], groups, whole=True)
+    """All that the manifests want to run on ``nodes``, next to what runs there already."""
+    return Wanted(manifests, nodes).problem
 
 
 def group_of(workload: Workload, count: int) -> PodGroup:
     """So many pods of a workload."""
     return PodGroup(workload.title, count, workload.namespace, workload.labels, workload.spec)
-
-
-def _there(workload: Workload, pods: Sequence[Pod]) -> int:
-    """Its pods that are there already."""
-    selector = workload.selector
-    return sum(
-        selector is not None
-        and pod.metadata.namespace == workload.namespace
-        and not is_terminal(pod)
-        and matches(selector, pod.metadata.labels)
-        for pod in pods
-    )
-
-
-def _daemon_pods(workload: Workload, nodes: Sequence[Node], pods: Sequence[Pod]) -> Iterator[Pod]:
-    """A pod on each node that lets one in and has none yet."""
-    spec = evolve(workload.spec, tolerations=(*workload.spec.tolerations, *STOOD))
-    group = group_of(evolve(workload, spec=spec), 1)
-    owner = OwnerReference("DaemonSet", workload.name, Uid(""))
-    for node in nodes:
-        name = node.metadata.name
-        if not selector_allows(group, node) or taint_against(group, node) is not None:
-            continue
-        on = [pod for pod in pods if pod.spec.node_name == name]
-        if _there(workload, on):
-            continue
-        meta = ObjectMeta(
-            f"{workload.name}-{name}",
-            workload.namespace,
-            labels=workload.labels,
-            owner_references=(owner,),
-        )
-        yield Pod(meta, evolve(spec, node_name=name))
-
-
-def overfull(problem: Problem, manifests: Manifests) -> tuple[str, ...]:
-    """Nodes on which those pods that can be nowhere else have no room beside what runs there."""
-    sets = ", ".join(workload.title for workload in daemons(manifests))
-    if not sets:
-        return ()
-    return tuple(
-        f"{room.name} has not enough {resource} for its pods of {sets} beside what runs there: "
-        f"{format_amount(resource, -free)} too little"
-        for room in problem.nodes
-        for resource, free in room.free.items()
-        if free < 0
-    )
 
 
 def unseen_workloads(manifests: Manifests, seen: Sequence[str]) -> tuple[str, ...]:
@@ -133,39 +78,32 @@ def unlooked(manifests: Manifests) -> str:
     return ", ".join(f"{kind} ({number})" for kind, number in sorted(found.items()))
 
 
-def unseen_rules(manifests: Manifests) -> tuple[str, ...]:
-    """What a real scheduler asks of these pods and nobody here does: a line each."""
-    tied = [
-        volume.metadata.name
-        for volume in manifests.of_kind("PersistentVolume")
-        if "nodeAffinity" in volume.spec.rest
-    ]
-    found = []
-    if tied:
-        found.append(f"volumes that are tied to nodes or zones: {', '.join(tied)}")
-    found.extend(
-        f"resource claims (devices) of {workload.title}"
-        for workload in workloads(manifests)
-        if "resourceClaims" in workload.spec.rest
-    )
-    return tuple(found)
-
-
 @frozen
 class Placement:
-    """Whether all that is wanted can be placed, before any of it is printed.
+    """The answer to a question about manifests, before any of it is printed.
 
-    ``answer``: the assignment, the reasons against it, or why it is undecided.
-    ``tied``: pods that can be on one node alone: so many, of DaemonSets.
-    ``unseen``: kinds with pods that were left out of account.
-    ``unasked``: rules of a real scheduler that were left out of account.
+    ``unseen``: kinds with pods that were left out of account. ``unasked``: rules of a real
+    scheduler that were. ``assumed``: what the manifests leave open, and how it was taken.
+    ``confirmed``: how many of the steps the model's scheduler has taken too, after the checker.
     """
 
     problem: Problem
-    answer: Feasible | Infeasible | Undecided
+    outcome: Outcome
     manifests: Manifests
     unseen: tuple[str, ...]
     unasked: tuple[str, ...] = ()
+    assumed: tuple[str, ...] = ()
+    confirmed: int = 0
+
+    @property
+    def answer(self) -> Answer:
+        """The placement, the reasons against one, or why it is undecided."""
+        return self.outcome.answer
+
+    @property
+    def might_preempt(self) -> bool:
+        """Whether a waiting pod outranks one that runs."""
+        return bool(possible_victims(self.problem, self.problem.groups))
 
     @property
     def verdict(self) -> str:
@@ -178,36 +116,40 @@ class Placement:
     @property
     def pods(self) -> int:
         """Pods to place."""
-        return sum(group.count for group in self.problem.groups)
+        return self.problem.pods
 
 
-def answer_of(
-    problem: Problem, manifests: Manifests, ends: float
-) -> Infeasible | Feasible | Undecided:
-    """Whether all can be placed; ``ends``: when to give up, on the monotonic clock in seconds."""
-    answer = feasible(problem, left=lambda: ends - time.monotonic())
-    full = overfull(problem, manifests)
-    if not full:
-        return answer
-    others = (answer.reasons, *answer.further) if isinstance(answer, Infeasible) else ()
-    return Infeasible(full, others)
-
-
-def place(paths: Sequence[str], *, timeout_s: float = 20.0) -> Placement:
-    """Read the manifests and decide. Raises ``BadInput``."""
-    ends = time.monotonic() + timeout_s
-    manifests = read_manifests(paths)
+def read_wanted(paths: Sequence[str]) -> Wanted:
+    """What the manifests want, on their own nodes. Raises ``BadInput``."""
+    manifests = read_dump(paths)
     nodes = manifests.of_kind("Node")
     if not nodes:
         raise BadInput(
             f"{', '.join(paths)}: no Node among the manifests; add what "
             "`kubectl get nodes -o yaml` prints"
         )
-    problem = manifest_problem(manifests, nodes)
-    return Placement(
-        problem,
-        answer_of(problem, manifests, ends),
-        manifests,
-        unseen_workloads(manifests, (*PLACED, "DaemonSet")),
-        unseen_rules(manifests),
-    )
+    if not any(node.status.allocatable or node.status.capacity for node in nodes):
+        raise BadInput(
+            f"{', '.join(paths)}: no Node says what it has; expected status.allocatable, as "
+            "`kubectl get nodes -o yaml` prints it"
+        )
+    return Wanted(manifests, nodes)
+
+
+def decide(wanted: Wanted, question: Question, left: Left) -> Placement:
+    """The answer, with what it rests on. Raises ``BadInput`` for a question about nothing."""
+    manifests, problem = wanted.manifests, wanted.problem
+    unseen = unseen_workloads(manifests, (*PLACED, "DaemonSet"))
+    unasked, assumed = not_looked_at(wanted, question), assumptions(wanted, question)
+    outcome, confirmed = ask(wanted, question, left), 0
+    if isinstance(outcome.answer, Feasible) and len(wanted.pods) + problem.pods <= CONFIRMED_MAX:
+        before = cordoned(problem, question.drain)
+        confirmed = confirm(before, outcome.answer.steps, share(left, 0.5))
+    return Placement(problem, outcome, manifests, unseen, unasked, assumed, confirmed)
+
+
+def place(
+    paths: Sequence[str], question: Question | None = None, *, timeout_s: float = 20.0
+) -> Placement:
+    """Read the manifests, then decide within the time. Raises ``BadInput``."""
+    return decide(read_wanted(paths), question or Question(), within(timeout_s))

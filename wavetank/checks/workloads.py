@@ -70,9 +70,9 @@ class Workload:
 @once
 def workloads(manifests: Manifests) -> tuple[Workload, ...]:
     """Everything that wants pods, but DaemonSets: of those see :func:`daemons`."""
-    spaces = _namespaces(manifests)
+    spaces = namespace_labels(manifests)
     return tuple(
-        evolve(each, spec=_near_by_name(each.spec, spaces)) for each in _workloads(manifests)
+        evolve(each, spec=near_by_name(each.spec, spaces)) for each in _workloads(manifests)
     )
 
 
@@ -112,7 +112,7 @@ def _at_once(spec: Any) -> int:
 @once
 def daemons(manifests: Manifests) -> tuple[Workload, ...]:
     """DaemonSets; ``replicas`` is 0, for it is the nodes that decide."""
-    spaces = _namespaces(manifests)
+    spaces = namespace_labels(manifests)
     return tuple(
         Workload(
             obj.kind,
@@ -120,7 +120,7 @@ def daemons(manifests: Manifests) -> tuple[Workload, ...]:
             obj.metadata.name,
             0,
             obj.spec.template.labels,
-            _near_by_name(obj.spec.template.spec, spaces),
+            near_by_name(obj.spec.template.spec, spaces),
             obj.spec.selector,
             obj,
         )
@@ -205,7 +205,7 @@ def with_at_most(obj: Any, replicas: int) -> Any:
 # -- namespace selectors ----------------------------------------------------------------------
 
 
-def _namespaces(manifests: Manifests) -> dict[str, FrozenMap[str, str]]:
+def namespace_labels(manifests: Manifests) -> dict[str, FrozenMap[str, str]]:
     """The labels of each namespace that is there or that something is in."""
     found = {obj.metadata.namespace: FrozenMap[str, str]() for obj in manifests.objects}
     found["default"] = FrozenMap()
@@ -218,7 +218,7 @@ def _namespaces(manifests: Manifests) -> dict[str, FrozenMap[str, str]]:
     }
 
 
-def _near_by_name(spec: PodSpec, spaces: dict[str, FrozenMap[str, str]]) -> PodSpec:
+def near_by_name(spec: PodSpec, spaces: dict[str, FrozenMap[str, str]]) -> PodSpec:
     """The spec with each ``namespaceSelector`` put as the namespaces that it selects."""
 
     def put(terms: tuple[PodAffinityTerm, ...]) -> tuple[PodAffinityTerm, ...]:

@@ -3,27 +3,47 @@
 from __future__ import annotations
 
 import argparse
+import gc
 import json
 import math
+import signal
+import threading
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from typing import Any
 
 from rich.table import Table
 
 from wavetank.bad_input import BadInput
-from wavetank.checks.placement import Placement, place
-from wavetank.cli.shared import skipped_lines
-from wavetank.cli.terminal import say, show_table
+from wavetank.checks.placement import Placement, decide, read_wanted
+from wavetank.checks.placing.questions import ALL, Question
+from wavetank.cli.terminal import say, show_table, status
 from wavetank.counted import counted
-from wavetank.invariants.feasibility import Feasible, Infeasible, Undecided
+from wavetank.invariants.feasibility import Feasible, Infeasible, Step, Undecided
+from wavetank.invariants.feasibility.deadline import OutOfTime, within
+from wavetank.invariants.feasibility.words import some
 
 EPILOG = """\
 examples:
   wavetank feasible examples/port
-  kubectl get nodes,pods,deployments -A -o yaml | wavetank feasible -
+  wavetank feasible examples/port --lose zone
+  kubectl get nodes,pods,deploy,sts,ds,pdb,pv,pvc,sc,csinodes -A -o json > cluster.json
+  wavetank feasible cluster.json --lose 2
+  wavetank feasible cluster.json --drain node-1 node-2
+  wavetank feasible cluster.json --rollout shop/web
 
-exit codes: 0 feasible, 1 infeasible, 2 bad input, 3 undecided within the time limit, or pods of
-kinds that the model does not place were left out of account
+exit codes: 0 feasible, 1 infeasible, 2 bad input, 3 undecided within the time limit, or something
+that a scheduler asks was not looked at
 """
+
+TIMEOUT_S = 20.0
+
+TIMEOUT_MAX = 86_400.0
+"""Seconds; the solver counts milliseconds in 32 bits."""
+
+LINES_MAX = 24
+"""So many nodes, steps or reasons are printed; the JSON has all."""
 
 
 def add_to(commands: Any) -> None:
@@ -34,84 +54,196 @@ def add_to(commands: Any) -> None:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("paths", nargs="+", metavar="PATH", help="files, directories, or -")
+    one = parser.add_mutually_exclusive_group().add_argument
+    one("--lose", metavar="K|zone|LABEL", help="after losing any K nodes, or any one zone")
+    one("--drain", nargs="+", action="extend", metavar="NODE", help="in every state of a drain")
+    one(
+        "--rollout",
+        nargs="*",
+        action="extend",
+        metavar="NAME",
+        help="in every state of a rolling update (default: of each workload)",
+    )
+    one("--preempt", action="store_true", help="pods may push out pods of lower priority")
     parser.add_argument(
-        "--timeout", type=float, default=20.0, metavar="SECONDS", help="give up after (default 20)"
+        "--not-ready",
+        action="store_true",
+        help="with --lose: lost nodes are not deleted, and still count for topology spread",
+    )
+    parser.add_argument(
+        "--timeout",
+        type=float,
+        metavar="SECONDS",
+        help=f"for the whole answer, reading included (default: {TIMEOUT_S:g} once all is read)",
     )
     parser.add_argument("--json", action="store_true", help="print the answer as JSON")
     parser.set_defaults(run=run)
 
 
-TIMEOUT_MAX = 86_400.0
-"""Seconds; the solver counts milliseconds in 32 bits."""
-
-
 def run(options: argparse.Namespace) -> int:
     """Decide and print."""
-    if not math.isfinite(options.timeout) or not 0 < options.timeout <= TIMEOUT_MAX:
-        raise BadInput(
-            f"--timeout {options.timeout:g}: expected seconds above 0, at most {TIMEOUT_MAX:g}"
-        )
-    placement = place(options.paths, timeout_s=options.timeout)
+    seconds, question = options.timeout, _question(options)
+    if seconds is not None and not (math.isfinite(seconds) and 0 < seconds <= TIMEOUT_MAX):
+        raise BadInput(f"--timeout {seconds:g}: expected seconds above 0, at most {TIMEOUT_MAX:g}")
+    left = within(seconds) if seconds else None
+    try:
+        with status("reading") as show:
+            with _reading(seconds):
+                wanted = read_wanted(options.paths)
+            show(f"deciding, on {counted(len(wanted.nodes), 'node')}")
+            placement = decide(wanted, question, left or within(TIMEOUT_S))
+    except OutOfTime:
+        why = f"the manifests were not read within {seconds:g} s"
+        print(json.dumps({"feasible": None, "why": why}) if options.json else f"undecided: {why}")
+        return 3
     if options.json:
-        print(json.dumps(_as_data(placement), indent=2))
+        data = _as_data(placement)
+        print(json.dumps(data, indent=2 if len(data.get("steps", ())) < 1000 else None))
     else:
-        _print(placement)
+        _print(placement, question)
     return {"feasible": 0, "infeasible": 1, "undecided": 3}[placement.verdict]
 
 
-def _print(placement: Placement) -> None:
-    answer = placement.answer
-    for line in skipped_lines(placement.manifests):
-        say(line)
+def _question(options: argparse.Namespace) -> Question:
+    lose = options.lose
+    if options.not_ready and lose is None:
+        raise BadInput("--not-ready says how nodes are lost; add --lose 1 or --lose zone")
+    return Question(
+        int(lose) if lose and lose.removeprefix("-").isdecimal() and len(lose) < 20 else lose,
+        options.not_ready,
+        tuple(dict.fromkeys(options.drain or ())),
+        () if options.rollout is None else tuple(options.rollout) or (ALL,),
+        options.preempt,
+    )
+
+
+@contextmanager
+def _reading(seconds: float | None) -> Iterator[None]:
+    """Raises ``OutOfTime`` wherever the reader is then, on systems that have alarms.
+
+    Nothing that is read is garbage; looking for some would take as long again.
+    """
+
+    def ring(*_: object) -> None:
+        raise OutOfTime
+
+    can_ring = (
+        hasattr(signal, "setitimer") and threading.current_thread() is threading.main_thread()
+    )
+    with ExitStack() as afterwards:
+        if gc.isenabled():
+            gc.disable()
+            afterwards.callback(gc.enable)
+            afterwards.callback(gc.freeze)
+        if seconds and can_ring:
+            afterwards.callback(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, ring))
+            afterwards.callback(signal.setitimer, signal.ITIMER_REAL, 0)
+            signal.setitimer(signal.ITIMER_REAL, seconds)
+        yield
+
+
+def _print(placement: Placement, question: Question) -> None:
+    answer, outcome, problem = placement.answer, placement.outcome, placement.problem
+    for line in placement.manifests.passed_over:
+        say(f"passed over: {line}")
     if isinstance(answer, Undecided):
         say(answer.why)
     elif isinstance(answer, Infeasible):
-        for reasons in (answer.reasons, *answer.further):
-            say("No placement exists, because together:")
-            for reason in reasons:
-                say(f"  - {reason}")
-    elif answer.assignment:
-        table = Table("node", "pods")
-        for name, words in _by_node(placement, answer).items():
-            table.add_row(name, words)
-        show_table(table)
+        _print_reasons(answer, outcome.when)
+        if placement.might_preempt and question == Question():
+            say("pods of lower priority run here: --preempt lets them be pushed out")
+    elif any(step.count < 0 for step in answer.steps):
+        _print_list([_step(step) for step in answer.steps], "steps")
+    elif answer.steps:
+        _print_nodes(answer.steps)
+    for line in placement.assumed:
+        say(f"assumed: {line}")
     if placement.unseen:
         say(f"pods of these kinds were not placed: {', '.join(placement.unseen)}")
     for rule in placement.unasked:
         say(f"not looked at: {rule}")
-    groups = len(placement.problem.groups)
+    running = sum(len(room.running) for room in problem.nodes)
+    cases = counted(outcome.cases, "case" if question.lose else "state")
     say(
-        f"{placement.verdict}: {counted(placement.pods, 'pod')} in {counted(groups, 'group')} "
-        f"to place on {counted(len(placement.problem.nodes), 'node')}"
+        f"{placement.verdict}: {counted(placement.pods, 'pod')} in "
+        f"{counted(len(problem.groups), 'group')} to place on {counted(len(problem.nodes), 'node')}"
+        + (f" beside {running:,} running" if running else "")
+        + (f", {outcome.when}" if outcome.when else "")
+        + (f" ({cases} with a placement)" if outcome.cases else "")
     )
 
 
-def _by_node(placement: Placement, answer: Feasible) -> dict[str, str]:
-    found: dict[str, list[str]] = {}
-    for (number, name), count in answer.assignment.items():
-        found.setdefault(name, []).append(f"{count} of {placement.problem.groups[number].name}")
-    return {name: ", ".join(found[name]) for name in sorted(found)}
+def _print_reasons(answer: Infeasible, when: str) -> None:
+    for reasons in (answer.reasons, *answer.further):
+        say(f"No placement exists{' ' if when else ''}{when}, because together:")
+        _print_list(reasons, "reasons")
+        if answer.summary and reasons is answer.reasons:
+            say(f"  In short: {answer.summary}.")
+    if not answer.minimal:
+        say("These reasons suffice; they are not proved minimal.")
+    if answer.stay_out > 1:
+        say(f"At least {answer.stay_out:,} pods stay out.")
+
+
+def _print_list(lines: Sequence[str], what: str) -> None:
+    if len(lines) > LINES_MAX:
+        lines = [*lines[:8], f"... {len(lines) - 12:,} more {what} (--json has all)", *lines[-4:]]
+    for line in lines:
+        say(f"  - {line}")
+
+
+def _step(step: Step) -> str:
+    if step.count > 0:
+        return f"{step.node} gets {counted(step.count, 'pod')} of {step.group.name}"
+    return f"{step.node} loses " + (
+        f"pod {step.pod}" if step.pod else f"1 pod of {step.group.name}"
+    )
+
+
+def _print_nodes(steps: Sequence[Step]) -> None:
+    on: dict[str, Counter[str]] = defaultdict(Counter)
+    for step in steps:
+        on[step.node][step.group.name] += step.count
+    table = Table("node", "pods")
+    for node in sorted(on)[:LINES_MAX]:
+        table.add_row(node, some([f"{n} of {name}" for name, n in on[node].items()], "more groups"))
+    show_table(table)
+    if len(on) > LINES_MAX:
+        say(f"and {counted(len(on) - LINES_MAX, 'more node')} (--json has all)")
 
 
 def _as_data(placement: Placement) -> dict[str, Any]:
-    answer, problem = placement.answer, placement.problem
+    answer, outcome = placement.answer, placement.outcome
     data: dict[str, Any] = {
         "feasible": {"feasible": True, "infeasible": False, "undecided": None}[placement.verdict],
         "pods": placement.pods,
-        "nodes": len(problem.nodes),
+        "nodes": len(placement.problem.nodes),
         "skipped_kinds": placement.manifests.skipped,
-        "ignored_fields": placement.manifests.ignored,
-        "not_placed": list(placement.unseen),
-        "not_looked_at": list(placement.unasked),
+        "not_placed": placement.unseen,
+        "not_looked_at": placement.unasked,
+        "assumed": placement.assumed,
     }
+    if outcome.when:
+        data |= {"when": outcome.when, "without_nodes": outcome.nodes, "cases": outcome.cases}
     if isinstance(answer, Feasible):
+        groups = placement.problem.groups
         data["assignment"] = [
-            {"group": problem.groups[number].name, "node": name, "pods": count}
+            {"group": groups[number].name, "node": name, "pods": count}
             for (number, name), count in answer.assignment.items()
         ]
-    elif isinstance(answer, Infeasible):
-        data["reasons"] = list(answer.reasons)
-        data["further_reasons"] = [list(reasons) for reasons in answer.further]
-    else:
-        data["why"] = answer.why
-    return data
+        data["steps"] = [
+            {"group": s.group.name, "node": s.node, "pods": s.count}
+            | ({"pod": s.pod} if s.pod else {})
+            for s in answer.steps
+        ]
+        return data | {"decided_by": answer.by, "steps_confirmed": placement.confirmed}
+    if isinstance(answer, Undecided):
+        return data | {"why": answer.why, "placed_at_least": answer.placed}
+    return data | {
+        "reasons": answer.reasons,
+        "further_reasons": answer.further,
+        "minimal": answer.minimal,
+        "summary": answer.summary,
+        "stay_out_at_least": answer.stay_out,
+        "decided_by": answer.by,
+    }

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -107,22 +107,29 @@ class Manifests:
         return found
 
 
-def read_manifests(paths: Sequence[str]) -> Manifests:
+def read_manifests(
+    paths: Sequence[str], is_read: Callable[[str, str], bool] | None = None
+) -> Manifests:
     """Everything in the files and directories; ``-`` is standard input.
 
+    ``is_read``: is offered each name and text first, and says whether it has taken it.
     Raises ``BadInput`` for the first thing that is wrong.
     """
     texts: list[tuple[str, str]] = []
     passed_over: list[str] = []
+    taken = False
     for path in paths:
         for name, text in _texts(path):
+            if is_read is not None and is_read(name, text):
+                taken = True
+                continue
             why = _no_manifest(text, name) if shipped(Path(path)).is_dir() else None
             if why is None:
                 texts.append((name, text))
             else:
                 passed_over.append(f"{name}: {why}")
     manifests = evolve(read_manifests_text(texts), passed_over=tuple(passed_over))
-    if not manifests.objects and not manifests.skipped:
+    if not manifests.objects and not manifests.skipped and not taken:
         names = ", ".join("standard input" if path == "-" else path for path in paths)
         raise BadInput(f"{names}: no manifests: there is nothing in it but comments or blanks")
     return manifests
@@ -161,7 +168,7 @@ def read_manifests_text(texts: Sequence[tuple[str, str]]) -> Manifests:
                 continue
             if _says(item, path.split(".")):
                 ignored[path] = ignored.get(path, 0) + 1
-    _check_names(objects, places)
+    check_names(objects, places)
     return Manifests(
         tuple(objects),
         tuple(places),
@@ -359,7 +366,8 @@ def _complaint(cause: Cause, item: Located, place: Place) -> BadInput:
     return at.error(cause.message)
 
 
-def _check_names(objects: Sequence[Any], places: Sequence[Place]) -> None:
+def check_names(objects: Sequence[Any], places: Sequence[Place]) -> None:
+    """Raises ``BadInput`` for an object that is given twice."""
     seen: dict[tuple[str, str, str], Place] = {}
     for obj, place in zip(objects, places, strict=True):
         meta = obj.metadata

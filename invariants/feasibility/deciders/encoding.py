@@ -182,7 +182,9 @@ class Encoding(Solver):
         shared = rule.shared if self.sort == "Int" else ()
         users = [(self._pods(sorted(who), rule.topology), paid) for who, paid in shared]
         for at, (terms, room) in self.pairs.rows(rule):
-            once = (f"(ite (> {pods[at]} 0) 1 0)" for pods, paid in users if at in pods and not paid[at])
+            once = (
+                f"(ite (> {pods[at]} 0) 1 0)" for pods, paid in users if at in pods and not paid[at]
+            )
             self.add(f"(<= {total((weighed(terms), *once))} {room})")
 
     def _apart(self, rule: Apart) -> None:

@@ -47,7 +47,7 @@ Made = Iterator[Bar | Rule]
 
 
 class Filters:
-    """The ``bars`` and ``rules`` of each group, and all ``reasons`` with their place in the telling.
+    """The ``bars`` and ``rules`` of each group, and all ``reasons`` in the order of telling.
 
     Raises ``OutOfTime`` when it is made.
     """

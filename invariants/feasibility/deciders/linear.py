@@ -22,7 +22,9 @@ class Program:
         none = np.zeros(0, np.int32)
         self.highs.addRows(len(lower), lower * 1.0, upper * 1.0, 0, none, none, none * 1.0)
 
-    def add(self, costs: Array, columns: Array, rows: Array, values: Array, most: Any = np.inf) -> None:
+    def add(
+        self, costs: Array, columns: Array, rows: Array, values: Array, most: Any = np.inf
+    ) -> None:
         """More columns, numbered from 0, by their entries; each is at ``most`` so much."""
         order, none = np.argsort(columns, kind="stable"), np.zeros(len(costs))
         starts = np.searchsorted(columns[order], np.arange(len(costs))).astype(np.int32)

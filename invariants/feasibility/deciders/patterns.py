@@ -100,7 +100,9 @@ def fill(
             is_first = len(nodes) == len(start)
             refuted = master.improve(is_first, refutes and is_first)
             if refuted is not None:
-                return Refuted({int(kinds[k]): w for k, w in refuted.weights.items()}, refuted.bound)
+                return Refuted(
+                    {int(kinds[k]): w for k, w in refuted.weights.items()}, refuted.bound
+                )
             done, rounded = master.rounded()
             placed[np.ix_(nodes, kinds)] = rounded
             best = min(packing.topped_up(placed), best, key=packing.lack)
@@ -128,7 +130,9 @@ class _Master:
         lower = np.append(packing.pods, np.full(len(first), -np.inf))
         upper = np.append(np.full(kinds, np.inf), self.nodes)
         self.program = Program(lower, upper, simplex_strategy=4, presolve="off")
-        self.program.add(PENALTY * packing.sizes, np.arange(kinds), np.arange(kinds), np.ones(kinds))
+        self.program.add(
+            PENALTY * packing.sizes, np.arange(kinds), np.arange(kinds), np.ones(kinds)
+        )
         self.patterns: Array = np.zeros((0, kinds), np.int64)
         self.homes: Array = np.zeros(0, np.int64)
         self.known: set[tuple[int, bytes]] = set()
@@ -141,7 +145,9 @@ class _Master:
         homes = np.searchsorted(self.names, names[there])
         patterns = np.minimum(patterns[there], self.most[homes])
         new = []
-        for row, key in enumerate(zip(homes.tolist(), map(np.ndarray.tobytes, patterns), strict=True)):
+        for row, key in enumerate(
+            zip(homes.tolist(), map(np.ndarray.tobytes, patterns), strict=True)
+        ):
             if key not in self.known and len(new) < 3 * (self.kinds + len(self.names)) + 20:
                 self.known.add(key)
                 new.append(row)

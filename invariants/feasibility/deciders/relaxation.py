@@ -38,7 +38,7 @@ def relax(instance: Instance, left: Left) -> Refuted | None:
 
 
 def _kinds_of_node(instance: Instance, left: Left) -> Array:
-    """By who may go there, by zone, by what they have at all, by how much: as far as it is cheap."""
+    """By who may go there, by zone, by what they have at all, by how much: while it is cheap."""
     zones = (t.of for rule in instance.rules for t in rule.topologies if not t.is_fine)
     rooms = [limit.room for limit in instance.limits if limit.resource]
     features = (*instance.allowed, *zones, *(room > 0 for room in rooms), *rooms)

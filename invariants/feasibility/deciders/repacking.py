@@ -108,7 +108,9 @@ class _Moving:
             over = tuple(each for rule in rules for each in rule.topologies)
             if not rules:
                 cells.append((kind, instance.allowed[kind]))
-            elif used[kind] and all(r.topologies for r in rules) and not any(t.is_fine for t in over):
+            elif (
+                used[kind] and all(r.topologies for r in rules) and not any(t.is_fine for t in over)
+            ):
                 if over not in known:
                     known[over] = classes_of((each.of for each in over), instance.nodes)
                 of = known[over]

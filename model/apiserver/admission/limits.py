@@ -61,7 +61,7 @@ def with_default_limits(about: About) -> Part:
             continue
         requests = amounts_in(within(item, "defaultRequest"))
         limits = amounts_in(within(item, "default"))
-        spec, said = _with_defaults(pod.spec, requests, limits)
+        spec, said = with_defaults(pod.spec, requests, limits)
         if said:
             pod = evolve(pod, spec=spec)
             told += said
@@ -74,7 +74,7 @@ def with_default_limits(about: About) -> Part:
     return kind_named(Pod.kind).defaults(evolve(pod, metadata=metadata, status=status))
 
 
-def _with_defaults(spec: PodSpec, requests: Amounts, limits: Amounts) -> tuple[PodSpec, list[str]]:
+def with_defaults(spec: PodSpec, requests: Amounts, limits: Amounts) -> tuple[PodSpec, list[str]]:
     """The spec with these amounts where it says nothing, and what was set, in words."""
     told: list[str] = []
     containers = tuple(_with(each, requests, limits, "", told) for each in spec.containers)

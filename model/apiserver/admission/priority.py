@@ -28,7 +28,7 @@ def with_priority(about: About) -> Part:
     spec = pod.spec
     name = spec.rest.get("priorityClassName") or ""
     classes: tuple[PriorityClass, ...] = yield SomeFromCache(PriorityClass.kind)
-    found = _class_of(name, classes)
+    found = class_of(name, classes)
     if found is None:
         return about.refused(f"no PriorityClass with name {name} was found")
     priority, policy = found.value, str(found.rest.get("preemptionPolicy", _PREEMPTS))
@@ -55,7 +55,7 @@ def _is_said(spec: PodSpec, key: str) -> bool:
     return spec.priority != 0 or spec.rest.get(key) == 0
 
 
-def _class_of(name: str, classes: tuple[PriorityClass, ...]) -> Any:
+def class_of(name: str, classes: tuple[PriorityClass, ...]) -> Any:
     """The class of that name; the default one, or one of nobody, for no name; None for none."""
     for each in classes:
         if name and each.metadata.name == name:

@@ -42,7 +42,7 @@ def with_runtime(about: About) -> Part:
             said = spec.node_selector.get(key, value)
             if said != value:
                 return about.refused(_ELSEWHERE.format(key, value, key, said))
-        spec = _where_it_is(spec, runtime.scheduling)
+        spec = where_it_is(spec, runtime.scheduling)
     return pod if spec is pod.spec else evolve(pod, spec=spec)
 
 
@@ -53,7 +53,7 @@ _ELSEWHERE = (
 )
 
 
-def _where_it_is(spec: PodSpec, scheduling: Scheduling) -> PodSpec:
+def where_it_is(spec: PodSpec, scheduling: Scheduling) -> PodSpec:
     """The spec of a pod that goes where its runtime is."""
     every = (*spec.tolerations, *scheduling.tolerations)
     needed: list[Toleration] = []

@@ -1,0 +1,237 @@
+"""Feasibility on generated and real clusters, beside OR-tools CP-SAT.
+
+    python benchmarks/feasibility.py [--limit SECONDS] [--cp-sat] [--cluster DIR] [WORD...]
+
+Times and our limit are CPU seconds, from the problem to a checked verdict. CP-SAT (the extra
+``benchmark``) has one worker and an integer for each group and node, in a process of its own; the
+time to build its model is not counted. ``--cluster``: nodes.csv and pods.csv of Alibaba's
+cluster-trace-gpu-v2023. Words choose the instances that have one of them in their name.
+"""
+
+from __future__ import annotations
+
+import argparse
+import csv
+import multiprocessing
+import threading
+from collections import Counter
+from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import Path
+from random import Random
+from statistics import median
+from time import process_time
+from typing import NamedTuple
+
+from wavetank.invariants.feasibility import (
+    ZONE,
+    PodGroup,
+    Problem,
+    Undecided,
+    deadline,
+    feasible,
+    problem_of,
+)
+from wavetank.invariants.feasibility.problem import HOSTNAME
+from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.node import Node, NodeStatus
+from wavetank.model.api.pod import (
+    Container,
+    PodSpec,
+    ResourceRequirements,
+    TopologySpreadConstraint,
+)
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.frozen_map import FrozenMap
+
+RESOURCES = ("cpu", "memory", "example.org/gpu")
+
+
+class Kind(NamedTuple):
+    """Pods of a ``size``; ``rule``: "apart" by node, "spread" over zones, "pool" 0, or ""."""
+
+    size: tuple[int, ...]
+    rule: str = ""
+
+
+Case = tuple[list[tuple[int, ...]], Counter[Kind]]
+"""What each node has, its pod count last; and the pods. Node n: zone n % 3, pool n // 3 % 4."""
+
+
+def differing(nodes: int, more: float = 0, seed: int = 1) -> Case:
+    """Each node is just large enough for pods of 18 kinds that were drawn for it: 99 % full."""
+    dice = Random(seed)
+    kinds = [Kind((c, m)) for c in (250, 500, 1100, 1900, 2600, 3500) for m in (1, 3, 7)]
+    rooms, pods = [], Counter[Kind]()
+    for n in range(nodes):
+        drawn = [dice.choice(kinds) for _ in range((5, 15, 10)[n % 3])]
+        cpu, memory = map(sum, zip(*(kind.size for kind in drawn), strict=True))
+        rooms.append((cpu + -cpu % 500, memory + memory % 2, len(drawn) + 2))
+        pods.update(drawn)
+    return rooms, Counter({kind: round(count * (1 + more)) for kind, count in pods.items()})
+
+
+def fragments(nodes: int) -> Case:
+    """One more pod of over half a node than there are nodes."""
+    return [(4000, 16, 110)] * nodes, Counter(
+        {Kind((2600, 1)): nodes + 1, Kind((250, 1)): 3 * nodes}
+    )
+
+
+def planted(
+    nodes: int, kinds: int, each: int, ruled: bool = False, more: float = 0, seed: int = 1
+) -> Case:
+    """Nodes of four sizes, filled at random with about ``each`` pods until none fits any more."""
+    dice = Random(seed)
+    sizes = [(16000, 65536, 110), (32000, 131072, 110), (32000, 98304, 110), (48000, 196608, 110)]
+    rules = ["", "", "", "apart", "spread", "pool"] if ruled else [""]
+    cpus = [int(dice.uniform(0.2, 1.9) * 3200 / each) * 10 for _ in range(kinds)]
+    every = [Kind((cpu, int(cpu * dice.uniform(2, 5.7))), dice.choice(rules)) for cpu in cpus]
+    pods = Counter[Kind]()
+    for three in range(nodes // 3):  # the same in each zone
+        (cpu, memory, _), here = sizes[three % 4], Counter[Kind]()
+        for kind in dice.choices(every, k=3 * each + 30):
+            barred = (kind.rule == "apart" and here[kind]) or (kind.rule == "pool" and three % 4)
+            if not barred and kind.size[0] <= cpu and kind.size[1] <= memory:
+                cpu, memory = cpu - kind.size[0], memory - kind.size[1]
+                here[kind] += 3
+        pods += here
+    pods.update(dice.choices(list(pods), list(pods.values()), k=round(pods.total() * more)))
+    return [sizes[n // 3 % 4] for n in range(nodes)], pods
+
+
+def real(folder: Path, shares: bool) -> Case:
+    """All pods of the trace at once, with whole GPUs or with thousandths of a node's GPUs."""
+    nodes, pods = (
+        csv.DictReader((folder / f"{n}.csv").read_text().splitlines()) for n in ("nodes", "pods")
+    )
+
+    def size(row: dict[str, str]) -> tuple[int, ...]:
+        gpus = int(row.get("gpu") or row["num_gpu"]) * (
+            int(row.get("gpu_milli", 1000)) if shares else 1
+        )
+        return int(row["cpu_milli"]), int(row["memory_mib"]), gpus
+
+    return [(*size(row), 110) for row in nodes], Counter(Kind(size(row)) for row in pods)
+
+
+def cases(cluster: Path | None) -> Iterator[tuple[str, Callable[[], Case]]]:
+    for seed in range(1, 13):
+        nodes, each, more = (6, 12, 24)[seed % 3], 3 + seed % 4, (0.02, 0.05, 0.08)[seed // 5]
+        yield f"small {seed}", partial(planted, nodes, 12, each, seed % 2 == 0, more, seed)
+    for nodes in (10, 50, 200, 1000):
+        yield "differing", partial(differing, nodes)
+        yield "differing, 6 % more", partial(differing, nodes, 0.06)
+        yield "fragments", partial(fragments, nodes)
+    for nodes, kinds in ((51, 20), (501, 100), (5001, 300)):
+        yield "planted", partial(planted, nodes, kinds, 30)
+        yield "planted, 3 % more", partial(planted, nodes, kinds, 30, more=0.03)
+        yield "planted, with rules", partial(planted, nodes, kinds, 30, True)
+        yield "planted, large pods", partial(planted, nodes, kinds, 5)
+    if cluster:
+        yield "real, whole GPUs", partial(real, cluster, False)
+        yield "real, shared GPUs", partial(real, cluster, True)
+
+
+def problem(case: Case) -> Problem:
+    nodes, groups = [], []
+    for n, (*room, pods) in enumerate(case[0]):
+        labels = FrozenMap({HOSTNAME: f"n{n}", ZONE: f"z{n % 3}", "pool": str(n // 3 % 4)})
+        has = FrozenMap({"pods": pods, **dict(zip(RESOURCES, room, strict=False))})
+        nodes.append(Node(ObjectMeta(f"n{n}", "", labels=labels), status=NodeStatus(has)))
+    for g, ((size, rule), count) in enumerate(case[1].items()):
+        own = LabelSelector(FrozenMap({"app": f"g{g}"}))
+        asked = ResourceRequirements(FrozenMap(zip(RESOURCES, size, strict=False)))
+        rules = {
+            "apart": {
+                "affinity": Affinity(None, None, PodAffinity((PodAffinityTerm(own, HOSTNAME),)))
+            },
+            "spread": {
+                "topology_spread_constraints": (TopologySpreadConstraint(ZONE, label_selector=own),)
+            },
+            "pool": {"node_selector": FrozenMap({"pool": "0"})},
+        }
+        spec = PodSpec((Container(resources=asked),), **rules.get(rule, {}))
+        groups.append(PodGroup(f"Deployment g{g}", count, "default", own.match_labels, spec))
+    return problem_of(nodes, (), groups, whole=True)
+
+
+def cp_sat(case: Case, limit: float) -> tuple[str, float]:
+    from ortools.sat.python import cp_model
+
+    (rooms, pods), model, x = case, cp_model.CpModel(), {}
+    for kind, count in pods.items():
+        most = 1 if kind.rule == "apart" else min(count, 110)
+        barred = (kind.rule == "pool" and n // 3 % 4 for n in range(len(rooms)))
+        x[kind] = [model.new_int_var(0, 0 if each else most, "") for each in barred]
+        model.add(cp_model.LinearExpr.sum(x[kind]) == count)
+        for zone in range(3) if kind.rule == "spread" else ():
+            there = cp_model.LinearExpr.sum(x[kind][zone::3])
+            model.add_linear_constraint(there, count // 3, -(-count // 3))
+    sizes = list(zip(*((*kind.size, 1) for kind in pods), strict=True))
+    for n, room in enumerate(rooms):
+        for asked, has in zip(sizes, room, strict=True):
+            model.add(cp_model.LinearExpr.weighted_sum([x[kind][n] for kind in pods], asked) <= has)
+    solver, done, began = cp_model.CpSolver(), threading.Event(), process_time()
+    solver.parameters.num_workers = 1
+
+    def watch() -> None:
+        while not done.wait(0.05):
+            if process_time() - began > limit:
+                solver.stop_search()
+
+    threading.Thread(target=watch).start()
+    said = solver.status_name(solver.solve(model)).lower()
+    done.set()
+    return {"optimal": "feasible", "unknown": "undecided"}.get(said, said), process_time() - began
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("words", nargs="*")
+    parser.add_argument("--limit", type=float, default=20)
+    parser.add_argument("--cp-sat", action="store_true")
+    parser.add_argument("--cluster", type=Path)
+    options = parser.parse_args()
+    deadline.monotonic = process_time
+    feasible(problem(differing(6)))  # loads the solvers
+    # OR-tools brings a HiGHS of its own, which cannot be loaded beside ours.
+    rival = multiprocessing.get_context("spawn").Pool(1) if options.cp_sat else None
+    ratios, decided = [], Counter[tuple[bool, bool]]()
+    print(
+        "| instance | nodes x pods | kinds | full | wavetank | s | CP-SAT | s |\n"
+        + "| --- " * 8
+        + "|"
+    )
+    for name, make in cases(options.cluster):
+        rooms, pods = case = make()
+        title = f"{name} | {len(rooms):,} x {pods.total():,}"
+        if options.words and not any(word in title for word in options.words):
+            continue
+        full = max(
+            sum(kind.size[r] * count for kind, count in pods.items()) / sum(n[r] for n in rooms)
+            for r in range(len(rooms[0]) - 1)
+        )
+        asked, began = problem(case), process_time()
+        answer = feasible(asked, int(options.limit * 1000), explain=False)
+        ours, verdict = process_time() - began, type(answer).__name__.lower()
+        how = f"{answer.placed:,} placed" if isinstance(answer, Undecided) else answer.by
+        row = f"| {title} | {len(pods)} | {full:.3f} | {verdict} ({how}) | {ours:.3f} |"
+        if rival is not None:
+            said, theirs = rival.apply(cp_sat, (case, options.limit))
+            assert said == verdict or "undecided" in (said, verdict), f"{row} but CP-SAT: {said}"
+            decided[verdict != "undecided", said != "undecided"] += 1
+            ratios += [theirs / ours] if said != "undecided" else []
+            row += f" {said} | {theirs:.3f} |"
+        print(row, flush=True)
+    if ratios:
+        print(
+            f"\nboth decide {decided[True, True]}, wavetank alone {decided[True, False]}, CP-SAT "
+            f"alone {decided[False, True]}, neither {decided[False, False]}; where CP-SAT decides "
+            f"it takes {median(ratios):.1f} times as long in the median"
+        )
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,1 @@
+"""From manifests or the dump of a cluster to the questions of feasibility, and what they assume."""

@@ -1,0 +1,61 @@
+"""A second opinion on a placement: the filters of the model's scheduler, one pod at a time.
+
+Rules of this file: the invariants' checker may not ask the scheduler, so that is done here. Claims
+are left to the checker, since many of them are yet to be made.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import count
+
+from wavetank.invariants.feasibility import PodGroup, Problem, Step
+from wavetank.invariants.feasibility.deadline import Left
+from wavetank.invariants.feasibility.grouping import PODS_A_NODE
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.profile import CURRENT
+from wavetank.model.scheduler.snapshot import only_with, take_snapshot, with_node, with_pods
+
+
+def confirm(problem: Problem, steps: Sequence[Step], left: Left) -> int:
+    """How many of the steps the scheduler's filters have taken before the time was up.
+
+    Raises ``AssertionError`` for one that they refuse: then one of the two has a bug.
+    """
+    numbers = count()
+    groups: dict[str, PodGroup] = {}
+
+    def pod_of(group: PodGroup, node: str) -> Pod:
+        name, deleted = f"pod-{next(numbers)}", 0 if group.stopping else None
+        groups[name] = group
+        meta = ObjectMeta(name, group.namespace, labels=group.labels, deletion_timestamp=deleted)
+        return Pod(meta, evolve(group.spec, node_name=node))
+
+    running = [pod_of(pod.group, room.name) for room in problem.nodes for pod in room.running]
+    snapshot = take_snapshot([_as_assumed(room.node) for room in problem.nodes], running)
+    infos = {info.name: info for info in snapshot.nodes}
+    for taken, step in enumerate(steps):
+        for _ in range(abs(step.count)):
+            if left() <= 0:
+                return taken
+            info = infos[step.node]
+            if step.count < 0:
+                pod = next(each for each in info.pods if groups[each.metadata.name] == step.group)
+                info = only_with(info, [each for each in info.pods if each is not pod])
+            else:
+                pod = pod_of(step.group, step.node)
+                refusal = CURRENT.refuses(pod, info, snapshot)
+                assert not refusal, f"{step.node} refuses a pod of {step.group.name}: {refusal}"
+                info = with_pods(info, [pod])
+            infos[step.node], snapshot = info, with_node(snapshot, info)
+    return len(steps)
+
+
+def _as_assumed(node: Node) -> Node:
+    """With what every real node says of itself."""
+    has = FrozenMap({"pods": PODS_A_NODE, **(node.status.allocatable or node.status.capacity)})
+    return evolve(node, status=evolve(node.status, allocatable=has))

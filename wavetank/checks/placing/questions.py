@@ -1,0 +1,151 @@
+"""Is there a placement: as it is, with preemption, after losses, while it changes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.bad_input import BadInput
+from wavetank.checks.placing.wanted import REVISIONS, Wanted
+from wavetank.checks.workloads import Workload
+from wavetank.counted import counted
+from wavetank.invariants.feasibility import (
+    ZONE,
+    Budget,
+    Infeasible,
+    Outcome,
+    Rollout,
+    after_losing,
+    during_drain,
+    during_rollouts,
+    feasible,
+    with_preemption,
+)
+from wavetank.invariants.feasibility.deadline import Left
+from wavetank.invariants.feasibility.problem import domain, named
+from wavetank.model.api.causes import nearest
+from wavetank.model.api.pod import READY
+from wavetank.model.controllers.scaling import Strategy, resolve_int_or_percent
+
+ALL = "all"
+
+
+@frozen
+class Question:
+    """One of these at most; none asks for a placement of all that waits.
+
+    ``lose``: a number of nodes, ``zone``, or a label of nodes; ``not_ready``: lost nodes stay as
+    objects. ``drain``: names of nodes. ``rollout``: ``all``, or workloads as ``name``,
+    ``namespace/name`` or ``kind/name``. ``preempt``: pods may push out those of lower priority.
+    """
+
+    lose: int | str | None = None
+    not_ready: bool = False
+    drain: tuple[str, ...] = ()
+    rollout: tuple[str, ...] = ()
+    preempt: bool = False
+
+    def lost(self, wanted: Wanted) -> int | str:
+        """The number of nodes, or the label. Raises ``BadInput`` where there are none such."""
+        if isinstance(self.lose, int):
+            if not 0 < self.lose <= len(wanted.nodes):
+                there = counted(len(wanted.nodes), "node")
+                raise BadInput(f"--lose {self.lose}: expected from 1 up to the {there} there are")
+            return self.lose
+        older = "failure-domain.beta.kubernetes.io/zone"
+        keys = (ZONE, older, "zone") if self.lose == "zone" else (self.lose or "",)
+        for key in keys:
+            if any(domain(node, key) is not None for node in wanted.nodes):
+                return key
+        raise BadInput(
+            f"--lose {self.lose}: no node has the label {keys[0]}; expected a number of nodes, "
+            "zone, or a label that nodes have"
+        )
+
+
+def ask(wanted: Wanted, question: Question, left: Left) -> Outcome:
+    """The answer. Raises ``BadInput`` for a question about what is not there."""
+    problem = wanted.problem
+    if question.lose is not None:
+        found = after_losing(problem, question.lost(wanted), left, not_ready=question.not_ready)
+    elif question.drain:
+        names = [room.name for room in problem.nodes]
+        for name in sorted(set(question.drain) - set(names)):
+            raise BadInput(f"--drain {name}: there is no such node{nearest(name, names)}")
+        found = during_drain(problem, question.drain, list(_budgets(wanted)), left)
+    elif question.rollout:
+        rollouts = [_rollout(wanted, each) for each in rolled_out(wanted, question.rollout)]
+        found = during_rollouts(problem, rollouts, left)
+    elif question.preempt:
+        found = with_preemption(problem, left)
+    else:
+        found = Outcome(feasible(problem, left=left))
+    if not wanted.refused:
+        return found
+    first, *further = [(reason,) for reason in wanted.refused]
+    answer, other = Infeasible(first, tuple(further), minimal=True, by="counting"), found.answer
+    if isinstance(other, Infeasible) and not found.when:
+        every = (*further, other.reasons, *other.further)
+        answer = evolve(answer, further=every, minimal=other.minimal)
+    return Outcome(answer)
+
+
+def _budgets(wanted: Wanted) -> Iterator[Budget]:
+    """A pod that is placed becomes ready; one that runs and says that it is not, stays so."""
+    problem = wanted.problem
+    for each in wanted.manifests.of_kind("PodDisruptionBudget"):
+        meta, spec = each.metadata, each.spec
+        title = named(each.kind, meta.namespace, meta.name)
+        budget = Budget(title, meta.namespace, spec.selector, 0)
+        bound = [
+            pod for pod in wanted.selected(meta.namespace, spec.selector) if pod.spec.node_name
+        ]
+        pods = len(bound) + sum(group.count for group in problem.groups if budget.guards(group))
+        ill = frozenset(
+            pod.metadata.name
+            for pod in bound
+            if any(said.type == READY and said.status != "True" for said in pod.status.conditions)
+        )
+        if spec.max_unavailable is not None:
+            allowed = resolve_int_or_percent(spec.max_unavailable, pods, round_up=True)
+        else:
+            allowed = pods - resolve_int_or_percent(spec.min_available or 0, pods, round_up=True)
+        always = spec.rest.get("unhealthyPodEvictionPolicy") == "AlwaysAllow"
+        free = ill if always or allowed >= len(ill) else frozenset()
+        yield evolve(budget, allowed=allowed - len(ill), free=free)
+
+
+def rolled_out(wanted: Wanted, names: Sequence[str]) -> list[Workload]:
+    """The workloads of these names. Raises ``BadInput``."""
+    known: dict[str, list[Workload]] = {}
+    for each in (*wanted.workloads, *wanted.daemons):
+        if each.kind in REVISIONS:
+            for before in ("", f"{each.namespace}/", f"{each.kind.lower()}/"):
+                known.setdefault(before + each.name, []).append(each)
+            known.setdefault(ALL, []).append(each)
+    for name in names:
+        if name.lower() not in known:
+            raise BadInput(
+                f"--rollout {name}: there is no such Deployment, StatefulSet or DaemonSet"
+                f"{nearest(name, known)}"
+            )
+    return list({each.title: each for name in names for each in known[name.lower()]}.values())
+
+
+def _rollout(wanted: Wanted, workload: Workload) -> Rollout:
+    spec: Any = workload.template_of.spec
+    replicas = workload.replicas
+    new = evolve(wanted.template(workload, replicas, "next"), name=f"the new {workload.title}")
+    found = Rollout(workload.title, workload.selector, new, 0, 1)
+    if workload.kind == "StatefulSet":
+        return evolve(found, keeps="claims")
+    if workload.kind == "DaemonSet":
+        how = spec.update_strategy.rolling_update
+        surges = how is not None and how.max_surge not in (0, "0%")
+        return evolve(found, keeps="node", max_surge=int(surges), max_unavailable=int(not surges))
+    if spec.strategy.type != "RollingUpdate":
+        return evolve(found, max_unavailable=replicas)
+    steps = Strategy.of(replicas, spec.strategy.max_surge, spec.strategy.max_unavailable)
+    return evolve(found, max_surge=steps.max_surge, max_unavailable=steps.max_unavailable)

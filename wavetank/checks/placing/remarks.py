@@ -1,0 +1,117 @@
+"""What an answer takes for granted, and what it has not looked at: a line for each, once.
+
+Rules of this file: an assumption leaves the verdict as it is. What was not looked at makes
+*undecided* of *feasible*.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+
+from wavetank.checks.placing.questions import Question, rolled_out
+from wavetank.checks.placing.wanted import Wanted
+from wavetank.counted import counted
+from wavetank.invariants.feasibility import PodGroup
+from wavetank.invariants.feasibility.changes import moves
+from wavetank.invariants.feasibility.grouping import PODS_A_NODE
+from wavetank.invariants.feasibility.problem import domain, spreads_of
+from wavetank.invariants.feasibility.words import some
+
+
+def _lines(about: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
+    listed = ((what, list(dict.fromkeys(names))) for what, names in about.items())
+    return tuple(f"{what}: {some(names)}" for what, names in listed if names)
+
+
+def _displaced(wanted: Wanted, question: Question) -> list[PodGroup]:
+    rooms = (room for room in wanted.problem.nodes if question.lose or room.name in question.drain)
+    return list(filter(moves, dict.fromkeys(pod.group for room in rooms for pod in room.running)))
+
+
+def _placed(wanted: Wanted, question: Question) -> Iterator[PodGroup]:
+    """All pods that the question is about."""
+    yield from wanted.problem.groups
+    yield from dict.fromkeys(step.group for step in wanted.daemon_steps)
+    yield from _displaced(wanted, question)
+    yield from (wanted.template(each, 1, "") for each in rolled_out(wanted, question.rollout))
+
+
+def not_looked_at(wanted: Wanted, question: Question) -> tuple[str, ...]:
+    """What a real scheduler asks of these pods and nobody here does."""
+    about: dict[str, list[str]] = defaultdict(list)
+    skipped = {kind.partition(".")[0] for kind in wanted.manifests.skipped}
+    for group in _placed(wanted, question):
+        if group.spec.rest.get("resourceClaims"):
+            about["resource claims (devices)"].append(group.name)
+        if group.spec.scheduler_name != "default-scheduler":
+            about["the rules of other schedulers"].append(group.spec.scheduler_name)
+        for claim in group.claims:
+            if claim.unknown:
+                about[claim.unknown].append(claim.key)
+            elif (
+                "CSIStorageCapacity" in skipped
+                and claim.driver
+                and not _is_bound(wanted, claim.key)
+            ):
+                about["the capacity that is left for new volumes"].append(claim.key)
+    missing = wanted.admission.missing
+    about["RuntimeClasses that are not among the manifests"] = sorted(missing["RuntimeClass"])
+    return _lines(about)
+
+
+def _is_bound(wanted: Wanted, key: str) -> bool:
+    claim = wanted.storage.claims.get(key)
+    return claim is not None and bool(claim.spec.rest.get("volumeName"))
+
+
+def assumptions(wanted: Wanted, question: Question) -> tuple[str, ...]:
+    """What the manifests leave open, and how it was taken."""
+    about: dict[str, list[str]] = defaultdict(list)
+    for what, name in (*_of_nodes(wanted, question), *_of_pods(wanted, question)):
+        about[what].append(name)
+    strays = counted(len(wanted.strays), "pod")
+    about[f"nodes that are not there are lost, with {strays} to be placed anew"] = wanted.strays
+    about["kinds that are not known make no pods but those given"] = sorted(
+        wanted.manifests.skipped
+    )
+    if question.preempt:
+        missing = sorted(wanted.admission.missing["PriorityClass"])
+        about["PriorityClasses that are not among the manifests have the value 0"] = missing
+    return _lines(about)
+
+
+def _of_nodes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
+    key = question.lost(wanted) if question.lose else None
+    for room in wanted.problem.nodes:
+        node, status = room.node, room.node.status
+        if not status.allocatable:
+            has = "their whole capacity" if status.capacity else "no cpu and no memory"
+            yield f"nodes without allocatable have {has}", room.name
+        elif any(amount < 0 for amount in room.free.values()):
+            yield "pods stay on nodes that have less than they request", room.name
+        if "pods" not in (status.allocatable or status.capacity):
+            yield f"nodes that name no number of pods take {PODS_A_NODE}", room.name
+        if status.conditions and status.ready != "True" and not node.spec.taints:
+            yield "nodes that are not ready and have no taint take pods", room.name
+        if isinstance(key, str) and domain(node, key) is None:
+            yield f"nodes without the label {key} are never lost", room.name
+
+
+def _of_pods(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
+    for group in _placed(wanted, question):
+        if group.spec.rest.get("schedulingGates"):
+            yield "scheduling gates will be lifted", group.name
+        if question.lose and not question.not_ready and spreads_of(group.spec):
+            yield "lost nodes are deleted (see --not-ready), and count for no spread", group.name
+        for claim in group.claims:
+            if claim.assumed:
+                yield "claims that are not bound get a volume where their pod goes", claim.key
+            if claim.driver and not wanted.storage.attachable:
+                yield "without CSINodes a node attaches any number of volumes", claim.driver
+    for group in _displaced(wanted, question):
+        if group.name.startswith("Pod "):
+            yield "pods without an owner need a new place too", group.name
+    if wanted.admission.selects_namespaces and not wanted.manifests.of_kind("Namespace"):
+        for name in sorted(wanted.admission.namespaces):
+            yield "namespaces have no labels but their names", name

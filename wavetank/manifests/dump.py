@@ -1,0 +1,175 @@
+"""The dump of a large cluster, read in seconds: for questions of placement.
+
+Rules of this file: pods that differ only in their names, nodes and times are decoded and validated
+once, and share their parts. Of a pod's status its phase and conditions are kept; of its volumes not
+that of its token. Whatever is wrong is told by the ordinary reader, in its words and with the line.
+"""
+
+from __future__ import annotations
+
+import marshal
+from collections import Counter
+from collections.abc import Sequence
+from typing import Any
+
+import attrs
+
+from wavetank.manifests.items import UNREAD, Item, Unusual, items_of_text
+from wavetank.manifests.read import Manifests, check_names, read_manifests, read_manifests_text
+from wavetank.manifests.source import Place
+from wavetank.model.api.codec import Undecodable, decode
+from wavetank.model.api.kinds import causes_of_new, find_kind
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.objects import as_stored, decode_object
+from wavetank.model.api.pod import Pod, PodSpec, PodStatus
+from wavetank.model.api.schema import openapi
+from wavetank.model.evolve import evolve
+
+LARGE = 200_000
+"""Characters from which on a text is read as a dump."""
+
+_OWN_METADATA = frozenset({"name", "uid", "creationTimestamp", "annotations", *UNREAD})
+_MIRROR = "kubernetes.io/config.mirror"
+
+
+def read_dump(paths: Sequence[str], large: int = LARGE) -> Manifests:
+    """As :func:`read_manifests`, quickly for ``large`` texts. Raises ``BadInput``.
+
+    In those, custom resources are skipped, and ignored fields are not listed.
+    """
+    dumps: list[_Dump] = []
+
+    def is_read(name: str, text: str) -> bool:
+        if len(text) < large:
+            return False
+        try:
+            dumps.append(_Dump(name, text))
+        except Unusual:
+            return False
+        return bool(dumps[-1].objects or dumps[-1].skipped)
+
+    found = read_manifests(paths, is_read)
+    if not dumps:
+        return found
+    objects = (*found.objects, *(obj for dump in dumps for obj in dump.objects))
+    places = (*found.places, *(place for dump in dumps for place in dump.places))
+    check_names(objects, places)
+    skipped = dict(sum((dump.skipped for dump in dumps), Counter(found.skipped)))
+    files = found.files + len(dumps)
+    return attrs.evolve(found, objects=objects, places=places, skipped=skipped, files=files)
+
+
+class _Dump:
+    """The ``objects`` of one text, their ``places``, and the kinds that are ``skipped``."""
+
+    def __init__(self, name: str, text: str) -> None:
+        self.objects: list[Any] = []
+        self.places: list[Place] = []
+        self.skipped: Counter[str] = Counter()
+        self._specs: dict[bytes, PodSpec] = {}
+        self._metadata: dict[bytes, ObjectMeta] = {}
+        self._statuses: dict[bytes, PodStatus] = {}
+        self._unknown: dict[str, dict[str, int]] = {}
+        line, counted = 1, 0
+        for item in items_of_text(text):
+            line, counted = line + text.count("\n", counted, item.starts), item.starts
+            place = Place(name, item.document, line)
+            try:
+                is_pod = item.data["kind"] == "Pod" and item.data["apiVersion"] == "v1"
+                found: Sequence[Any] = (self._pod(item.data) if is_pod else _object(item.data),)
+            except (Unusual, Undecodable, LookupError, TypeError, AttributeError):
+                found = self._as_ever(item, place)
+            self.objects += found
+            self.places += [place] * len(found)
+
+    def _as_ever(self, item: Item, place: Place) -> Sequence[Any]:
+        """By the ordinary reader, as if the item stood alone where it stands."""
+        kind = f"{item.data.get('apiVersion')} {item.data.get('kind')}"
+        if "kind" not in item.data and not self.objects:
+            raise Unusual
+        if kind not in self._unknown:
+            marks = min(place.document, place.line - 1) if place.document > 1 else 0
+            before = "---\n" * marks + "\n" * (place.line - 1 - marks)
+            found = read_manifests_text([(place.file, before + item.text)])
+            if found.objects or kind.endswith("List"):
+                self.skipped.update(found.skipped)
+                return found.objects
+            self._unknown[kind] = found.skipped
+        self.skipped.update(self._unknown[kind])
+        return ()
+
+    def _pod(self, data: dict[str, Any]) -> Pod:
+        said, spec, status = data["metadata"], dict(data["spec"]), data.get("status") or {}
+        name, uid, node = said["name"], said.get("uid", ""), spec.pop("nodeName", "")
+        if not (name and type(name) is type(uid) is type(node) is str) or len(data) > 4 + (
+            "status" in data
+        ):
+            raise Unusual
+        meta = {key: value for key, value in said.items() if key not in _OWN_METADATA}
+        if _MIRROR in (said.get("annotations") or ()):
+            meta["annotations"] = {_MIRROR: ""}
+        if "volumes" in spec:
+            _without_token(spec)
+        if node and "affinity" in spec and _is_daemon(meta):
+            spec["affinity"] = {**spec["affinity"], "nodeAffinity": None}  # it names its node
+        of_meta, of_spec = marshal.dumps(meta, 2), marshal.dumps(spec, 2)
+        if of_spec not in self._specs:
+            whole = {**data, "metadata": {"name": "pod"}, "spec": spec, "status": {}}
+            self._specs[of_spec] = _object(whole).spec
+        if of_meta not in self._metadata:
+            if any(openapi.check({"metadata": meta}, openapi.struct_of("v1", "Pod") or "")):
+                raise Unusual
+            space = meta.get("namespace") or "default"
+            self._metadata[of_meta] = decode(ObjectMeta, {**meta, "namespace": space})
+        return Pod(
+            evolve(self._metadata[of_meta], name=name, uid=uid),
+            evolve(self._specs[of_spec], node_name=node) if node else self._specs[of_spec],
+            self._status(status),
+        )
+
+    def _status(self, said: dict[str, Any]) -> PodStatus:
+        kept = {key: said[key] for key in ("phase", "nominatedNodeName") if key in said}
+        kept["conditions"] = [
+            {"type": each["type"], "status": each["status"]}
+            for each in said.get("conditions") or ()
+        ]
+        key = marshal.dumps(kept, 2)
+        if key not in self._statuses:
+            self._statuses[key] = decode(PodStatus, kept)
+        return self._statuses[key]
+
+
+def _is_daemon(meta: dict[str, Any]) -> bool:
+    return any(owner["kind"] == "DaemonSet" for owner in meta.get("ownerReferences") or ())
+
+
+def _without_token(spec: dict[str, Any]) -> None:
+    """Takes out the volume whose name differs from pod to pod, and its mounts."""
+
+    def others(named: Any) -> list[Any]:
+        return [each for each in named or () if not each["name"].startswith("kube-api-access")]
+
+    spec["volumes"] = others(spec["volumes"])
+    for key in ("containers", "initContainers", "ephemeralContainers"):
+        if spec.get(key):
+            spec[key] = [{**c, "volumeMounts": others(c.get("volumeMounts"))} for c in spec[key]]
+
+
+def _object(data: dict[str, Any]) -> Any:
+    """A built-in object that nothing is wrong with. Raises :class:`Unusual` for any other."""
+    version = data["apiVersion"]
+    row = find_kind(version, data["kind"], {})
+    if row is None or version in row.gone:
+        raise Unusual
+    data = dict(data)
+    for part in ("metadata", "status") if data.get("status") else ("metadata",):
+        data[part] = {key: value for key, value in data[part].items() if key not in UNREAD}
+    struct = openapi.struct_of(version, row.kind)
+    if struct is not None and any(openapi.check(data, struct)):
+        raise Unusual
+    obj: Any = decode_object(data)
+    namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
+    obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
+    if any(causes_of_new(obj)):
+        raise Unusual
+    return obj

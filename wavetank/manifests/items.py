@@ -1,0 +1,174 @@
+"""A long text cut into its objects, each as plain data, without a tree of the whole.
+
+Rules of this file: it knows JSON, and YAML in blocks as programs write it; for anything else it
+raises :class:`Unusual`, and the ordinary reader has the word. A block of YAML that was met before
+is not parsed again, so data may be shared, and nobody changes it.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from functools import cache
+from typing import Any, NamedTuple
+
+from wavetank.bad_input import BadInput
+from wavetank.manifests.source import documents
+
+
+class Unusual(Exception):
+    """The text is not of the forms that are read quickly."""
+
+
+class Item(NamedTuple):
+    """An object: its ``data``, its ``text`` as a document by itself, and where that ``starts``."""
+
+    data: Any
+    text: str
+    starts: int
+    document: int
+
+
+_BLANK = re.compile(r"\s*")
+_KEY = re.compile(r'\s*[{,]\s*"(\w+)"\s*:\s*')
+_COMMA = re.compile(r"\s*([\[,])\s*(?=\{)")
+_DOCUMENT = re.compile(r"\n--- *(?=\n)")
+_ITEMS = re.compile(r"^items: *\n( *)- ", re.MULTILINE)
+_FIELD = re.compile(
+    r" *([a-zA-Z][\w./-]*):(?: ([a-z0-9]+-[a-z0-9.-]*[a-z0-9])$|\n( +)[a-zA-Z]| |\n)"
+)
+_NUMBER = re.compile(r"[\d.]+e-\d+$")
+_TIMES = re.compile(r"(last\w+Time): .*")
+_TOKEN = re.compile(r"kube-api-access-\w{5}\b")
+
+UNREAD = frozenset(
+    {
+        *("managedFields", "resourceVersion", "images", "addresses", "nodeInfo"),
+        *("containerStatuses", "initContainerStatuses", "startTime"),
+        *("hostIP", "hostIPs", "podIP", "podIPs"),
+    }
+)
+"""Fields of metadata and status that are long or never the same, and say nothing of placement."""
+
+
+def items_of_text(text: str) -> Iterator[Item]:
+    """The objects of the text. Raises :class:`Unusual`, possibly after some of them."""
+    try:
+        yield from _of_json(text) if text.startswith("{", _skip(text, 0)) else _Yaml().items(text)
+    except (ValueError, RecursionError, BadInput):
+        raise Unusual from None
+
+
+def _skip(text: str, at: int, mark: str = "") -> int:
+    """Where the text goes on after blanks and the mark."""
+    blank = _BLANK.match(text, at)
+    if blank is None or not text.startswith(mark, blank.end()):
+        raise Unusual
+    return blank.end() + len(mark)
+
+
+def _of_json(text: str) -> Iterator[Item]:
+    decode, at, number = json.JSONDecoder(parse_constant=int).raw_decode, 0, 0
+    while (starts := _skip(text, at)) < len(text):
+        fields: dict[str, Any] = {}
+        number, is_list = number + 1, False
+        while key := _KEY.match(text, at):
+            at = key.end()
+            if key[1] != "items" or not _COMMA.match(text, at):
+                fields[key[1]], at = decode(text, at)
+                continue
+            while comma := _COMMA.match(text, at):
+                data, at = decode(text, comma.end())
+                yield Item(_of_list(data, fields), text[comma.end() : at], comma.end(), number)
+            at, is_list = _skip(text, at, "]"), True
+        at = _skip(text, at, "}")
+        if not is_list:
+            yield Item(fields, text[starts:at], starts, number)
+        elif not str(fields.get("kind")).endswith("List"):
+            raise Unusual
+
+
+def _of_list(data: dict[str, Any], fields: dict[str, Any]) -> dict[str, Any]:
+    """In the lists of an API server only the list says what its items are."""
+    if "kind" in data or fields.get("kind") == "List":
+        return data
+    if "kind" not in fields:
+        raise Unusual
+    kind = str(fields["kind"]).removesuffix("List")
+    return {"kind": kind, "apiVersion": fields.get("apiVersion"), **data}
+
+
+@cache
+def _fields_at(indent: int) -> re.Pattern[str]:
+    return re.compile(rf"\n(?= {{0,{indent}}}[^ \n#-])")
+
+
+class _Yaml:
+    def __init__(self) -> None:
+        self.met: dict[str, dict[str, Any]] = {}
+
+    def items(self, text: str) -> Iterator[Item]:
+        starts, number = 4 if text.startswith("---\n") else 0, 0
+        for mark in (*_DOCUMENT.finditer(text), None):
+            ends, number = mark.start() if mark else len(text), number + 1
+            if listed := _ITEMS.search(text, starts, ends):
+                yield from self._listed(text, listed, number)
+            elif data := self._mapping(text[starts:ends], 0):
+                yield Item(data, text[starts:ends], starts, number)
+            starts = mark.end() + 1 if mark else ends
+
+    def _listed(self, text: str, listed: re.Match[str], number: int) -> Iterator[Item]:
+        after = _fields_at(0).search(text, listed.end(), listed.endpos)
+        ends = after.start() if after else listed.endpos
+        fields = self._mapping(text[listed.pos : listed.start()] + text[ends : listed.endpos], 0)
+        if not str(fields.get("kind")).endswith("List"):
+            raise Unusual
+        at, dash = listed.end(), f"\n{listed[1]}- "
+        while at < ends:
+            until = found if (found := text.find(dash, at, ends)) >= 0 else ends
+            own = f"{listed[1]}  {text[at:until]}"
+            data = self._mapping(_TOKEN.sub("kube-api-access", own), len(dash) - 1)
+            yield Item(_of_list(data, fields), own, at, number)
+            at = until + len(dash)
+
+    def _mapping(self, text: str, indent: int, inside: str = "") -> dict[str, Any]:
+        found: dict[str, Any] = {}
+        size = 0
+        for block in _fields_at(indent).split(text):
+            field = self.met.get(block)
+            if field is None:
+                field = self._field(block, indent, inside)
+            found |= field
+            size += len(field)
+        if size != len(found):
+            raise Unusual
+        return found
+
+    def _field(self, block: str, indent: int, inside: str) -> dict[str, Any]:
+        if said := _FIELD.match(block):
+            key, name, deeper = said.groups()
+            if said.start(1) != indent:
+                raise Unusual
+            if key in UNREAD and inside in ("metadata", "status"):
+                return {}
+            if name and not _NUMBER.match(name):
+                return {key: name}
+            if (
+                deeper
+                and len(deeper) > indent
+                and key in ("metadata", "spec", "status", "template")
+            ):
+                return {key: self._mapping(block[said.start(3) :], len(deeper), key)}
+            if key == "creationTimestamp" and block.endswith(('Z"', "Z'")):
+                return {key: block[said.end() + 1 : -1]}
+            if key == "conditions" and inside == "status":
+                block = _TIMES.sub(r"\1: null", block)
+        if block not in self.met:
+            values = [each for _, each in documents(block + "\n", "")]
+            if values[1:] or any(
+                not isinstance(v.value, dict) or any(v.not_json()) for v in values
+            ):
+                raise Unusual
+            self.met[block] = values[0].plain() if values else {}
+        return self.met[block]
