@@ -80,9 +80,12 @@ def fragments(nodes: int) -> Case:
 
 
 def planted(
-    nodes: int, kinds: int, each: int, ruled: bool = False, more: float = 0, seed: int = 1
+    nodes: int, kinds: int, each: int, ruled: bool = False, full: float = 0, seed: int = 1
 ) -> Case:
-    """Nodes of four sizes, filled at random with about ``each`` pods until none fits any more."""
+    """Nodes of four sizes, filled at random with about ``each`` pods until none fits any more.
+
+    Then more are drawn up to being so ``full``, which may or may not have a placement.
+    """
     dice = Random(seed)
     sizes = [(16000, 65536, 110), (32000, 131072, 110), (32000, 98304, 110), (48000, 196608, 110)]
     rules = ["", "", "", "apart", "spread", "pool"] if ruled else [""]
@@ -97,8 +100,15 @@ def planted(
                 cpu, memory = cpu - kind.size[0], memory - kind.size[1]
                 here[kind] += 3
         pods += here
-    pods.update(dice.choices(list(pods), list(pods.values()), k=round(pods.total() * more)))
-    return [sizes[n // 3 % 4] for n in range(nodes)], pods
+    rooms = [sizes[n // 3 % 4] for n in range(nodes)]
+    free = [
+        full * sum(n[r] for n in rooms) - sum(k.size[r] * pods[k] for k in pods) for r in (0, 1)
+    ]
+    for kind in dice.choices(list(pods), list(pods.values()), k=pods.total()):
+        if kind.size[0] <= free[0] and kind.size[1] <= free[1]:
+            free = [free[0] - kind.size[0], free[1] - kind.size[1]]
+            pods[kind] += 1
+    return rooms, pods
 
 
 def real(folder: Path, shares: bool) -> Case:
@@ -117,18 +127,20 @@ def real(folder: Path, shares: bool) -> Case:
 
 
 def cases(cluster: Path | None) -> Iterator[tuple[str, Callable[[], Case]]]:
-    for seed in range(1, 13):
-        nodes, each, more = (6, 12, 24)[seed % 3], 3 + seed % 4, (0.02, 0.05, 0.08)[seed // 5]
-        yield f"small {seed}", partial(planted, nodes, 12, each, seed % 2 == 0, more, seed)
+    for seed in range(24):
+        nodes, each, full = (6, 12, 24)[seed % 3], 2 + seed % 4, (0.96, 0.98, 0.995)[seed // 8]
+        yield f"small {seed}", partial(planted, nodes, 20, each, seed % 5 < 2, full, seed)
     for nodes in (10, 50, 200, 1000):
         yield "differing", partial(differing, nodes)
         yield "differing, 6 % more", partial(differing, nodes, 0.06)
         yield "fragments", partial(fragments, nodes)
     for nodes, kinds in ((51, 20), (501, 100), (5001, 300)):
         yield "planted", partial(planted, nodes, kinds, 30)
-        yield "planted, 3 % more", partial(planted, nodes, kinds, 30, more=0.03)
         yield "planted, with rules", partial(planted, nodes, kinds, 30, True)
-        yield "planted, large pods", partial(planted, nodes, kinds, 5)
+        yield "brimful", partial(planted, nodes, kinds, 31, full=0.998)
+        yield "brimful, with rules", partial(planted, nodes, kinds, 31, True, 0.995)
+        yield "brimful, large pods", partial(planted, nodes, kinds, 4, full=0.99)
+        yield "overfull", partial(planted, nodes, kinds, 31, full=1.01)
     if cluster:
         yield "real, whole GPUs", partial(real, cluster, False)
         yield "real, shared GPUs", partial(real, cluster, True)

@@ -128,7 +128,9 @@ class _Dump:
         )
 
     def _status(self, said: dict[str, Any]) -> PodStatus:
-        kept = {key: said[key] for key in ("phase", "nominatedNodeName") if key in said}
+        kept: dict[str, Any] = {
+            key: said[key] for key in ("phase", "nominatedNodeName") if key in said
+        }
         kept["conditions"] = [
             {"type": each["type"], "status": each["status"]}
             for each in said.get("conditions") or ()

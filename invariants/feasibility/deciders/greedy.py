@@ -181,7 +181,7 @@ def _levelled(pods: int, fits: Array, roomy: Array) -> Array:
     places = int(fits.sum())
     if places <= pods:
         return fits
-    counts = fits * pods // places
+    counts: Array = fits * pods // places
     if rest := pods - int(counts.sum()):
         counts[np.argpartition(counts - roomy, rest - 1)[:rest]] += 1
     return counts

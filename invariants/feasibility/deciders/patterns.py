@@ -144,7 +144,7 @@ class _Master:
         there = np.isin(names, self.names)
         homes = np.searchsorted(self.names, names[there])
         patterns = np.minimum(patterns[there], self.most[homes])
-        new = []
+        new: list[int] = []
         for row, key in enumerate(
             zip(homes.tolist(), map(np.ndarray.tobytes, patterns), strict=True)
         ):
