@@ -15,7 +15,7 @@ from time import process_time
 from attrs import evolve
 from side_by_side import SmallSteps, main
 
-from wavetank.drivers.decode import Menu
+from wavetank.drivers.choice import Choice
 from wavetank.drivers.random_walk import episode
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
@@ -47,12 +47,12 @@ def milliseconds_a_step(deployments: int) -> tuple[float, float]:
     for _ in range(ROUNDS):
         for action in layer.calm(run.world):
             run.try_step(action)
-    random, menu, steps, spent = Random(0), Menu.of(layer), 0, 0.0
+    random, choice, steps, spent = Random(0), Choice(layer), 0, 0.0
     SMALL.count = 0
     for _ in range(EPISODES):
         went_on = Run.resume(run)
         began = process_time()
-        episode(went_on, menu, random, STEPS)
+        episode(went_on, choice, random, STEPS)
         spent += process_time() - began
         steps += len(went_on.actions) - went_on.inherited
     return spent / steps * 1000, spent / SMALL.count * 1000

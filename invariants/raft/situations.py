@@ -193,6 +193,28 @@ def _deposed(members: Members) -> list[Node]:
     ]
 
 
+def _has_a_rival(group: RaftGroup, role: Role) -> bool:
+    """Whether a leader could still be asked for a read while somebody is in a later term."""
+    return group.used.get("reads", 0) < group.config.reads and any(
+        other.role is role and other.term > node.term
+        for node in _leaders(group.members)
+        if node.log.term_at(node.commit) == node.term
+        for other in nodes_of(group.members)
+    )
+
+
+@sometimes("raft", source="dissertation 6.4", needs=_reads, when=members_of)
+def somebody_stands_against_a_leader_that_serves_reads(group: RaftGroup) -> bool:
+    """A leader has committed in its term, and does not know that another stands in a later one."""
+    return _has_a_rival(group, Role.CANDIDATE)
+
+
+@sometimes("raft", source="dissertation 6.4", needs=_reads, when=members_of)
+def a_leader_that_serves_reads_was_replaced(group: RaftGroup) -> bool:
+    """A leader has committed in its term, and does not know that another leads a later one."""
+    return _has_a_rival(group, Role.LEADER)
+
+
 @sometimes("raft", source="dissertation 6.4, step 3", needs=_reads, reads=members_of)
 def a_deposed_leader_does_not_know_what_is_committed(members: Members) -> bool:
     """A leader has committed in its term, another has in a later one, and both still lead."""
@@ -243,6 +265,24 @@ def a_read_is_confirmed_before_all_have_answered(group: RaftGroup) -> bool:
     answered = {m.source for m in flying if m.type is MessageType.READ_INDEX_RESP}
     return any(
         m.type is MessageType.HEARTBEAT_RESP and m.context and m.target in answered for m in flying
+    )
+
+
+@sometimes("raft", source="etcd issue 20418", needs=lambda group: group.config.reads > 2)
+def a_read_could_be_asked_again_before_a_late_answer(group: RaftGroup) -> bool:
+    """A leader has confirmed all reads and next hears a late answer; who asked does not know."""
+    if group.used.get("reads", 0) + 2 > group.config.reads:
+        return False
+    waiting = group.network.waiting
+    return any(
+        any(m.type is MessageType.READ_INDEX_RESP for m in waiting(leader.id, asker))
+        for leader in _leaders(group.members)
+        if not leader.pending_reads
+        for other in group.ids
+        for first in waiting(other, leader.id)[:1]
+        if first.type is MessageType.HEARTBEAT_RESP and first.context
+        for asker in group.ids
+        if not waiting(asker, leader.id)
     )
 
 

@@ -9,12 +9,11 @@ there: the action then has the name.)
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Generic, TypeVar
 
 from attrs import frozen
 
-from wavetank.model.domains import OpenDomain
 from wavetank.model.world import Action, Layer, Row
 
 W = TypeVar("W")
@@ -53,55 +52,6 @@ class Menu(Generic[W]):
         rule = self.places[draws[0] - 1]
         action: Any = rule.pick(world, draws[1:])
         return None if action is None else (rule, action)
-
-
-def first_enabled(
-    menu: Menu[W], world: W, getrandbits: Callable[[int], int], most: int
-) -> tuple[tuple[Row[W], Action] | None, int]:
-    """The first enabled action of at most ``most`` random chunks, and how many went before it.
-
-    A random driver draws dozens of chunks until one is enabled. The world is the same meanwhile,
-    so each action is tried once; a chunk stays one number, whose first byte is the highest.
-    """
-    places = menu.places
-    domains: dict[int, Sequence[Sequence[Any]]] = {}
-    tried: set[tuple[Any, ...]] = set()
-    for missed in range(most):
-        chunk = getrandbits(8 * STEP_BYTES)
-        kind = chunk >> _FIELDS
-        if not kind:
-            continue
-        row = places[kind - 1]
-        number = id(row)
-        there = domains.get(number)
-        if there is None:
-            is_spent = row.fault is not None and not row.allowed(world)
-            there = domains[number] = _NOTHING if is_spent else row.domains(world)
-        chosen: list[Any] = []
-        for values, shift in zip(there, _SHIFTS):  # noqa: B905  (a chunk has bytes to spare)
-            if type(values) is OpenDomain:
-                values = values.there(*chosen)
-            if not values:
-                break
-            chosen.append(values[(chunk >> shift & 255) % len(values)])
-        else:
-            which = (number, *chosen)
-            if which not in tried:
-                action: Any = row.action(*chosen)
-                if row.why_not(world, action) is None:
-                    return (row, action), missed
-                tried.add(which)
-    return None, most
-
-
-_NOTHING: tuple[Sequence[Any], ...] = ((),)
-"""The domains of a fault whose budget is spent: there is nothing to choose."""
-
-_FIELDS = 8 * (STEP_BYTES - 1)
-"""Bits of a chunk that choose the fields."""
-
-_SHIFTS = tuple(range(_FIELDS - 8, -1, -8))
-"""Where the byte of each field begins in a chunk."""
 
 
 def chunks(data: bytes) -> list[bytes]:

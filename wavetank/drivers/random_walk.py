@@ -2,20 +2,22 @@
 
 Always choosing among everything hides bugs that need one kind of fault to be rare or absent
 (Groce et al., "Swarm testing", ISSTA 2012). Each episode therefore switches some kinds off and
-gives the others weights of their own. Half of them go on from where an earlier one came to a rare
-situation. Everything comes from one seed.
+gives the others weights of their own; in some, single actions are slow (one link, one disk, one
+watch). Most go on from where an earlier one came to a rare situation.
+Everything comes from one seed.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from random import Random
-from typing import Any, Generic, TypeVar
+from typing import Any, TypeVar
 
-from wavetank.drivers.decode import Menu, first_enabled
+from wavetank.drivers.choice import Choice
+from wavetank.drivers.pool import Pool
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Invariant
-from wavetank.model.world import Layer
+from wavetank.model.world import Action, Layer
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
@@ -23,21 +25,25 @@ W = TypeVar("W")
 LENGTHS = (20, 40, 80, 160)
 """Steps of an episode, one of these. Short ones shrink well, long ones reach far."""
 
+FURTHER = (10, 20, 40, 80)
+"""The same for one that goes on from a situation, which is soon over."""
+
+SLOW = (0.0, 0.3)
+SLOWER = 0.05
+"""The share of the actions that are slow in an episode, one of these; how often such a one is taken
+when it is drawn."""
+
 RARE = 2
 """Kinds of at most this weight are switched off as often as faults are."""
 
-FRESH = 0.5
+FRESH = 0.3
 """How many of the episodes begin at the start."""
 
-POOL_SIZE = 48
-POOL_TURNOVER = 0.2
-"""Runs kept for each situation, and how often a new one replaces an old one."""
-
-RARER = 1.0
-"""How much more often to begin where few runs have come: by the number of runs to this power."""
+STAYING = 0.6
+"""How many of the others stay in their situation, until they come to a further one."""
 
 MISSES_MAX = 40
-"""An episode ends when so many draws in a row were not enabled, for every step of its length."""
+"""An episode ends when a blind choice would have been refused so often, for each of its steps."""
 
 
 def swarm(layer: Layer[W], random: Random, start: W) -> dict[str, int]:
@@ -56,75 +62,67 @@ def swarm(layer: Layer[W], random: Random, start: W) -> dict[str, int]:
     return weights
 
 
-class Pool(Generic[W]):
-    """Runs that have just come to a situation worth starting from, by situation.
-
-    The situations are the ``sometimes`` invariants: rare, and the doorstep of rarer ones. A world
-    is a value, so to go on from one costs nothing; also from one in the middle of a schedule,
-    between two writes of a controller that has caught up, say. Each situation keeps a bounded
-    random sample.
-    """
-
-    def __init__(self, random: Random) -> None:
-        self.random = random
-        self.runs: dict[str, list[Run[W]]] = {}
-        self.reached: dict[str, int] = {}
-
-    def keep(self, run: Run[W], situations: Iterable[Invariant]) -> None:
-        """Remember where the run stands, for each situation that it has just reached."""
-        for situation in situations:
-            kept = self.runs.setdefault(situation.name, [])
-            self.reached[situation.name] = self.reached.get(situation.name, 0) + 1
-            if len(kept) < POOL_SIZE:
-                kept.append(Run.resume(run))
-            elif self.random.random() < POOL_TURNOVER:
-                kept[self.random.randrange(POOL_SIZE)] = Run.resume(run)
-
-    def draw(self) -> Run[W] | None:
-        """A run to go on from; None when the next one should begin at the start."""
-        if not self.runs or self.random.random() < FRESH:
-            return None
-        names = sorted(self.runs)
-        weights = [self.reached[name] ** -RARER for name in names]
-        situation = self.random.choices(names, weights)[0]
-        return Run.resume(self.random.choice(self.runs[situation]))
-
-
 def episode(
-    run: Run[W], menu: Menu[W], random: Random, length: int, pool: Pool[W] | None = None
+    run: Run[W],
+    choice: Choice[W],
+    random: Random,
+    length: int,
+    pool: Pool[W] | None = None,
+    *,
+    slow: float = 0.0,
+    stays: Callable[[Run[W]], bool] | None = None,
 ) -> Run[W]:
-    """Take up to ``length`` random steps; stop at the first finding."""
-    misses_left = MISSES_MAX * length
+    """Take up to ``length`` random steps; stop at the first finding.
+
+    ``slow``: the share of the actions that are mostly passed over, the same ones throughout.
+    ``stays``: a step after which this is false is taken back, unless it has come to something new.
+    """
+    misses_left: float = MISSES_MAX * length
+    is_slow: dict[Action, bool] = {}
+    chance = random.random
     while length:
-        chosen, missed = first_enabled(menu, run.world, random.getrandbits, misses_left)
+        chosen, missed = choice.draw(run.world, chance, misses_left)
         if chosen is None:
             break
         misses_left -= missed
+        if (slow or stays) and is_slow.setdefault(chosen[1], chance() < slow) and chance() > SLOWER:
+            continue
         length -= 1
         world, readings = run.world, run.readings
         if run.take(*chosen):
             break
         if pool is not None and run.readings.unreached is not readings.unreached:
-            for halfway, situations in run.doorsteps(world, readings):
-                pool.keep(halfway, situations)
+            pool.keep_last(run, world, readings)
+            if stays and not stays(run):
+                stays = None
+        elif stays and not stays(run):
+            is_slow[run.actions.pop()] = True
+            run.world, run.readings = world, readings
     return run
 
 
-def episodes(layer: Layer[W], config: Any, checker: Checker[W], random: Random) -> Iterator[Run[W]]:
+def episodes(
+    layer: Layer[W], config: Any, checker: Checker[W], random: Random, pool: Pool[W] | None = None
+) -> Iterator[Run[W]]:
     """Runs without end, each stopped at its length or first finding.
 
-    About half of them begin at the start, the others where an earlier run came to a rare
-    situation; ``run.actions`` always tells the whole way from the start.
+    Some begin at the start, the others where an earlier run came to a rare situation, which is kept
+    in ``pool``; ``run.actions`` always tells the whole way from the start.
     """
-    pool: Pool[W] = Pool(random)
+    pool = pool or Pool(random)
     start = Run(layer, config, checker)
     while True:
-        menu = Menu.of(layer, swarm(layer, random, start.world))
-        run = pool.draw() or Run.resume(start)
-        if run.findings:
-            yield run
-            continue
-        yield episode(run, menu, random, random.choice(LENGTHS), pool)
+        choice, slow = Choice(layer, swarm(layer, random, start.world)), random.choice(SLOW)
+        if start.findings:
+            yield Run.resume(start)
+        elif not pool.runs or random.random() < FRESH:
+            yield episode(
+                Run.resume(start), choice, random, random.choice(LENGTHS), pool, slow=slow
+            )
+        else:
+            run, situation = pool.draw()
+            stays = partial(pool.is_in, situation) if random.random() < STAYING else None
+            yield episode(run, choice, random, random.choice(FURTHER), pool, slow=slow, stays=stays)
 
 
 def in_turn(

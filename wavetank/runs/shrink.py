@@ -4,6 +4,10 @@ First big chunks go, then single actions (delta debugging, Zeller and Hildebrand
 fields move towards the first, simplest value of their domains. Actions that are no longer enabled
 after a deletion are passed over, so one deletion may take its consequences with it. What must
 stay is the invariant that breaks, not the way it breaks.
+
+A run from which no single action can go may still be a detour: an election that is repeated needs
+all its messages. For a canonical run whole members and kinds are left out too, and its actions are
+tried in other orders; ``normal_form`` does the rest.
 """
 
 from __future__ import annotations
@@ -11,17 +15,22 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from itertools import product
 from operator import contains
+from random import Random
 from typing import Any, Generic, TypeVar
 
 import attrs
-from attrs import field, frozen
+from attrs import frozen
 
-from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Kind
+from wavetank.runs.attempts import Attempts, Enough
+from wavetank.runs.normal_form import drop_bystanders, members_in, put_in_order, rename
 from wavetank.model.world import Action, Layer
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
+
+SHUFFLES = 60
+SHUFFLED_MOST = 24
+"""How many other orders of its own actions are tried of a run, and of how long a run."""
 
 SIMPLER_MAX = 24
 """How many simpler versions of one action are tried."""
@@ -40,120 +49,126 @@ class Shrunk(Generic[W]):
     out_of_time: bool = False
 
 
-class _Enough(Exception):
-    """The time that shrinking may take is over."""
-
-
-@frozen
-class _Attempts(Generic[W]):
-    layer: Layer[W]
-    config: Any
-    checker: Checker[W]
-    invariant: str
-    calm: bool
-    on_progress: Callable[[int], None]
-    enough: Callable[[], bool]
-    count: list[int] = field(factory=lambda: [0])
-    best: list[Run[W]] = field(factory=list)
-
-    def breaks(self, actions: Sequence[Action]) -> Run[W] | None:
-        """The run of those actions that are possible, if it breaks the invariant in question."""
-        if self.enough():
-            raise _Enough
-        self.count[0] += 1
-        run = Run(self.layer, self.config, self.checker)
-        run.follow(actions)
-        if not run.findings and self.calm:
-            run.settle()
-        names = [finding.invariant.name for finding in run.findings]
-        if self.invariant not in names:
-            return None
-        if not self.best or len(run.actions) <= len(self.best[0].actions):
-            self.best[:] = [run]
-        return run
-
-
 def shrink(
     run: Run[W],
     invariant: str | None = None,
     on_progress: Callable[[int], None] = lambda length: None,
     enough: Callable[[], bool] = lambda: False,
+    *,
+    canonical: bool = False,
 ) -> Shrunk[W]:
     """The run reduced until no single action can be left out and ``invariant`` still break.
 
     ``invariant``: which of the findings to keep, the first by default. Only that invariant is
     asked while shrinking. ``on_progress`` is told the length whenever it falls. An interrupt ends
     the shrinking and keeps what it has come to; so does ``enough()`` once it is true.
+
+    ``canonical``: also in members, nodes, objects and faults, with names and order as every run
+    of that story has them; the run may then be of another configuration.
     """
     found = [finding.invariant for finding in run.findings]
     kept = next((inv for inv in found if inv.name == invariant), found[0])
-    checker = Checker.of(run.layer, (kept,))
-    attempts = _Attempts(
-        run.layer, run.config, checker, kept.name, kept.kind is Kind.EVENTUALLY, on_progress, enough
-    )
+    attempts = Attempts(run, kept, on_progress, enough)
     try:
-        if attempts.breaks(run.actions) is None:
-            return Shrunk(run, attempts.count[0])
-        if not attempts.calm:
-            attempts.breaks(run.actions[-1:])  # a step that fails often does so from the start
-        while True:
-            length = len(attempts.best[0].actions)
-            _simplify(attempts, _delete_chunks(attempts, attempts.best[0]))
-            if len(attempts.best[0].actions) == length:
-                return Shrunk(attempts.best[0], attempts.count[0])
-    except (KeyboardInterrupt, _Enough) as end:
-        best = attempts.best[0] if attempts.best else run
+        again = attempts.breaks(run.actions)
+        if again is not None:
+            attempts.keep(again)
+            if not attempts.calm:
+                attempts.shortens(run.actions[-1:])  # a step that fails often does so from the start
+            _repeat(attempts, _delete_chunks, _simplify)
+            if canonical:
+                _repeat(attempts, _cut_detours, rename, put_in_order, _delete_chunks, _simplify)
+                _without_bystanders(attempts)
+    except (KeyboardInterrupt, Enough) as end:
         interrupted = isinstance(end, KeyboardInterrupt)
-        return Shrunk(best, attempts.count[0], interrupted, out_of_time=not interrupted)
+        return Shrunk(attempts.best, attempts.count, interrupted, out_of_time=not interrupted)
+    return Shrunk(attempts.best, attempts.count)
 
 
-def _delete_chunks(attempts: _Attempts[W], best: Run[W]) -> Run[W]:
-    size = max(len(best.actions) // 2, 1)
+def _repeat(attempts: Attempts[W], *passes: Callable[[Attempts[W]], None]) -> None:
+    """The passes in turn, until they come to nothing new."""
+    seen: list[list[Action]] = []
+    while attempts.best.actions not in seen:
+        seen.append(attempts.best.actions)
+        for each in passes:
+            each(attempts)
+
+
+def _without_bystanders(attempts: Attempts[W]) -> None:
+    """A smaller world in which the story is shorter tells another story: that one is not taken."""
+    whole = attempts.best
+    drop_bystanders(attempts)
+    actions = attempts.best.actions
+    if any(attempts.breaks(actions[:at] + actions[at + 1 :]) for at in range(len(actions))):
+        attempts.keep(whole)
+        drop_bystanders(attempts, each_needed=True)
+
+
+def _delete_chunks(attempts: Attempts[W]) -> None:
+    size = max(len(attempts.best.actions) // 2, 1)
     while size:
-        position = len(best.actions)
+        position = len(attempts.best.actions)
         while position > 0:
-            position = min(position, len(best.actions))
+            actions = attempts.best.actions
+            position = min(position, len(actions))
             start = max(position - size, 0)
-            shorter = best.actions[:start] + best.actions[position:]
-            run = attempts.breaks(shorter)
-            if run is not None and len(run.actions) < len(best.actions):
-                best = run
-                attempts.on_progress(len(best.actions))
+            attempts.shortens(actions[:start] + actions[position:])
             position = start
         size //= 2
-    return best
 
 
-def _simplify(attempts: _Attempts[W], best: Run[W]) -> Run[W]:
-    """Replace actions by earlier ones of their domains, where the same invariant still breaks."""
-    for position in range(len(best.actions)):
-        if position >= len(best.actions):
-            break
-        for simpler in _simpler(attempts, best, position):
-            changed = [*best.actions[:position], simpler, *best.actions[position + 1 :]]
-            run = attempts.breaks(changed)
-            if run is not None and len(run.actions) <= len(best.actions):
-                best = run
+def _cut_detours(attempts: Attempts[W]) -> None:
+    """Leave out a whole member or kind of action, and what is done twice; try other orders."""
+    actions = attempts.best.actions
+    named = {action: {type(action).kind(), *map(str, members_in(action))} for action in actions}
+    for name in ("", *sorted(set[str]().union(*named.values()))):
+        rest = [action for action in attempts.best.actions if name not in named[action]]
+        if not attempts.shortens(list(dict.fromkeys(rest))) and name:
+            attempts.shortens(rest)
+    if attempts.calm:
+        return
+    random = Random(0)
+    for _ in range(SHUFFLES):
+        actions = attempts.best.actions
+        if len(set(actions)) == len(actions) or len(actions) > SHUFFLED_MOST:
+            return
+        some = [each for each in dict.fromkeys(actions) if random.random() < 0.85] or actions
+        run = attempts.before(0)
+        while len(run.actions) < len(actions) - 1 and not run.findings:
+            # What was not done yet comes first, so that nothing is repeated without need.
+            ordered = sorted(some, key=lambda a: run.actions.count(a) + 1.5 * random.random())
+            if not any(map(run.try_step, ordered)):
                 break
-    return best
+        if run.findings and attempts.shortens(run.actions):
+            _delete_chunks(attempts)
 
 
-def _simpler(attempts: _Attempts[W], best: Run[W], position: int) -> list[Action]:
+def _simplify(attempts: Attempts[W]) -> None:
+    """Replace actions by earlier ones of their domains, where the same invariant still breaks."""
+    position = 0
+    while position < len(actions := attempts.best.actions):
+        for simpler in _simpler(attempts, position):
+            run = attempts.breaks([*actions[:position], simpler, *actions[position + 1 :]])
+            if run is not None and len(run.actions) <= len(actions):
+                attempts.keep(run)
+                break
+        position += 1
+
+
+def _simpler(attempts: Attempts[W], position: int) -> list[Action]:
     """Simpler versions of an action: of a kind earlier in the table, or with earlier values."""
-    action = best.actions[position]
+    action = attempts.best.actions[position]
     rule = attempts.layer.rule_of(action)
     if rule is None:
         return []
-    world = attempts.layer.start(attempts.config)
-    for earlier in best.actions[:position]:
-        world = attempts.layer.step(world, earlier).world
+    world = attempts.before(position).world
     found = _of_earlier_kinds(attempts.layer, world, action)
     for values in product(*rule.domains(world)):
         candidate: Action = rule.action(*values)
         if candidate == action or len(found) == SIMPLER_MAX:
             break
         found.append(candidate)
-    return found
+    return [each for each in found if attempts.layer.why_not(world, each) is None]
 
 
 def _of_earlier_kinds(layer: Layer[Any], world: Any, action: Action) -> list[Action]:

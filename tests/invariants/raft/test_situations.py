@@ -316,7 +316,36 @@ VOTES = [
     ),
 ]
 
-ALL = [*FIGURE_8, *MEMBERSHIP, *SNAPSHOTS, *READS, *DISK, *VOTES]
+
+def challenged(role: Role, commit: int = 1) -> RaftGroup:
+    return leads_with(log_of(2), member(2, role, term=3), commit=commit)
+
+
+def late_answer(reads: int) -> RaftGroup:
+    confirmed = Message(MessageType.READ_INDEX_RESP, 1, 2, 1, context="r1")
+    late = Message(MessageType.HEARTBEAT_RESP, 3, 1, 1, context="1")
+    return sending(group_of(leader(1), member(2), member(3), reads=reads), confirmed, late)
+
+
+RIVALS = [
+    (
+        "somebody_stands_against_a_leader_that_serves_reads",
+        lambda: challenged(Role.CANDIDATE),
+        lambda: challenged(Role.CANDIDATE, commit=0),
+    ),
+    (
+        "a_leader_that_serves_reads_was_replaced",
+        lambda: challenged(Role.LEADER),
+        lambda: challenged(Role.CANDIDATE),
+    ),
+    (
+        "a_read_could_be_asked_again_before_a_late_answer",
+        lambda: late_answer(reads=2),
+        lambda: late_answer(reads=1),
+    ),
+]
+
+ALL = [*RIVALS, *FIGURE_8, *MEMBERSHIP, *SNAPSHOTS, *READS, *DISK, *VOTES]
 
 
 @pytest.mark.parametrize(("name", "there", "missed"), ALL, ids=[row[0] for row in ALL])
@@ -329,7 +358,7 @@ def test_a_situation_is_asked_for_only_where_it_is_possible() -> None:
     bare = group_of(
         member(1), reads=0, changes=0, transfers=0, snapshots=0, async_storage_writes=False
     )
-    full = group_of(member(1), async_storage_writes=True)
+    full = group_of(member(1), async_storage_writes=True, reads=3)
     situations = [inv for inv in shipped().values() if inv.kind.value == "sometimes"]
     always_possible = [inv.name for inv in situations if inv.needs is None or inv.needs(bare)]
     assert sorted(always_possible) == [
