@@ -32,7 +32,8 @@ class World:
     module whose ``SCENE`` says so. ``has_controllers``: whether a user's controllers run in it.
     ``look``: steps of a look at it, for the tour. ``is_hunted``: whether drivers can do something
     with it; what clients from outside do, none of them can make up. ``variants``: where further
-    configurations to hunt in are, by name; "" for none.
+    configurations to hunt in are, by name; "" for none. ``swarm``: where the function is that draws
+    any configuration from a ``Random``; "" for none.
     """
 
     name: str
@@ -43,6 +44,7 @@ class World:
     look: int = 10_000
     is_hunted: bool = True
     variants: str = ""
+    swarm: str = ""
 
 
 def _named(place: str) -> Any:
@@ -170,6 +172,8 @@ SHIPPED = (
         OF_RAFT,
         "wavetank.views.raft",
         look=20_000,
+        variants="wavetank.hunts.raft_variants:VARIANTS",
+        swarm="wavetank.hunts.raft_variants:drawn",
     ),
     World(
         "etcd",
@@ -298,6 +302,12 @@ def variants_of(name: str) -> Mapping[str, Any]:
     place = world_named(name).variants
     found: Mapping[str, Any] = _named(place) if place else {}
     return found
+
+
+def swarm_of(name: str) -> Callable[[Any], Any] | None:
+    """What draws a configuration of a world from a ``Random``, where there is such a thing."""
+    place = world_named(name).swarm
+    return _named(place) if place else None
 
 
 def layer_named(name: str) -> Layer[Any]:

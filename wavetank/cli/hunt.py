@@ -7,15 +7,18 @@ import json
 from pathlib import Path
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.bad_input import BadInput
 from wavetank.cli.operator import hunt_operator
 from wavetank.cli.shared import TRACES, add_extensions, add_saving, complain, folder_of, warn
 from wavetank.cli.terminal import progress, say
 from wavetank.cli.tour import TOUR_TRACES, run_tour
 from wavetank.counted import counted
+from wavetank.drivers.corpus import read_corpus, write_corpus
 from wavetank.extensions import load_extensions
 from wavetank.hunts import DEFAULT_BUDGET
-from wavetank.hunts.hunt import HuntResult
+from wavetank.hunts.hunt import HuntResult, Progress
 from wavetank.hunts.order import Order
 from wavetank.invariants.invariant import Kind
 from wavetank.report.words import (
@@ -26,9 +29,8 @@ from wavetank.report.words import (
     undone_line,
     unreached_line,
 )
-from wavetank.traces.keep import Kept, keep
-from wavetank.traces.trace import Trace
-from wavetank.worlds import SMALLEST, variants_of, world_names
+from wavetank.traces.keep import Kept, keep, why_not_writable
+from wavetank.worlds import SMALLEST
 
 EPILOG = """\
 examples:
@@ -36,6 +38,8 @@ examples:
   wavetank hunt --defect R3                        the world is the one that the defect names
   wavetank hunt --world kube --plain               else variants of it have their turns
   wavetank hunt --world full --budget 10m --jobs 8
+  wavetank hunt --world full --budget 60m --dask tcp://scheduler:8786 --corpus corpus
+  wavetank hunt --defect R3 --samples 20           twenty findings, grouped by cause
   wavetank hunt --world kube --invariant replicas_converge --budget 100000
   wavetank hunt --world examples/port              the cluster that these manifests describe
   wavetank hunt --world raft --with my_invariants.py
@@ -51,6 +55,9 @@ shrinking too, which gets a few seconds at least; a budget in steps does not.
 --tour: 0 when the clean worlds held and every defect was found, 1 when a clean world broke, 3 when
 a defect was missed, 130 interrupted.
 """
+
+OF_MODELS = ("dask", "samples", "corpus")
+"""Options that neither the tour nor a hunt of a real operator heeds."""
 
 JOBS_MOST = 256
 """Processes that one hunt may have."""
@@ -107,6 +114,21 @@ def add_to(commands: Any) -> None:
         metavar="N",
         help="by so many processes; the same findings from the same seed, however many",
     )
+    parser.add_argument(
+        "--dask", metavar="ADDRESS", help="the same, by the workers of this Dask scheduler"
+    )
+    parser.add_argument(
+        "--samples",
+        type=int,
+        metavar="N",
+        help="let each invariant break so many times, and group the findings by cause (default 1)",
+    )
+    parser.add_argument(
+        "--corpus",
+        type=Path,
+        metavar="DIR",
+        help="go on from the rare situations of earlier hunts, which are kept there",
+    )
     add_extensions(parser)
     add_saving(parser)
     parser.add_argument("--json", action="store_true", help="print the result as JSON")
@@ -123,7 +145,14 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput(f"--jobs {options.jobs}: expected a number from 1 to {JOBS_MOST}")
     if options.jobs is not None and options.operator:
         raise BadInput("--jobs: with --operator there is one process; leave out one of them")
+    if options.jobs is not None and options.dask:
+        raise BadInput("--jobs: with --dask the cluster says how many work; leave out one of them")
+    if options.samples is not None and options.samples < 1:
+        raise BadInput(f"--samples {options.samples}: expected at least 1")
     if options.operator:
+        for name in OF_MODELS:
+            if getattr(options, name):
+                raise BadInput(f"--{name} is not for hunts with --operator; leave out one of them")
         return hunt_operator(options)
     if options.manifests:
         paths = " ".join(options.manifests)
@@ -143,18 +172,35 @@ def run(options: argparse.Namespace) -> int:
         "invariant": options.invariant,
         "plain": options.plain,
         "without": tuple(options.without),
+        "samples": options.samples or 1,
     }
     order = Order.of(**words)
     for remark in (*order.made_up, *order.left_out):
         warn(remark)
-    with progress(order.name) as on_progress:
-        if options.jobs is None:
+    if options.corpus is not None:
+        why = why_not_writable(options.corpus)
+        if why is not None:
+            raise BadInput(f"--corpus {why}")
+        order = evolve(order, corpus=read_corpus(options.corpus, order.layer.name))
+    with progress(order.name) as show:
+
+        def on_progress(now: Progress) -> None:
+            show(now)
+            if now.found is not None:
+                keep((now.found,), folder)
+            if now.learned and options.corpus is not None:
+                write_corpus(options.corpus, now.learned)
+
+        if options.jobs is None and not options.dask:
             result = order.carry_out(findings, on_progress)
         else:
+            from wavetank.hunts.on_dask import OnDask
             from wavetank.hunts.rounds import Whole, hunt_by
+            from wavetank.hunts.workers import Processes
 
             whole = Whole(order, words, tuple(options.extensions), findings)
-            result = hunt_by(options.jobs, whole, on_progress)
+            crew = OnDask(options.dask) if options.dask else Processes(options.jobs)
+            result = hunt_by(crew, whole, on_progress)
     return report(result, folder, as_json=options.json)
 
 
@@ -169,6 +215,7 @@ def _refuse_beside_the_tour(options: argparse.Namespace) -> None:
         "--json": options.json,
         "--without": options.without,
         "--jobs": options.jobs,
+        **{f"--{name}": getattr(options, name) for name in OF_MODELS},
     }
     unheeded = [name for name, value in given.items() if value]
     if unheeded:
@@ -184,9 +231,11 @@ def report(result: HuntResult, folder: Path | None, *, as_json: bool) -> int:
     if as_json:
         print(json.dumps(_as_data(result, kept), indent=2))
     else:
-        for trace, path in zip(result.traces, kept.paths, strict=True):
+        for cause, path in zip(result.causes, kept.paths, strict=True):
+            trace, variant = cause.trace, cause.variant
             say(f"{trace.invariant} in {counted(len(trace.actions), 'step')}:", style="bold")
-            variant = variant_of(trace)
+            if cause.times > 1:
+                say(f"  found {cause.times} times, with: {', '.join(cause.pattern) or 'nothing'}")
             if variant:
                 say(f"  in the variant {variant} of the {trace.layer} world")
             for line in tell(trace):
@@ -203,14 +252,6 @@ def report(result: HuntResult, folder: Path | None, *, as_json: bool) -> int:
     if result.interrupted:
         return 130
     return 3 if result.traces or result.is_missed or result.left_out else 0
-
-
-def variant_of(trace: Trace) -> str:
-    """The name of the variant of the world that it was found in, "" for the plain world."""
-    if trace.layer not in world_names():
-        return ""
-    found = variants_of(trace.layer).items()
-    return next((name for name, config in found if config == trace.config), "")
 
 
 def _held(result: HuntResult) -> list[str]:
@@ -249,8 +290,10 @@ def _as_data(result: HuntResult, kept: Kept) -> dict[str, Any]:
                 "evidence": list(trace.evidence),
                 "steps": len(trace.actions),
                 "story": [action.sentence() for action in trace.actions],
+                "pattern": list(cause.pattern),
+                "times": cause.times,
             }
-            for trace in result.traces
+            for cause, trace in zip(result.causes, result.traces, strict=True)
         ],
         "saved": [str(path) for path in kept.saved],
     }

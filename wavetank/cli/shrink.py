@@ -7,6 +7,8 @@ import json
 from pathlib import Path
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.bad_input import BadInput
 from wavetank.cli.shared import add_extensions, complain
 from wavetank.cli.terminal import say
@@ -26,7 +28,7 @@ from wavetank.worlds import layer_named
 
 EPILOG = """\
 examples:
-  wavetank shrink traces/FILE.json      a shorter trace is saved beside it
+  wavetank shrink traces/FILE.json      a shorter or plainer trace is saved beside it
 
 exit codes: 1 the trace, shrunk, still breaks its invariant, 2 it does not, or the file is bad
 """
@@ -54,7 +56,8 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput(f"{options.file}: nothing to shrink: at step {outcome.step}: {outcome.why}")
     short, interrupted = _shrunk(trace)
     shorter = len(short.actions) < len(trace.actions)
-    kept = keep((short,), options.file.parent if shorter else None)
+    other = (short.actions, short.config) != (trace.actions, trace.config)
+    kept = keep((short,), options.file.parent if other else None)
     path = kept.paths[0] or options.file
     if options.json:
         steps = {"steps_before": len(trace.actions), "steps": len(short.actions)}
@@ -81,5 +84,6 @@ def _shrunk(trace: Trace) -> tuple[Trace, bool]:
         run = Run(layer, trace.config, checker)
         if not run.follow(trace.actions):
             run.settle()
-        shrunk = shrink(run)
-        return trace_of(shrunk.run, defect, trace.driver, trace.seed), shrunk.interrupted
+        shrunk = shrink(run, canonical=True)
+        short = trace_of(shrunk.run, defect, trace.driver, trace.seed)
+        return evolve(short, manifests=trace.manifests), shrunk.interrupted

@@ -69,5 +69,5 @@ def run_binary(test: Callable[[], None]) -> None:
     try:
         test()
     except InvariantViolation as violation:
-        violation.trace = shrink(violation.trace).run
+        violation.trace = shrink(violation.trace, canonical=True).run
         raise

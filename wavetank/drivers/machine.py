@@ -47,7 +47,7 @@ def _reduced(run: Run[Any]) -> Run[Any]:
     for before, after in _last:
         if before.checker is run.checker and before.actions == run.actions:
             return after
-    after = shrink(run).run
+    after = shrink(run, canonical=True).run
     _last[:] = [(run, after)]
     return after
 

@@ -8,13 +8,14 @@ writes of a controller that has caught up, say.
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable
 from random import Random
 from typing import Generic, TypeVar
 
 from wavetank.invariants.checker import Checker, Readings
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.evolve import evolve
-from wavetank.model.world import Rule
+from wavetank.model.world import Action, Rule
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
@@ -41,6 +42,16 @@ class Pool(Generic[W]):
         self._visits: dict[Invariant, float] = {}
         self._drawn: Counter[tuple[Invariant, ...]] = Counter()
         self._askers: dict[Invariant, Checker[W]] = {}
+
+    def follow(self, run: Run[W], actions: Iterable[Action]) -> Run[W]:
+        """The run after those of the actions that are possible; its situations are kept."""
+        for action in actions:
+            world, readings = run.world, run.readings
+            if run.findings or (run.try_step(action) and run.findings):
+                break
+            if run.readings.unreached is not readings.unreached:
+                self.keep_last(run, world, readings)
+        return run
 
     def keep_last(self, run: Run[W], world: W, readings: Readings) -> None:
         """Remember where the run's last action has come to situations that were new to it.

@@ -9,7 +9,7 @@ Everything comes from one seed.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from functools import partial
 from random import Random
 from typing import Any, TypeVar
@@ -123,22 +123,3 @@ def episodes(
             run, situation = pool.draw()
             stays = partial(pool.is_in, situation) if random.random() < STAYING else None
             yield episode(run, choice, random, random.choice(FURTHER), pool, slow=slow, stays=stays)
-
-
-def in_turn(
-    layer: Layer[W], configs: Sequence[Any], checker: Checker[W], random: Random
-) -> Iterator[Run[W]]:
-    """The same in worlds of several configurations, one run of each after the other.
-
-    Swarm testing over worlds: a bug that needs a disruption budget is not found without one, and
-    one world with everything is seldom in the state that any of them needs.
-    """
-    if len(configs) == 1:
-        yield from episodes(layer, configs[0], checker, random)
-    seeds = [random.getrandbits(32) for _ in configs]
-    walks = [
-        episodes(layer, config, checker, Random(seed))
-        for config, seed in zip(configs, seeds, strict=True)
-    ]
-    while True:
-        yield from map(next, walks)

@@ -20,8 +20,11 @@ from attrs import field, frozen
 from wavetank.counted import counted
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect
-from wavetank.drivers.random_walk import episodes, in_turn
+from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of
+from wavetank.drivers.random_walk import episodes
+from wavetank.drivers.walks import Walks
 from wavetank.hunts.budget import Budget
+from wavetank.hunts.causes import Cause, grouped
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.world import Layer
@@ -34,14 +37,18 @@ from wavetank.traces.trace import Trace
 CALM_EVERY = 3
 """Every so many episodes end with a calm phase; it costs as much as the episode itself."""
 
-POLISH_STEPS = 20_000
-POLISH_STEPS_EACH = 1_000
+POLISH_STEPS = 10_000
+POLISH_STEPS_EACH = 500
 POLISH_SHRINKS = 6
 """How long to look for a shorter counterexample of the same invariant, once one is shrunk: so many
 steps at most, in all and for each step that it still has."""
 
+LEARN_EVERY = 30.0
+"""Seconds between two reports of what there is for the corpus."""
+
 SHRINK_LEAST = 3.0
-"""Seconds to shrink at least, also where the budget is spent by then."""
+CANONICAL_LEAST = 1.0
+"""Seconds to shrink, and to make canonical, also where the budget is spent by then."""
 
 HANG_SHRINK_MOST = 8.0
 """Seconds to shrink a run that ends in a step that hangs: each look at it takes seconds."""
@@ -49,24 +56,31 @@ HANG_SHRINK_MOST = 8.0
 
 @frozen
 class Progress:
-    """Where a hunt stands: runs and steps made, seconds gone, and what it is doing."""
+    """Where a hunt stands: runs and steps made, seconds gone, and what it is doing.
+
+    ``found``: a counterexample that is new; ``learned``: ways for the corpus, now and then. Who
+    keeps them at once loses nothing when the process is killed.
+    """
 
     episodes: int
     steps: int
     seconds: float
     doing: str = "hunting"
+    found: Trace | None = None
+    learned: Corpus | None = None
 
 
 @frozen
 class HuntResult:
     """What a hunt did and found.
 
-    ``traces``: one for each invariant that broke, shrunk. ``unreached``: the situations
+    ``traces``: one for each cause, shrunk; ``counts``: of each the variant of the world, and how
+    often it was found. ``unreached``: the situations
     (``sometimes`` invariants) that no run came to. ``kinds``: steps by kind of action.
     ``found_after``: steps and seconds until the first finding, before shrinking.
     ``long``: invariants whose counterexample may be longer than need be, for the time was up.
     ``manifests``: what the world was made of, as the user named it; ``left_out``: sentences about
-    what of them was not run.
+    what of them was not run. ``learned``: ways for the corpus, where there was one.
     """
 
     layer: str
@@ -85,6 +99,14 @@ class HuntResult:
     long: tuple[str, ...] = ()
     manifests: tuple[str, ...] = ()
     left_out: tuple[str, ...] = ()
+    learned: Corpus = field(factory=dict)
+    counts: tuple[tuple[str, int], ...] = ()
+
+    @property
+    def causes(self) -> tuple[Cause, ...]:
+        """The traces with their counts."""
+        counts = self.counts or (("", 1),) * len(self.traces)
+        return tuple(Cause(trace, *count) for trace, count in zip(self.traces, counts, strict=True))
 
     @property
     def is_missed(self) -> bool:
@@ -97,6 +119,24 @@ class HuntResult:
         return self.steps / self.seconds if self.seconds else 0.0
 
 
+@frozen
+class Ground:
+    """Where a hunt goes besides its configuration.
+
+    ``variants``: further configurations, to hunt in by turns; ``names``: of the first of them.
+    ``swarm``: draws still others. ``first``: runs to begin with, before the random ones.
+    ``corpus``: ways that earlier hunts have come; None: none are read, and none are told.
+    ``driver``: how traces say that they were found.
+    """
+
+    variants: Sequence[Any] = ()
+    names: Sequence[str] = ()
+    swarm: Callable[[Random], Any] | None = None
+    first: Callable[[Checker[Any]], Iterator[Run[Any]]] = lambda checker: iter(())
+    corpus: Corpus | None = None
+    driver: str = "random walk"
+
+
 def hunt(
     layer: Layer[Any],
     config: Any,
@@ -107,19 +147,18 @@ def hunt(
     defect: Defect | None = None,
     findings_max: int = 1,
     on_progress: Callable[[Progress], None] = lambda progress: None,
-    variants: Sequence[Any] = (),
-    first: Callable[[Checker[Any]], Iterator[Run[Any]]] = lambda checker: iter(()),
+    ground: Ground | None = None,
+    samples: int = 1,
 ) -> HuntResult:
     """Hunt until ``findings_max`` different invariants have broken or the budget is spent.
 
-    An invariant that has broken is not asked again, so that others get their turn. A step that
-    hangs ends the hunt: it would hang again, for seconds each time. ``variants``: further
-    configurations, to hunt in by turns. ``first``: runs to begin with, before the random ones.
+    An invariant that has broken ``samples`` times is not asked again, so that others get their
+    turn; its findings are grouped by cause. A step that hangs ends the hunt: it would hang again,
+    for seconds each time.
     """
     with put_back(defect), watched():
-        configs = (config, *variants)
-        return _Hunt(layer, configs, budget, seed, defect, on_progress).go(
-            Checker.of(layer, invariants), findings_max, first
+        return _Hunt(layer, ground or Ground(), budget, seed, defect, on_progress).go(
+            config, Checker.of(layer, invariants), findings_max, samples
         )
 
 
@@ -129,18 +168,22 @@ class _Hunt:
     def __init__(
         self,
         layer: Layer[Any],
-        configs: tuple[Any, ...],
+        ground: Ground,
         budget: Budget,
         seed: int,
         defect: Defect | None,
         on_progress: Callable[[Progress], None],
     ) -> None:
-        self.layer, self.configs, self.budget = layer, configs, budget
+        self.layer, self.ground, self.budget = layer, ground, budget
         self.seed, self.defect, self.on_progress = seed, defect, on_progress
         self.began = time.monotonic()
         self.episodes = self.steps = 0
         self.kinds: Counter[str] = Counter()
-        self.traces: list[Trace] = []
+        self.causes: tuple[Cause, ...] = ()
+        self.learned: Corpus = {}
+        self.broken: Counter[str] = Counter()
+        self.reached: dict[Invariant, bool] = {}
+        self.possible: dict[int, tuple[Any, tuple[Invariant, ...]]] = {}
         self.found_after: tuple[int, float] | None = None
         self.interrupted = False
         self.long: list[str] = []
@@ -155,40 +198,17 @@ class _Hunt:
             steps is not None and self.steps >= steps
         )
 
-    def go(
-        self,
-        checker: Checker[Any],
-        findings_max: int,
-        first: Callable[[Checker[Any]], Iterator[Run[Any]]],
-    ) -> HuntResult:
+    def go(self, config: Any, checker: Checker[Any], findings_max: int, samples: int) -> HuntResult:
         """Run episodes; the result says what came of them, also when interrupted."""
-        asked = checker.invariants
-        starts = [Run(self.layer, each, checker).readings.unreached for each in self.configs]
-        possible = dict(zip(map(id, self.configs), starts, strict=True))
-        unreached = tuple(dict.fromkeys(each for start in starts for each in start))
-        random = Random(self.seed)
-        walks = chain(first(checker), in_turn(self.layer, self.configs, checker, random))
+        asked, ground, random = checker.invariants, self.ground, Random(self.seed)
+        configs = (config, *ground.variants)
         try:
-            while True:
-                run = next(walks)
-                self._count(run)
-                if not run.findings and run.calm is None and self.episodes % CALM_EVERY == 0:
-                    run.settle()
-                left = run.readings.unreached
-                reached = {inv for inv in possible[id(run.config)] if inv not in left}
-                unreached = tuple(inv for inv in unreached if inv not in reached)
-                broken = {trace.invariant for trace in self.traces}
-                # What is asked of every world is asked by making the step: it breaks again.
-                if run.findings and run.findings[0].invariant.name not in broken:
-                    self._keep(run)
-                    hangs = self.traces[-1].invariant == NO_STEP_HANGS.name
-                    if self.interrupted or hangs or len(self.traces) >= findings_max:
-                        break
-                    broken.add(self.traces[-1].invariant)
-                    whole = Checker.of(self.layer, [i for i in asked if i.name not in broken])
-                    walks = chain(first(whole), in_turn(self.layer, self.configs, whole, random))
-                if self.spent():
+            for _ in range(findings_max):
+                walks = Walks(checker, configs, random, ground.swarm, ground.corpus)
+                done = self._until_broken(chain(ground.first(checker), walks), walks, samples)
+                if done is None or done is NO_STEP_HANGS or self.interrupted or self.spent():
                     break
+                checker = Checker.of(self.layer, [i for i in checker.invariants if i is not done])
         except KeyboardInterrupt:
             self.interrupted = True
         return HuntResult(
@@ -200,13 +220,67 @@ class _Hunt:
             steps=self.steps,
             seconds=self.seconds,
             invariants=asked,
-            traces=tuple(self.traces),
-            unreached=tuple(inv.name for inv in unreached),
+            traces=tuple(cause.trace for cause in self.causes),
+            counts=tuple((cause.variant, cause.times) for cause in self.causes),
+            unreached=tuple(inv.name for inv, reached in self.reached.items() if not reached),
             kinds=dict(self.kinds),
             found_after=self.found_after,
             interrupted=self.interrupted,
             long=tuple(self.long),
+            learned=self.learned,
         )
+
+    def _until_broken(
+        self, runs: Iterator[Run[Any]], walks: Walks[Any], samples: int
+    ) -> Invariant | None:
+        """The first invariant that has broken often enough; None when the budget ends before."""
+        told = self.seconds
+        ways: Corpus = {}
+        try:
+            for run in runs:
+                self._count(run)
+                if not run.findings and run.calm is None and self.episodes % CALM_EVERY == 0:
+                    run.settle()
+                self._tick_off(run)
+                # What is asked of every world is asked by making the step: it breaks again.
+                if (
+                    run.findings
+                    and self.broken[(broke := run.findings[0].invariant).name] < samples
+                ):
+                    self.broken[broke.name] += 1
+                    if self.ground.corpus is not None:
+                        way = {broke.name: [way_of(self.layer, run.actions)]}
+                        ways = merged(ways, {shelf_of(self.layer, run.config): way})
+                    self._keep(run, polished=samples == 1)
+                    if self.broken[broke.name] == samples or broke is NO_STEP_HANGS:
+                        return broke
+                if self.spent() or self.interrupted:
+                    break
+                if self.seconds > told + LEARN_EVERY:
+                    told = self.seconds
+                    self._learn(walks, ways)
+            return None
+        finally:
+            self._learn(walks, ways)
+
+    def _learn(self, walks: Walks[Any], ways: Corpus) -> None:
+        if self.ground.corpus is not None:
+            self.learned = merged(merged(self.learned, walks.learned()), ways)
+            self._tell(learned=self.learned)
+
+    def _tell(self, **news: Any) -> None:
+        self.on_progress(Progress(self.episodes, self.steps, self.seconds, **news))
+
+    def _tick_off(self, run: Run[Any]) -> None:
+        """Of the situations that are possible in the run's configuration, those it has come to."""
+        if id(run.config) not in self.possible:
+            if len(self.possible) > len(self.ground.variants) + 1:
+                self.possible.popitem()  # one that was drawn
+            start = Run(self.layer, run.config, run.checker)
+            self.possible[id(run.config)] = run.config, start.readings.unreached
+        for situation in self.possible[id(run.config)][1]:
+            if not self.reached.get(situation):
+                self.reached[situation] = situation not in run.readings.unreached
 
     def _count(self, run: Run[Any]) -> None:
         self.episodes += 1
@@ -215,9 +289,9 @@ class _Hunt:
         for action in fresh:
             self.kinds[self.layer.name_of(action)] += 1
         if self.episodes % 16 == 0:
-            self.on_progress(Progress(self.episodes, self.steps, self.seconds))
+            self._tell()
 
-    def _keep(self, run: Run[Any]) -> None:
+    def _keep(self, run: Run[Any], *, polished: bool) -> None:
         if self.found_after is None:
             self.found_after = (self.steps, self.seconds)
         hangs = run.findings[0].invariant is NO_STEP_HANGS
@@ -229,22 +303,25 @@ class _Hunt:
             return self.seconds >= until
 
         def shrinking(length: int) -> None:
-            doing = f"shrinking to {counted(length, 'step')}"
-            self.on_progress(Progress(self.episodes, self.steps, self.seconds, doing))
+            self._tell(doing=f"shrinking to {counted(length, 'step')}")
 
         with watched(SURELY_HANGS_AFTER if hangs else HANGS_AFTER):
-            self._shorten(run, shrinking, enough)
-
-    def _shorten(
-        self, run: Run[Any], shrinking: Callable[[int], None], enough: Callable[[], bool]
-    ) -> None:
-        shrunk = shrink(run, on_progress=shrinking, enough=enough)
-        best, self.interrupted = shrunk.run, shrunk.interrupted
-        if self.interrupted or (shrunk.out_of_time and len(best.actions) > 1):
-            self.long.append(best.findings[0].invariant.name)
-        elif best.findings[0].invariant is not NO_STEP_HANGS:  # that would hang for seconds again
-            best = self._polish(best, shrinking, enough)
-        self.traces.append(trace_of(best, self.defect, "random walk", self.seed))
+            shrunk = shrink(run, on_progress=shrinking, enough=enough)
+            best, self.interrupted = shrunk.run, shrunk.interrupted
+            if self.interrupted or (shrunk.out_of_time and len(best.actions) > 1):
+                self.long.append(best.findings[0].invariant.name)
+            elif not hangs:  # that would hang for seconds again
+                best = self._polish(best, shrinking, enough) if polished else best
+                until = max(until, self.seconds + CANONICAL_LEAST)
+                if not self.interrupted:
+                    shrunk = shrink(best, on_progress=shrinking, enough=enough, canonical=True)
+                    best, self.interrupted = shrunk.run, shrunk.interrupted
+            trace = trace_of(best, self.defect, self.ground.driver, self.seed)
+        named = zip(self.ground.names, self.ground.variants, strict=False)
+        variant = next((name for name, config in named if config is run.config), "")
+        known, self.causes = self.causes, grouped((*self.causes, Cause(trace, variant)))
+        if len(self.causes) > len(known):
+            self._tell(found=trace)
 
     def _polish(
         self, best: Run[Any], shrinking: Callable[[int], None], enough: Callable[[], bool]

@@ -14,21 +14,24 @@ from attrs import evolve, frozen
 from wavetank.bad_input import BadInput, shortened
 from wavetank.defects.bank import defect_named, shows_in
 from wavetank.defects.defect import Defect
+from wavetank.drivers.corpus import Corpus
 from wavetank.extensions import has, invariant_named, invariants_for
 from wavetank.hunts import DEFAULT_BUDGET
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.fault_choice import check_faults, spared
-from wavetank.hunts.hunt import HuntResult, Progress, hunt
+from wavetank.hunts.hunt import Ground, HuntResult, Progress, hunt
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.world import Layer
 from wavetank.runs.run import Run
 from wavetank.shipped import is_there
+from wavetank.traces.trace import Trace
 from wavetank.worlds import (
     MANIFESTS,
     SMALLEST,
     layer_named,
     own_controllers,
+    swarm_of,
     variants_of,
     world_names,
 )
@@ -44,7 +47,9 @@ class Order:
     ``manifests``: of which the world was made. ``made_up``: what was made up for them;
     ``left_out``: what of them is not run. ``variants``: further configurations, hunted in by turns;
     ``own``: those of them that are for controllers of the user's own. ``but``: invariants that are
-    not asked, by name.
+    not asked, by name. ``names``: of the variants. ``swarm``: draws further configurations.
+    ``samples``: findings of each invariant, to be grouped by cause. ``corpus``: ways of earlier
+    hunts, None for a hunt that keeps none.
     """
 
     layer: Layer[Any]
@@ -59,6 +64,10 @@ class Order:
     variants: tuple[Any, ...] = ()
     own: tuple[Any, ...] = ()
     but: tuple[str, ...] = ()
+    names: tuple[str, ...] = ()
+    swarm: Callable[[Any], Any] | None = None
+    samples: int = 1
+    corpus: Corpus | None = None
 
     @classmethod
     def of(
@@ -71,6 +80,7 @@ class Order:
         invariant: str | None = None,
         plain: bool = False,
         without: Sequence[str] = (),
+        samples: int = 1,
     ) -> Order:
         """The order in the user's words. Raises ``BadInput``.
 
@@ -106,7 +116,8 @@ class Order:
         alone = plain or bug is not None or bool(manifests)
         own = _left_to_themselves(layer, config)
         own = () if plain else tuple(spared(each, without) for each in own)
-        variants = () if alone else tuple(variants_of(layer.name).values())
+        variants = {} if alone else variants_of(layer.name)
+        swarm = None if alone else swarm_of(layer.name)
         return cls(
             layer,
             config,
@@ -117,8 +128,11 @@ class Order:
             manifests,
             made_up,
             left_out,
-            (*own, *(spared(each, without) for each in variants)),
+            (*own, *(spared(each, without) for each in variants.values())),
             own,
+            names=(*[""] * len(own), *variants),
+            swarm=None if swarm is None else lambda random: spared(swarm(random), without),
+            samples=samples,
         )
 
     @property
@@ -141,6 +155,10 @@ class Order:
         on_progress: Callable[[Progress], None] = lambda progress: None,
     ) -> HuntResult:
         """Hunt, until ``findings_max`` invariants have broken or the budget is spent."""
+
+        def sourced(trace: Trace) -> Trace:
+            return evolve(trace, manifests=self.manifests)
+
         result = hunt(
             self.layer,
             self.config,
@@ -149,11 +167,13 @@ class Order:
             seed=self.seed,
             defect=self.defect,
             findings_max=findings_max,
-            on_progress=on_progress,
-            variants=self.variants,
-            first=self._first,
+            on_progress=lambda now: on_progress(
+                evolve(now, found=now.found and sourced(now.found))
+            ),
+            ground=Ground(self.variants, self.names, self.swarm, self._first, self.corpus),
+            samples=self.samples,
         )
-        traces = tuple(evolve(trace, manifests=self.manifests) for trace in result.traces)
+        traces = tuple(map(sourced, result.traces))
         return evolve(result, traces=traces, manifests=self.manifests, left_out=self.left_out)
 
     def _first(self, checker: Checker[Any]) -> Iterator[Run[Any]]:

@@ -10,27 +10,34 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from functools import cache
 from random import Random
-from typing import Any
+from typing import Any, Protocol
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
+from wavetank.drivers import corpus
+from wavetank.drivers.corpus import Corpus
 from wavetank.extensions import load_extensions
+from wavetank.hunts.causes import Cause, grouped
 from wavetank.hunts.hunt import HuntResult, Progress
 from wavetank.hunts.order import Order
-from wavetank.hunts.workers import workers
-from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import dump_trace, load_trace
 
 LOOK_EVERY = 0.5
 """Seconds between two looks at the clock."""
 
+LAST_WORDS = 10.0
+"""Seconds that workers have to give back what they have when the hunt ends."""
+
 TASK_STEPS = 20_000
 """Steps of one task at most."""
 
 ROUND = 16
-"""Tasks of a round. What has broken in one round is not asked again in the next."""
+ROUND_MOST = 1024
+"""Tasks of the first round; each has twice as many as the last, up to so many. What has broken in
+one round is not asked again in the next, which goes on from the ways that it has come."""
 
 
 @frozen
@@ -38,7 +45,8 @@ class Task:
     """A part of a hunt, in the words of :meth:`Order.of`.
 
     ``number``: its place among all; ``extensions``: the user's own files; ``but``: invariants that
-    are not asked any more. ``findings``: it ends after so many.
+    are not asked any more. ``findings``: it ends after so many. ``ways``: the corpus. ``until``:
+    when the time of the hunt is up, in seconds since the epoch.
     """
 
     number: int
@@ -46,6 +54,8 @@ class Task:
     extensions: tuple[str, ...]
     findings: int
     but: tuple[str, ...] = ()
+    ways: Corpus = field(factory=dict)
+    until: float | None = None
 
 
 @frozen
@@ -57,6 +67,22 @@ class Part:
     traces: tuple[str, ...]
 
 
+class Crew(Protocol):
+    """Who does tasks: processes of this machine, or the workers of a cluster."""
+
+    def give(self, task: Task) -> None:
+        """Somebody will do it."""
+
+    def wait(self, seconds: float) -> Part | None:
+        """The next part; None when none comes in so many seconds."""
+
+    def stop(self) -> Iterator[Part]:
+        """Everybody ends; what they have until then."""
+
+    def close(self) -> None:
+        """Nothing is left of the hunt."""
+
+
 @cache
 def _with(extensions: tuple[str, ...]) -> None:
     """The user's own files are loaded, once in each process."""
@@ -66,7 +92,11 @@ def _with(extensions: tuple[str, ...]) -> None:
 def carry_out(task: Task) -> Part:
     """Run one task, wherever it is."""
     _with(task.extensions)
-    order: Order = evolve(Order.of(**task.words), but=task.but)
+    order: Order = evolve(Order.of(**task.words), but=task.but, corpus=task.ways)
+    if task.until is not None:
+        order = evolve(
+            order, budget=evolve(order.budget, seconds=max(task.until - time.time(), 0.001))
+        )
     result = order.carry_out(task.findings)
     traces = tuple(dump_trace(trace) for trace in result.traces)
     return Part(task.number, evolve(result, traces=(), invariants=()), traces)
@@ -75,7 +105,7 @@ def carry_out(task: Task) -> Part:
 def tasks_of(whole: Whole, first: int, but: tuple[str, ...]) -> Iterator[Task]:
     """The tasks of a round that begins with the ``first``; fewer where the budget ends in it."""
     steps = whole.order.budget.steps
-    for number in range(first, first + ROUND):
+    for number in range(first, first + min(first + ROUND, ROUND_MOST)):
         left = TASK_STEPS if steps is None else steps - number * TASK_STEPS
         if left <= 0:
             return
@@ -95,24 +125,26 @@ class Whole:
 
 
 def hunt_by(
-    jobs: int, whole: Whole, on_progress: Callable[[Progress], None] = lambda progress: None
+    crew: Crew, whole: Whole, on_progress: Callable[[Progress], None] = lambda progress: None
 ) -> HuntResult:
-    """Hunt with so many processes, until enough is found or the budget is spent."""
+    """Hunt with this crew, until enough is found or the budget is spent."""
     merged = _Merged(whole, on_progress)
-    with workers(jobs) as crew:
+    seconds = whole.order.budget.seconds
+    until = None if seconds is None else time.time() + seconds
+    with closing(crew):
         try:
             first = 0
             while not merged.is_over:
-                tasks = list(tasks_of(whole, first, tuple(merged.traces)))
+                tasks = list(tasks_of(whole, first, merged.done))
                 if not tasks:
                     break
                 for task in tasks:
-                    crew.give(task)
+                    crew.give(evolve(task, ways=merged.ways, until=until))
                 for task in tasks:
                     while task.number not in merged.waiting and not merged.is_over:
                         merged.take(crew.wait(LOOK_EVERY))
                     merged.merge(task.number)
-                first += ROUND
+                first += len(tasks)
         except KeyboardInterrupt:
             merged.interrupted = True
         if merged.interrupted or merged.is_late:
@@ -131,7 +163,9 @@ class _Merged:
         self.on_progress = on_progress
         self.began = time.monotonic()
         self.waiting: dict[int, Part] = {}
-        self.traces: dict[str, Trace] = {}
+        self.causes: tuple[Cause, ...] = ()
+        self.broken: Counter[str] = Counter()
+        self.ways = whole.order.corpus or {}
         self.parts: list[HuntResult] = []
         self.found_after: tuple[int, float] | None = None
         self.interrupted = False
@@ -145,34 +179,48 @@ class _Merged:
         return sum(part.steps for part in self.parts)
 
     @property
+    def done(self) -> tuple[str, ...]:
+        """The invariants that have broken often enough."""
+        return tuple(name for name, n in self.broken.items() if n >= self.whole.order.samples)
+
+    @property
     def is_late(self) -> bool:
         most = self.whole.order.budget.seconds
         return most is not None and self.seconds >= most
 
     @property
     def is_over(self) -> bool:
-        return len(self.traces) >= self.whole.findings_max or self.is_late
+        return len(self.done) >= self.whole.findings_max or self.is_late
 
     def take(self, part: Part | None) -> None:
         """A part has come; it waits until those before it are there."""
         if part is not None:
             self.waiting[part.number] = part
+        self._tell()
+
+    def _tell(self, **news: Any) -> None:
         there = (*self.parts, *(each.result for each in self.waiting.values()))
         runs, steps = sum(each.episodes for each in there), sum(each.steps for each in there)
-        self.on_progress(Progress(runs, steps, self.seconds))
+        self.on_progress(Progress(runs, steps, self.seconds, **news))
 
     def merge(self, number: int) -> None:
         """Count a part, if it has come and anything more is wanted."""
         part = self.waiting.pop(number, None)
-        if part is None or len(self.traces) >= self.whole.findings_max:
+        if part is None or len(self.done) >= self.whole.findings_max:
             return
         if part.traces and self.found_after is None:
             steps, _ = part.result.found_after or (0, 0.0)
             self.found_after = (self.steps + steps, self.seconds)
-        self.parts.append(part.result)
-        for text in part.traces:
+        self.parts.append(evolve(part.result, learned={}))
+        self.ways = corpus.merged(self.ways, part.result.learned)
+        self._tell(learned=part.result.learned)
+        for text, (variant, times) in zip(part.traces, part.result.counts, strict=True):
             trace = load_trace(text, "a process of the hunt")
-            self.traces.setdefault(trace.invariant, trace)
+            if trace.invariant not in self.done and len(self.done) < self.whole.findings_max:
+                self.broken[trace.invariant] += times
+                self.causes = grouped((*self.causes, Cause(trace, variant, times)))
+                if self.causes[-1].trace is trace:
+                    self._tell(found=trace)
 
     def result(self) -> HuntResult:
         """All of it as the result of one hunt."""
@@ -188,7 +236,8 @@ class _Merged:
             steps=self.steps,
             seconds=self.seconds,
             invariants=order.asked,
-            traces=tuple(self.traces.values())[: self.whole.findings_max],
+            traces=tuple(cause.trace for cause in self.causes),
+            counts=tuple((cause.variant, cause.times) for cause in self.causes),
             unreached=tuple(n for n in first if all(n in part.unreached for part in parts)),
             kinds=dict(kinds),
             found_after=self.found_after,

@@ -1,95 +1,106 @@
-"""Processes that work for a hunt: they are given tasks, and give back parts."""
+"""Processes that work for a hunt: they are given tasks, and give back parts.
+
+Each has a pipe of its own and one task at a time, so one that is killed takes nothing with it:
+another is started, and does that task again.
+"""
 
 from __future__ import annotations
 
 import multiprocessing
 import signal
 import time
+from collections import Counter, deque
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
+from multiprocessing.connection import wait
 from multiprocessing.process import BaseProcess
-from queue import Empty
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-if TYPE_CHECKING:
-    from wavetank.hunts.rounds import Part, Task
+from wavetank.bad_input import BadInput
+from wavetank.hunts.rounds import LAST_WORDS, Part, Task, carry_out
 
-LAST_WORDS = 10.0
-"""Seconds that processes have to give back what they have when they are told to end."""
+DEATHS_MOST = 3
+"""A task of which so many processes have died is not tried again."""
 
 
-def _work(tasks: Any, parts: Any) -> None:
+def _work(pipe: Any) -> None:
     """What a process does: task by task. Told to end, it gives back what it has and ends."""
-    from wavetank.hunts.rounds import carry_out
-
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # a terminal tells everybody; one decides
-    with suppress(KeyboardInterrupt):
-        signal.signal(signal.SIGTERM, signal.default_int_handler)
-        while (task := tasks.get()) is not None:
-            part = carry_out(task)
-            signal.signal(signal.SIGTERM, signal.SIG_IGN)
-            parts.put(part)
-            if part.result.interrupted:
-                break
+    with suppress(KeyboardInterrupt, EOFError, ConnectionError):
+        while True:
             signal.signal(signal.SIGTERM, signal.default_int_handler)
-    parts.put(None)
+            try:
+                part = carry_out(pipe.recv())
+            except BadInput as error:
+                pipe.send(str(error))
+                return
+            signal.signal(signal.SIGTERM, signal.SIG_IGN)
+            pipe.send(part)
+            if part.result.interrupted:
+                return
 
 
-class Crew:
-    """Some processes at work."""
+class Processes:
+    """At most so many ``jobs`` at work on this machine; each is started when there is work."""
 
     def __init__(self, jobs: int) -> None:
-        context = multiprocessing.get_context("spawn")  # what a fork copies of threads may be stuck
-        self._tasks, self._parts = context.SimpleQueue(), context.Queue()
-        self._processes: list[BaseProcess] = [
-            context.Process(target=_work, args=(self._tasks, self._parts), daemon=True)
-            for _ in range(jobs)
-        ]
-        for process in self._processes:
-            process.start()
+        self._jobs = jobs
+        self._processes: dict[Any, BaseProcess] = {}
+        self._busy: dict[Any, Task] = {}
+        self._tasks: deque[Task] = deque()
+        self._deaths: Counter[int] = Counter()
 
     def give(self, task: Task) -> None:
         """Somebody will do it."""
-        self._tasks.put(task)
+        self._tasks.append(task)
 
     def wait(self, seconds: float) -> Part | None:
         """The next part; None when none comes in so many seconds."""
-        try:
-            part: Part | None = self._parts.get(timeout=seconds)
-        except Empty:
-            ended = [process.exitcode for process in self._processes if process.exitcode]
-            if ended:
-                raise RuntimeError(f"a process of the hunt has ended with {ended[0]}") from None
-            return None
-        return part
+        while self._tasks and len(self._busy) < self._jobs:
+            pipe = next((p for p in self._processes if p not in self._busy), None) or self._start()
+            self._busy[pipe] = self._tasks.popleft()
+            with suppress(OSError):  # it has died, which is heard below
+                pipe.send(self._busy[pipe])
+        for pipe in wait(list(self._busy), seconds):
+            task, part = self._busy.pop(pipe), self._heard(pipe)
+            if part is not None and not part.result.interrupted:
+                return part
+            self._processes.pop(pipe).join()
+            self._deaths[task.number] += 1
+            if self._deaths[task.number] >= DEATHS_MOST:
+                raise RuntimeError(f"{DEATHS_MOST} processes of the hunt have died of one task")
+            self._tasks.appendleft(task)
+        return None
 
     def stop(self) -> Iterator[Part]:
         """Everybody ends; what they have until then."""
-        for process in self._processes:
+        for process in self._processes.values():
             process.terminate()
-        until, at_work = time.monotonic() + LAST_WORDS, len(self._processes)
-        while at_work and time.monotonic() < until:
-            try:
-                part: Part | None = self._parts.get(timeout=0.2)
-            except Empty:
-                continue
-            if part is None:
-                at_work -= 1
-            else:
+        until = time.monotonic() + LAST_WORDS
+        for pipe in self._busy:
+            if pipe.poll(max(until - time.monotonic(), 0)) and (part := self._heard(pipe)):
                 yield part
 
-    def end(self) -> None:
+    def close(self) -> None:
         """Nobody is left."""
-        for process in self._processes:
+        for process in self._processes.values():
             process.kill()
             process.join()
 
+    def _start(self) -> Any:
+        context = multiprocessing.get_context("spawn")  # what a fork copies of threads may be stuck
+        ours, theirs = context.Pipe()
+        process = context.Process(target=_work, args=(theirs,), daemon=True)
+        process.start()
+        self._processes[ours] = process
+        theirs.close()
+        return ours
 
-@contextmanager
-def workers(jobs: int) -> Iterator[Crew]:
-    """So many processes, for as long as the block runs."""
-    crew = Crew(jobs)
-    try:
-        yield crew
-    finally:
-        crew.end()
+    def _heard(self, pipe: Any) -> Part | None:
+        try:
+            said: Part | str = pipe.recv()
+        except (EOFError, OSError):
+            return None
+        if isinstance(said, str):
+            raise BadInput(said)
+        return said

@@ -68,7 +68,7 @@ def shrunk_trace(run: Run[Any]) -> Trace | None:
         again.settle()
     if broken.isdisjoint(finding.invariant.name for finding in again.findings):
         return None
-    return trace_of(shrink(again).run, None, "rule machine", None)
+    return trace_of(shrink(again, canonical=True).run, None, "rule machine", None)
 
 
 def told_run(violation: InvariantViolation) -> list[str]:

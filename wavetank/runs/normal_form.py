@@ -141,7 +141,12 @@ def drop_bystanders(attempts: Attempts[Any], *, each_needed: bool = False) -> No
         return
     rows = map(attempts.layer.rule_of, attempts.best.actions)
     struck = Counter(row.fault for row in rows if row is not None and row.fault)
-    _lessen(attempts.best.config, attempts.layer.config(), struck, lambda c: _does(attempts, c, each_needed))
+    _lessen(
+        attempts.best.config,
+        attempts.layer.config(),
+        struck,
+        lambda c: _does(attempts, c, each_needed),
+    )
 
 
 def _does(attempts: Attempts[Any], config: Any, each_needed: bool) -> bool:

@@ -12,7 +12,7 @@ tried in other orders; ``normal_form`` does the rest.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from itertools import product
 from operator import contains
 from random import Random
@@ -21,9 +21,9 @@ from typing import Any, Generic, TypeVar
 import attrs
 from attrs import frozen
 
+from wavetank.model.world import Action, Layer, Schedule
 from wavetank.runs.attempts import Attempts, Enough
 from wavetank.runs.normal_form import drop_bystanders, members_in, put_in_order, rename
-from wavetank.model.world import Action, Layer
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
@@ -74,10 +74,20 @@ def shrink(
         if again is not None:
             attempts.keep(again)
             if not attempts.calm:
-                attempts.shortens(run.actions[-1:])  # a step that fails often does so from the start
+                attempts.shortens(
+                    run.actions[-1:]
+                )  # a step that fails often does so from the start
             _repeat(attempts, _delete_chunks, _simplify)
             if canonical:
-                _repeat(attempts, _cut_detours, rename, put_in_order, _delete_chunks, _simplify)
+                _repeat(
+                    attempts,
+                    _use_schedules,
+                    _cut_detours,
+                    rename,
+                    put_in_order,
+                    _delete_chunks,
+                    _simplify,
+                )
                 _without_bystanders(attempts)
     except (KeyboardInterrupt, Enough) as end:
         interrupted = isinstance(end, KeyboardInterrupt)
@@ -132,7 +142,16 @@ def _cut_detours(attempts: Attempts[W]) -> None:
         actions = attempts.best.actions
         if len(set(actions)) == len(actions) or len(actions) > SHUFFLED_MOST:
             return
-        some = [each for each in dict.fromkeys(actions) if random.random() < 0.85] or actions
+        world = attempts.best.world
+        plain = [
+            (*_of_earlier_kinds(attempts.layer, world, a)[:1], a)
+            if _is_fault(attempts, a)
+            else (a,)
+            for a in actions
+        ]
+        some = [
+            each for each in dict.fromkeys(map(random.choice, plain)) if random.random() < 0.85
+        ] or actions
         run = attempts.before(0)
         while len(run.actions) < len(actions) - 1 and not run.findings:
             # What was not done yet comes first, so that nothing is repeated without need.
@@ -141,6 +160,31 @@ def _cut_detours(attempts: Attempts[W]) -> None:
                 break
         if run.findings and attempts.shortens(run.actions):
             _delete_chunks(attempts)
+
+
+def _is_fault(attempts: Attempts[W], action: Action) -> bool:
+    row = attempts.layer.rule_of(action)
+    return row is not None and row.fault is not None
+
+
+def _use_schedules(attempts: Attempts[W]) -> None:
+    """Say in one word what a schedule without fields does anyway: the members replicate, say."""
+    layer = attempts.layer
+    for row in layer.rules:
+        if not isinstance(row, Schedule) or row.domains(attempts.best.world):
+            continue
+        word, position = row.action(), 0
+        while position < len(actions := attempts.best.actions):
+            run = attempts.before(position)
+            world = run.world
+            if run.try_step(word) and not run.findings:
+                kinds = {type(small) for small, _ in layer.transitions(world, word)}
+                end = position
+                while end < len(actions) and type(actions[end]) in kinds:
+                    end += 1
+                if end > position + 1:
+                    attempts.shortens([*actions[:position], word, *actions[end:]])
+            position += 1
 
 
 def _simplify(attempts: Attempts[W]) -> None:

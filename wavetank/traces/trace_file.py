@@ -328,9 +328,15 @@ def refresh_trace(trace: Trace, path: Path) -> None:
 
     A symbolic link stays one. Raises ``BadInput`` when it cannot be written.
     """
+    replace_file(path, dump_trace(trace))
+
+
+def replace_file(path: Path, text: str) -> None:
+    """The file has this text, all at once. Raises ``BadInput`` when it cannot be written."""
     place = path.resolve()
     try:
-        _written(dump_trace(trace), place.parent).replace(place)
+        place.parent.mkdir(parents=True, exist_ok=True)
+        _written(text, place.parent).replace(place)
     except OSError as error:
         raise BadInput(f"{path}: cannot be written: {error.strerror}") from None
 

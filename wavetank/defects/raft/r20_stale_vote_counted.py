@@ -31,7 +31,8 @@ DEFECT = Defect(
         "elected_by_a_quorum_of_voters",
         "election_safety",
         "one_leader_a_term",
-        "leader_completeness", "more_up_to_date_is_correct",
+        "leader_completeness",
+        "more_up_to_date_is_correct",
     ),
     replaces=(
         Replacement("wavetank.model.raft.step", "answer_older_term", answer_older_term),

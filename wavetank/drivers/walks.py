@@ -1,0 +1,90 @@
+"""Random walks in worlds of several configurations, one run of each after the other.
+
+Swarm testing over worlds: a bug that needs a disruption budget is not found without one, and one
+world with everything is seldom in the state that any of them needs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
+from random import Random
+from typing import Any, Generic, TypeVar
+
+from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of, ways_in
+from wavetank.drivers.pool import Pool
+from wavetank.drivers.random_walk import episodes
+from wavetank.invariants.checker import Checker
+from wavetank.runs.run import Run
+
+W = TypeVar("W")
+
+DRAWN_RUNS = 12
+"""Runs in a configuration that was drawn, before the next is."""
+
+BETWEEN_WAYS = 2
+"""Random runs between two ways of the corpus."""
+
+
+class Walks(Generic[W]):
+    """Runs without end, by turns in ``configs``; as many again in those that ``swarm`` draws.
+
+    The ways that ``corpus`` knows are run among the first.
+    """
+
+    def __init__(
+        self,
+        checker: Checker[W],
+        configs: Sequence[Any],
+        random: Random,
+        swarm: Callable[[Random], Any] | None = None,
+        corpus: Corpus | None = None,
+    ) -> None:
+        self._checker, self._layer, self._corpus = checker, checker.layer, corpus or {}
+        self._pools: list[tuple[Any, Pool[W]]] = []
+        alone = len(configs) == 1
+        self._walks = [
+            self._walk(config, random if alone else Random(random.getrandbits(32)))
+            for config in configs
+        ]
+        if swarm is not None:
+            self._walks += [self._drawn(swarm, Random(random.getrandbits(32)))] * len(configs)
+
+    def __iter__(self) -> Iterator[Run[W]]:
+        while True:
+            yield from map(next, self._walks)
+
+    def learned(self) -> Corpus:
+        """The ways to the situations that were come to."""
+        shelves = {
+            shelf_of(self._layer, config): {
+                situation.name: [
+                    way_of(self._layer, run.actions)
+                    for run in (min(runs, key=lambda run: len(run.actions)), runs[-1])
+                ]
+                for situation, runs in pool.runs.items()
+                if runs
+            }
+            for config, pool in self._pools
+            if pool.runs
+        }
+        return merged({}, shelves)
+
+    def _walk(self, config: Any, random: Random) -> Iterator[Run[W]]:
+        pool: Pool[W] = Pool(random)
+        self._pools.append((config, pool))
+        runs = episodes(self._layer, config, self._checker, random, pool)
+        start = None
+        for way in ways_in(self._corpus, self._layer, config):
+            start = start or Run(self._layer, config, self._checker)
+            run = pool.follow(Run.resume(start), way)
+            if not run.findings:
+                run.settle()
+            yield run
+            yield from islice(runs, BETWEEN_WAYS)
+        yield from runs
+
+    def _drawn(self, swarm: Callable[[Random], Any], random: Random) -> Iterator[Run[W]]:
+        while True:
+            runs = episodes(self._layer, swarm(random), self._checker, random)
+            yield from islice(runs, DRAWN_RUNS)

@@ -1,0 +1,72 @@
+"""Configurations of a Raft group to hunt in: some that make one subject frequent, and any at all.
+
+In the plain group everything is possible and nothing is frequent, and etcd's switches are off.
+"""
+
+from __future__ import annotations
+
+from random import Random
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.group.config import REPLICATION_ONLY, RaftConfig
+from wavetank.model.raft.node import ReadOnly
+
+
+def _only(**changes: Any) -> RaftConfig:
+    return evolve(REPLICATION_ONLY, **changes)
+
+
+_GUARDED = {"pre_vote": True, "check_quorum": True}
+_LOSSY = FrozenMap({"crash": 1, "cut": 2, "drop": 6, "duplicate": 4, "reorder": 4})
+_FEW = FrozenMap({"crash": 1, "cut": 1})
+
+VARIANTS = {
+    "replication": _only(entries_max=2, faults=_LOSSY.update({"crash": 2, "tear": 1})),
+    "membership": _only(spares=1, learners=1, changes=6, proposals=0, terms=3, faults=_FEW),
+    "small-membership": _only(
+        members=2, spares=1, changes=6, proposals=0, reads=8, transfers=2, snapshots=2, faults=_FEW
+    ),
+    "snapshots": _only(members=2, learners=1, snapshots=6, proposals=6, terms=2, faults=_LOSSY),
+    "transfers": _only(learners=1, transfers=4, forgets=2, terms=2, **_GUARDED),
+    "reads": _only(reads=10, terms=2, faults=_LOSSY),
+    "lease-reads": _only(reads=6, check_quorum=True, read_only=ReadOnly.LEASE_BASED, clock_skew=1),
+    "pre-votes": _only(clock_skew=2, faults=_LOSSY.set("break", 2), **_GUARDED),
+    "asynchronous-writes": _only(async_storage_writes=True, snapshots=3, terms=3),
+    "limits": _only(proposals=8, terms=2, max_inflight=2, max_uncommitted_size=4),
+}
+"""By name."""
+
+
+def drawn(random: Random) -> RaftConfig:
+    """Any group: each switch is on or off, each family of requests and faults there or not."""
+
+    def some(most: int, chance: float = 0.4) -> int:
+        return random.randint(1, most) if random.random() < chance else 0
+
+    changes, check_quorum = some(6), bool(some(1, 0.5))
+    faults = {name: some(4, 0.5) for name in REPLICATION_ONLY.faults}
+    return RaftConfig(
+        members=random.choice((1, 2, 2, 3, 3, 3, 3, 4, 5)),
+        learners=some(2, 0.3),
+        spares=some(2, 0.8) if changes else 0,
+        terms=random.randint(1, 5),
+        proposals=some(6, 0.7),
+        reads=some(10),
+        changes=changes,
+        transfers=some(3),
+        snapshots=some(5),
+        forgets=some(2, 0.2),
+        pre_vote=bool(some(1, 0.5)),
+        check_quorum=check_quorum,
+        entries_max=random.choice((1, 1, 2, 4)),
+        max_inflight=some(3, 0.3) or REPLICATION_ONLY.max_inflight,
+        max_uncommitted_size=some(8, 0.2) or None,
+        read_only=ReadOnly.LEASE_BASED if check_quorum and some(1) else ReadOnly.SAFE,
+        step_down_on_removal=bool(some(1, 0.8)),
+        async_storage_writes=bool(some(1, 0.3)),
+        clock_skew=some(2, 0.3) or None,
+        faults=FrozenMap({**faults, "tear": some(2, 0.15)}),
+    )
