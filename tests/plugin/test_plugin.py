@@ -82,7 +82,7 @@ def test_a_trace_that_does_not_break_any_more_fails_and_says_how_to_go_on(
     session: pytest.Pytester, found: Trace
 ) -> None:
     parts = json.loads(dump_trace(found))
-    parts["actions"].insert(1, {"do": "restart", "member": 3})
+    parts["actions"].insert(1, {"do": "restart", "member": 1})
     parts["digests"] = []
     (session.path / "traces").mkdir()
     (session.path / "traces" / "stale.json").write_text(json.dumps(parts))
@@ -90,7 +90,7 @@ def test_a_trace_that_does_not_break_any_more_fails_and_says_how_to_go_on(
     result.assert_outcomes(failed=1, passed=1)
     result.stdout.fnmatch_lines(
         [
-            "*step 2 is not possible any more: member 3 restarts: member 3 is up",
+            "*step 2 is not possible any more: member 1 restarts: member 1 is up",
             "*wavetank replay *stale.json --rebase",
         ]
     )
@@ -213,7 +213,7 @@ def test_the_trace_of_an_own_invariant_is_skipped_where_that_is_not_loaded(
 INTERRUPTED = """
 import wavetank.runs.shrink as shrinking
 
-def interrupted(attempts, best):
+def interrupted(attempts):
     raise KeyboardInterrupt
 
 shrinking._delete_chunks = interrupted
