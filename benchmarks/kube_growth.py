@@ -31,6 +31,7 @@ ROUNDS = 6
 
 STEPS = 300
 EPISODES = 6
+COUNTED = ("an action", "a small step")
 SMALL = SmallSteps()
 
 
@@ -60,16 +61,24 @@ def milliseconds_a_step(deployments: int) -> tuple[float, float]:
 
 def measure() -> Mapping[str, float]:
     """The time of a step by the number of objects."""
-    times = {objects: milliseconds_a_step(count) for objects, count in DEPLOYMENTS.items()}
+    return {
+        f"kube, {objects} objects, {what}": time
+        for objects, deployments in DEPLOYMENTS.items()
+        for what, time in zip(COUNTED, milliseconds_a_step(deployments), strict=True)
+    }
+
+
+def exponents(times: Mapping[str, float]) -> Mapping[str, float]:
+    """How the time grows with the number of objects."""
     few, *_, many = DEPLOYMENTS
-    figures = {}
-    for at, what in enumerate(("an action", "a small step")):
-        figures |= {f"kube, {objects} objects, {what}": each[at] for objects, each in times.items()}
-        figures[f"kube, exponent of {what}"] = math.log(
-            times[many][at] / times[few][at], many / few
+    return {
+        f"kube, exponent of {what}": math.log(
+            times[f"kube, {many} objects, {what}"] / times[f"kube, {few} objects, {what}"],
+            many / few,
         )
-    return figures
+        for what in COUNTED
+    }
 
 
 if __name__ == "__main__":
-    main(measure, "ms", more_is_better=False)
+    main(measure, "ms", more_is_better=False, derived=exponents)

@@ -37,11 +37,19 @@ class SmallSteps:
         Checker.read = counting  # type: ignore[method-assign]
 
 
-def main(measure: Callable[[], Mapping[str, float]], unit: str, *, more_is_better: bool) -> None:
+def main(
+    measure: Callable[[], Mapping[str, float]],
+    unit: str,
+    *,
+    more_is_better: bool,
+    derived: Callable[[Mapping[str, float]], Mapping[str, float]] = lambda _: {},
+) -> None:
     """Print the figures of this checkout, and of those named on the command line beside them.
 
     ``measure`` runs in each of them; ``unit`` is that of all its figures. The ratio is ours to the
     other's, so that below 1 (above 1, where ``more_is_better``) we have become better.
+    ``derived``: what follows from the best figures. (The best of a ratio would be that of the round
+    in which its denominator was disturbed most.)
     """
     if sys.argv[1:] == ["--once"]:
         print(json.dumps(measure()))
@@ -61,6 +69,9 @@ def main(measure: Callable[[], Mapping[str, float]], unit: str, *, more_is_bette
                 ratio = best(ours[name]) / best(figures[name])
                 line += f", {checkout.name} {best(figures[name]):,.4g}: {ratio:.2f}"
         print(line, flush=True)
+    for checkout, figures in zip(checkouts, found, strict=True):
+        for name, value in derived({name: best(each) for name, each in figures.items()}).items():
+            print(f"{name}, {checkout.name}: {value:.2f}")
 
 
 def _once(checkout: Path) -> dict[str, float]:

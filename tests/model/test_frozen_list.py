@@ -59,3 +59,12 @@ def test_after_gives_what_a_bisection_finds() -> None:
     for one in (whole, whole.drop(5), whole.drop(300), whole.drop(499), FrozenList()):
         for value in (-1, 0, 9, 10, 255, 256, 600, 997, 998, 999):
             assert one.after(value, lambda item: item) == tuple(i for i in one if i > value)
+
+
+def test_what_lies_between_two_values_is_found_in_any_chunk() -> None:
+    for size, dropped in ((0, 0), (5, 2), (900, 0), (900, 301)):
+        items = FrozenList(n // 3 for n in range(size)).drop(dropped)
+        for value in range(-1, size // 3 + 1):
+            later = tuple(each for each in items if each > value)
+            assert items.after(value, int) == later
+            assert items.after(value, int, value + 2) == tuple(n for n in later if n <= value + 2)
