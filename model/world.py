@@ -26,6 +26,7 @@ from wavetank.model.action import Action as Action
 from wavetank.model.action import Observation as Observation
 from wavetank.model.domains import drawn
 from wavetank.model.evolve import evolve
+from wavetank.model.renaming import Symmetry
 
 W = TypeVar("W")
 V = TypeVar("V")
@@ -161,7 +162,8 @@ class Rule(_Row[W]):
     ``allowed(world)``: whether it can ever be enabled in a run that starts in this world; what is
     not allowed is never enabled, and drivers leave it out.
     ``name``: how traces and the command line call it, unique within a layer; the action's kind
-    unless given.
+    unless given. ``touches(action)``: the names of the layer's ``parts`` that its step reads or
+    writes (``tills.0``); a search checks that, and finds them out by itself where it is None.
     """
 
     action: type[Action]
@@ -173,6 +175,7 @@ class Rule(_Row[W]):
     candidates: Callable[[W], Iterable[Action] | None] | None = None
     may: Callable[[W], bool] | None = field(default=None, alias="allowed")
     name: str = field(default=attrs.Factory(_name, takes_self=True))
+    touches: Callable[[Any], Iterable[str]] | None = None
     why_not: Callable[[W, Any], str | None] = field(
         init=False, repr=False, eq=False, default=attrs.Factory(_guard, takes_self=True)
     )
@@ -297,7 +300,9 @@ class Layer(Generic[W]):
     what is broken, and gives every clock, link, disk and controller its turn;
     ``shape(world)`` what of it decides how such rounds go on: when it repeats between rounds they
     go on for ever as they did; ``alike(one, two)`` whether that is certain of two worlds of one
-    shape, the first on the way to the second, or only seems so.
+    shape, the first on the way to the second, or only seems so. For exhaustive search, and never
+    needed: ``parts``, the fields of which most steps look at few (``tills.*``: each that a tuple or
+    map holds), and the ``symmetries`` of its world.
     """
 
     name: str
@@ -308,6 +313,8 @@ class Layer(Generic[W]):
     calm: Callable[[W], tuple[Action, ...]]
     shape: Callable[[Any], Hashable] = lambda world: world
     alike: Callable[[W, W], bool] = lambda one, two: True
+    parts: tuple[str, ...] = ()
+    symmetries: tuple[Symmetry, ...] = ()
     _by_action: Mapping[type[Action], Row[W]] = field(
         init=False, repr=False, eq=False, default=attrs.Factory(_by_action, takes_self=True)
     )

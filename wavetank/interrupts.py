@@ -27,3 +27,28 @@ def ended_as_interrupted() -> Iterator[None]:
         yield
     finally:
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+
+@contextmanager
+def interrupts_noted() -> Iterator[list[int]]:
+    """Within the block the first interrupt is only put on the list; a second one is raised.
+
+    For work that looks at the list whenever it can stop without loss.
+    """
+    noted: list[int] = []
+
+    def note(number: int, _frame: object) -> None:
+        if noted:
+            raise KeyboardInterrupt
+        noted.append(number)
+
+    is_main = threading.current_thread() is threading.main_thread()
+    signals = (signal.SIGINT, signal.SIGTERM) if is_main else ()
+    ours = [each for each in signals if signal.getsignal(each) is signal.default_int_handler]
+    for each in ours:
+        signal.signal(each, note)
+    try:
+        yield noted
+    finally:
+        for each in ours:
+            signal.signal(each, signal.default_int_handler)

@@ -224,6 +224,7 @@ from wavetank.model.raft.group.observed import (
     BecameLeader as BecameLeader,
 )
 from wavetank.model.raft.node import Role as Role
+from wavetank.model.renaming import Symmetry as Symmetry
 from wavetank.model.world import (
     Action as Action,
 )

@@ -30,6 +30,7 @@ from wavetank.model.etcd.requests import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.observed import Restarted
+from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action
 
 
@@ -246,8 +247,8 @@ def _read(seen: Returned, keys: FrozenMap[str, KeyValue]) -> Reply:
     sees=(Restarted, Returned),
 )
 def serializable_reads_never_go_back(
-    shown: FrozenMap[int, int], seen: Restarted | Returned
-) -> Generator[str, None, FrozenMap[int, int]]:
+    shown: FrozenMap[MemberId, int], seen: Restarted | Returned
+) -> Generator[str, None, FrozenMap[MemberId, int]]:
     """While a server runs, a serializable read shows no older state than one before it did."""
     if isinstance(seen, Restarted):
         return shown.discard(seen.member)

@@ -18,7 +18,7 @@ from wavetank.model.raft.log import Log, Snapshot
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.notes import Note
 from wavetank.model.raft.progress import Progress
-from wavetank.model.sorts import Bytes, Index, MemberId, Term, Ticks
+from wavetank.model.sorts import Ascending, Bytes, Index, MemberId, Term, Ticks
 
 NONE = MemberId(0)
 """No node: nobody was voted for, no leader is known."""
@@ -149,7 +149,7 @@ class PendingRead:
     context: str
     index: Index
     origin: MemberId
-    acks: tuple[MemberId, ...]
+    acks: Ascending[MemberId]
 
 
 @frozen

@@ -13,9 +13,11 @@ from wavetank.model.raft.group.chores import COMPACT
 from wavetank.model.raft.group.form import form_of
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.rules import CONSENSUS_RULES
+from wavetank.model.raft.group.symmetry import of_members
 from wavetank.model.raft.group.transport import REPORT_SNAPSHOT, REPORT_UNREACHABLE
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.node import Node, Role
+from wavetank.model.renaming import Symmetry
 from wavetank.model.world import Action, Component, Layer, Row, Schedule, Transition
 from wavetank.model.worlds.raft import calm_raft
 
@@ -120,4 +122,6 @@ ETCD: Layer[EtcdWorld] = Layer(
     ),
     calm=calm_etcd,
     shape=etcd_shape,
+    parts=("group.members.*", "group.network", "clients.*"),
+    symmetries=(of_members(_group), Symmetry("clients", str, lambda start: start.clients)),
 )

@@ -17,6 +17,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.form import form_of, go_on_alike
 from wavetank.model.cluster.rules import plane_rules
 from wavetank.model.cluster.start import start_plane
+from wavetank.model.cluster.symmetry import SYMMETRIES
 from wavetank.model.controllers.address_repair import ADDRESS_REPAIR
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH
 from wavetank.model.controllers.autoscaling.controller import AUTOSCALER
@@ -79,6 +80,10 @@ ON_REQUEST: tuple[Controller, ...] = (
 """Those that run only where a world's configuration names them, or has what they are for."""
 
 
+PARTS = ("store", "servers.*", "processes.*", "informers.*.*", "machines.*")
+"""Those of the control plane, of which most steps look at few."""
+
+
 def cast_of(
     stock: Iterable[Controller], extra: Iterable[Controller], on_nodes: OnNodes = NOTHING_ELSE
 ) -> Cast:
@@ -136,6 +141,8 @@ def kube_layer(
         calm=calm_round,
         shape=form_of,
         alike=go_on_alike,
+        parts=PARTS,
+        symmetries=SYMMETRIES,
     )
     return layer
 

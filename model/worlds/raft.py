@@ -21,6 +21,7 @@ from wavetank.model.raft.group.rules import (
     Sync,
     Tick,
 )
+from wavetank.model.raft.group.symmetry import of_members
 from wavetank.model.world import Action, Component, Layer
 
 WRITES_A_ROUND = 4
@@ -58,4 +59,6 @@ RAFT: Layer[RaftGroup] = Layer(
     components=(Component("raft", lambda group: group),),
     calm=calm_raft,
     shape=form_of,
+    parts=("members.*", "network", "faults", "used"),
+    symmetries=(of_members(lambda group: group),),
 )

@@ -14,7 +14,7 @@ from wavetank.cli.terminal import ask, say
 from wavetank.counted import counted
 from wavetank.defects.bank import put_back
 from wavetank.extensions import load_extensions
-from wavetank.report.words import VERDICTS, calm_words, shortened
+from wavetank.report.words import VERDICTS, calm_words, loop_lines, shortened
 from wavetank.runs.replay import Moment, Replay, defect_of, rebase, replay, replay_clean, story
 from wavetank.shipped import is_shipped
 from wavetank.traces.trace import Trace
@@ -107,6 +107,8 @@ def _print_story(trace: Trace, *, pause: bool) -> None:
         for moment in story(trace):
             if not isinstance(moment, Moment):
                 say(f"then the faults end: {calm_words(moment)}, {moment.verdict}")
+                for line in loop_lines(moment) if trace.loop else ():
+                    say(line)
                 continue
             words = scene.told(moment.before, moment.action)
             say(shortened(f"{moment.number:>3}. {words}"), style="bold")

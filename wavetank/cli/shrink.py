@@ -77,6 +77,8 @@ def run(options: argparse.Namespace) -> int:
 
 def _shrunk(trace: Trace) -> tuple[Trace, bool]:
     """The trace made shorter, and whether it was interrupted on the way."""
+    if trace.loop:  # it begins in this very world, to which a search has found the way
+        return trace, False
     layer = layer_named(trace.layer)
     checker = Checker.of(layer, (invariant_named(layer, trace.invariant),))
     defect = defect_of(trace)

@@ -1,5 +1,6 @@
-"""Exhaustive search: every world that a small configuration can come to, the shortest way first.
+"""Exhaustive search: every world that a small configuration can come to.
 
-``spaces`` says what is searched (``plain`` takes any world as it is, ``tables`` makes each step of
-Raft once), ``search`` goes through it, ``bounds`` makes a small configuration from words.
+``explore`` is the door. ``space`` says what is searched: ``plain`` takes any world as it is,
+``by_parts`` and ``raft`` make each step once for the parts that it looks at. ``search`` goes
+through a space, ``liveness`` looks for lassos on the way, ``bounds`` reads a question from words.
 """

@@ -1,40 +1,87 @@
-"""An exhaustive search as a whole: the quickest space that fits, and a trace of what breaks."""
+"""An exhaustive search as a whole: the quickest method that passes its checks, and a trace."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from contextlib import ExitStack, closing
+from hashlib import blake2b
+from importlib import import_module
+from pathlib import Path
+from time import monotonic
 from typing import Any, Literal
 
-from attrs import frozen
+from attrs import asdict, evolve, field, frozen
 
 from wavetank.bad_input import BadInput
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect
-from wavetank.explore.plain import Plain
-from wavetank.explore.search import Limits, Searched, breadth_first
-from wavetank.explore.space import Question, Space
-from wavetank.explore.stand_ins import LooksFurther
+from wavetank.explore.by_parts import ByParts
+from wavetank.explore.fingerprints import collision_bound
+from wavetank.explore.liveness import Lively
+from wavetank.explore.plain import Plain, beginning
+from wavetank.explore.search import ALONE, NO_LIMITS, Limits, Means, Progress, Searched, search
+from wavetank.explore.search.checkpoint import Checkpoint
+from wavetank.explore.space import Broken, DoesNotApply, Question, Space
+from wavetank.explore.symmetry import Renamings, alike_in
+from wavetank.extensions import loaded_extensions
 from wavetank.invariants.checker import Checker
+from wavetank.model.world import Action
+from wavetank.runs.failure import watched
 from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run
+from wavetank.traces.codec import plain
 from wavetank.traces.trace import Trace
 
-Progress = Callable[[Searched], None]
 How = Literal["tables", "plain", "symmetry"]
+
+
+@frozen
+class Method:
+    """The shortcuts of a search.
+
+    ``tables``: the kinds that are left to try, the first in use: ``group``, ``parts``.
+    ``symmetry``: the names of what is interchangeable. ``confluence``: silent steps are passed
+    over. ``given_up``: which shortcuts do not apply and why, in words.
+    """
+
+    tables: list[str]
+    symmetry: list[str] = field(factory=list)
+    confluence: bool = False
+    given_up: list[str] = field(factory=list)
+
+    def without(self, what: str, why: str) -> Method:
+        """The next method, when a check has failed: without that, or else without any shortcut."""
+        there = [each for each in ("confluence", "symmetry", "tables") if getattr(self, each)]
+        if not there:
+            raise BadInput(
+                f"{why}; expected steps and invariants that depend on their arguments alone"
+            )
+        what = what if what in there else there[0]
+        if what == "confluence":
+            left = evolve(self, confluence=False)
+        elif what == "symmetry":
+            left, what = evolve(self, symmetry=self.symmetry[:-1]), f"{what} of {self.symmetry[-1]}"
+        else:
+            what = "tables over members and links" if self.tables[0] == "group" else what
+            what += ", and confluence" * self.confluence
+            left = evolve(self, tables=self.tables[1:], confluence=False)
+        return evolve(left, given_up=[*self.given_up, f"without {what}: {why}"])
 
 
 @frozen
 class Explored:
     """What a search has shown.
 
-    ``question``: what it was about. ``searched``: how far it came. ``how``: the way of searching;
-    ``because``: why not by tables, "" where it was. ``trace``: the counterexample, None for none.
+    ``question``: what it was about. ``searched``: how far it came. ``how``: the way of searching in
+    words, ``method`` its shortcuts, with so many ``renamings``. ``collision``: the chance at most
+    that two worlds were taken for one. ``trace``: the counterexample, None for none.
     """
 
     question: Question
     searched: Searched
     how: str
-    because: str = ""
+    method: Method
+    renamings: int
+    collision: float
     trace: Trace | None = None
 
 
@@ -42,49 +89,145 @@ def explore(
     question: Question,
     *,
     defect: Defect | None = None,
-    limits: Limits = Limits(),  # noqa: B008 (a frozen value)
+    limits: Limits = NO_LIMITS,
     exact: bool = False,
     how: How = "tables",
+    confluence: bool = False,
+    liveness: bool = False,
+    means: Means = ALONE,
     on_progress: Progress = lambda searched: None,
 ) -> Explored:
     """Search with the ``defect`` put back, if there is one.
 
-    ``exact``: places are known again by all of them, not by a mark. ``how``: by ``tables`` where
-    there are any, world by world (``plain``), or by tables and ``symmetry``: worlds that differ by
-    the names of members alone are one.
+    ``exact``: places are known again by all of them, not by a fingerprint. ``how``: by ``tables``
+    where there are any, world by world (``plain``), or by tables and ``symmetry``. ``confluence``:
+    silent steps are passed over. ``liveness``: the question's ``eventually`` invariants are asked
+    too. A shortcut that fails its check is given up, and the search begins again.
+
+    Raises ``BadInput`` for what does not go together, and for a checkpoint of something else.
     """
-    with put_back(defect):
-        searched, name, because = _search(question, limits, exact, how, on_progress)
-        trace = None if searched.way is None else _trace(question, searched, defect)
-    return Explored(question, searched, name, because, trace)
+    _check(limits, means, how, exact=exact, confluence=confluence, liveness=liveness)
+    with put_back(defect), ExitStack() as stack:
+        method, checkpoint = _method(question, "plain" if liveness else how, confluence), None
+        if means.spill is not None:
+            means.spill.mkdir(parents=True, exist_ok=True)
+        if means.checkpoint is not None:
+            about = _about(question, defect) | {"options": [how, confluence, means.depth_first]}
+            checkpoint = stack.enter_context(closing(Checkpoint(means.checkpoint, about)))
+            checkpoint.method = checkpoint.method or asdict(method)
+            method = Method(**checkpoint.method)
+        while True:
+            began = monotonic()
+            try:
+                renamings = _renamings(question, method)
+                space = Lively(question) if liveness else _space(question, method, renamings)
+                found = search(
+                    space, limits, on_progress, means, exact=exact, checkpoint=checkpoint
+                )
+                loop: tuple[Action, ...] = ()
+                if found.way is None and isinstance(space, Lively) and (lasso := space.lasso()):
+                    found, loop = evolve(found, way=lasso[0]), lasso[1]
+                trace = None if found.way is None else _trace(question, found.way, loop, defect)
+                break
+            except DoesNotApply as failed:
+                method = method.without(failed.what, failed.why)
+                if checkpoint is not None:
+                    checkpoint.begin_again(asdict(method))
+                if limits.seconds is not None:
+                    limits = evolve(limits, seconds=limits.seconds - (monotonic() - began))
+    count = 1 if renamings is None else len(renamings.all)
+    collision = 0.0 if exact else collision_bound(found.distinct, count)
+    return Explored(question, found, space.name, method, count, collision, trace)
 
 
-def _search(
-    question: Question, limits: Limits, exact: bool, how: How, on_progress: Progress
-) -> tuple[Searched, str, str]:
-    because = "it was asked for"
-    if how != "plain":
-        from wavetank.explore.parts import TooMany
-        from wavetank.explore.tables import CannotTabulate, Tables
+def _check(
+    limits: Limits, means: Means, how: How, *, exact: bool, confluence: bool, liveness: bool
+) -> None:
+    shared = {"--workers": means.workers > 1, "--spill": means.spill}
+    shared["--checkpoint"] = means.checkpoint
+    symmetry = {"--symmetry": how == "symmetry"}
+    is_cut = means.depth_first and limits.depth is not None
+    for is_asked, why, others in (
+        (exact, "--exact keeps whole worlds in one process", shared | symmetry),
+        (is_cut, "--depth-first with --depth keeps distances in one process", shared),
+        (
+            liveness,
+            "--liveness keeps the whole graph in one process",
+            shared | symmetry | {"--confluence": confluence},
+        ),
+    ):
+        for option, is_given in others.items():
+            if is_asked and is_given:
+                raise BadInput(f"{why}; leave out {option}")
 
-        try:
-            tables: Space = Tables(question, exact=exact, symmetry=how == "symmetry")
-            return breadth_first(tables, limits, on_progress), tables.name, ""
-        except (CannotTabulate, TooMany) as error:
-            because = str(error)
-        except LooksFurther as error:
-            because = f"a step looks at {error}"
-        if how == "symmetry":
-            raise BadInput(f"--symmetry needs tables, and there are none: {because}")
-    space = Plain(question, exact=exact)
-    return breadth_first(space, limits, on_progress), space.name, because
+
+def _start(question: Question) -> Any:
+    """The world where the search begins; the initial one if something breaks before."""
+    try:
+        return beginning(question).world
+    except Broken:
+        return question.layer.start(question.config)
 
 
-def _trace(question: Question, searched: Searched, defect: Defect | None) -> Trace:
+def _method(question: Question, how: How, confluence: bool) -> Method:
+    """The one that is tried first."""
+    layer = question.layer
+    tables = ["group"] * (layer.name == "raft") + ["parts"] * bool(layer.parts)
+    method = Method([] if how == "plain" else tables, confluence=confluence)
+    if confluence and "group" not in method.tables:
+        method = method.without("confluence", "it is asked of the tables of the raft world")
+    if how != "symmetry":
+        return method
+    start, names = _start(question), {rule.name for rule in question.rules}
+    alike = [symmetry for symmetry in layer.symmetries if alike_in(start, symmetry)]
+    for symmetry in alike:
+        method = evolve(method, symmetry=[*method.symmetry, symmetry.name])
+        if by_name := names.intersection(symmetry.unless):
+            method = method.without("symmetry", f"{min(by_name)} goes by their names")
+    if not alike:
+        things = " or ".join(symmetry.name for symmetry in layer.symmetries)
+        why = f"no two {things} begin alike" if things else "the layer has no symmetries"
+        method = evolve(method, given_up=[*method.given_up, f"without symmetry: {why}"])
+    return method
+
+
+def _renamings(question: Question, method: Method) -> Renamings | None:
+    chosen = [each for each in question.layer.symmetries if each.name in method.symmetry]
+    return Renamings(question, _start(question), chosen) if chosen else None
+
+
+def _space(question: Question, method: Method, renamings: Renamings | None) -> Space:
+    if "group" in method.tables:
+        from wavetank.explore.raft.tables import Tables
+
+        return Tables(question, renamings, confluence=method.confluence)
+    return (ByParts if method.tables else Plain)(question, renamings)
+
+
+def _about(question: Question, defect: Defect | None) -> dict[str, Any]:
+    """All on which it depends what a search finds, for its checkpoint."""
+    code = blake2b(digest_size=16)
+    for package in ("model", "invariants", "defects", "explore"):
+        folder = Path(import_module(f"wavetank.{package}").__path__[0])
+        for path in sorted(folder.rglob("*.py")):
+            code.update(path.read_bytes())
+    further = [(bound.name, bound.most) for bound in question.at_most]
+    return {
+        "bounds": [question.layer.name, plain(question.config), further],
+        "actions": repr((question.without, question.some, question.after)),
+        "invariants": [inv.name for inv in question.invariants],
+        "defects": defect and defect.id,
+        "code": [code.hexdigest(), *(each.content for each in loaded_extensions())],
+    }
+
+
+def _trace(
+    question: Question, way: tuple[Action, ...], loop: tuple[Action, ...], defect: Defect | None
+) -> Trace:
     """The way to what is broken as a run, in which the invariants are asked again."""
     checker: Checker[Any] = Checker.of(question.layer, question.invariants)
-    run = Run(question.layer, question.config, checker)
-    run.follow(searched.way or ())
-    if not run.findings:
-        raise AssertionError(f"the search says that this breaks something: {searched.way}")
-    return trace_of(run, defect, "explore", None)
+    with watched():
+        run = Run(question.layer, question.config, checker)
+        if not (run.findings or run.follow((*question.after, *way)) or run.settle(loop)):
+            raise DoesNotApply("tables", "what breaks in the search holds in a run")
+        return evolve(trace_of(run, defect, "explore", None), loop=loop)

@@ -1,144 +1,127 @@
-"""Members are interchangeable: of worlds that differ by their names alone, one is enough.
+"""Of worlds that differ by the names of interchangeable things alone, *twins*, one is enough.
 
-A place's number carries, above its fields, a lane for each way to rename the members: the sum of
-one random number for each renamed part. A renamed place has the same lanes in another order, so the
-least of them is the same for all of them, and marks them together. As sums the lanes follow every
-step by the same difference as the fields do.
-
-Two things are by name. How long a node waits before it stands for election: so no clock may tick.
-In which order a node puts down what it sends to different members: which no link shows.
+A place that is made of parts carries a *lane* for each renaming: the sum of the fingerprints of its
+renamed parts. A twin has the same lanes in another order, so the least of them is the same for all
+twins. As sums the lanes follow every step by a difference (Zobrist, 1970).
 """
 
 from __future__ import annotations
 
 import typing
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
-from functools import cache
-from itertools import permutations
-from random import Random
+from collections.abc import Callable, Iterable, Sequence
+from inspect import signature
+from itertools import chain, permutations, product
+from math import factorial, prod
 from struct import Struct
 from typing import Any
 
-from wavetank.explore.parts import REST_BITS, Parts, rest_of
-from wavetank.invariants.invariant import Invariant
-from wavetank.model.evolve import evolve
+from wavetank.explore.fingerprints import ALL_BITS
+from wavetank.explore.space import Broken, DoesNotApply, Question, Space
+from wavetank.invariants.asking import Values
+from wavetank.invariants.invariant import Kind
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.group.member import Member
-from wavetank.model.renaming import renamed
-from wavetank.model.sorts import MemberId, Ticks
+from wavetank.model.renaming import Renamer, Symmetry, exchanging
 
-MOST = 24
-"""Ways to rename that are looked at: those of four members."""
+MOST = 120
+"""Renamings that are looked at: those of five things."""
 
-LANE_BITS, RANDOM_BITS = 64, 58
-"""Room for the sum of 64 random numbers."""
-
-Names = Mapping[Any, Any]
+LANE_BYTES = 10
+"""Room for the sum of 65,536 fingerprints."""
 
 
-def names_of(start: RaftGroup) -> tuple[Names, ...]:
-    """Every way to rename the members that leaves the beginning as it is, first none at all."""
-    found = []
-    for order in permutations(start.ids):
-        names = dict(zip(start.ids, order, strict=True))
-        members = {names[i]: anonymous(under(names, m)) for i, m in start.members.items()}
-        if FrozenMap(members) == FrozenMap({i: anonymous(m) for i, m in start.members.items()}):
-            found.append(names)
-    return tuple(found)
+def alike_in(start: Any, symmetry: Symmetry) -> list[list[Any]]:
+    """The groups of two or more things that can be exchanged and leave ``start`` as it is."""
+    same = Renamer(exchanging(start, [(symmetry, {})]))(start)
+    groups: list[list[Any]] = []
+    for thing in symmetry.of(start):
+        for group in groups:
+            swap = {thing: group[0], group[0]: thing}
+            if Renamer(exchanging(start, [(symmetry, swap)]))(start) == same:
+                group.append(thing)
+                break
+        else:
+            groups.append([thing])
+    return [group for group in groups if len(group) > 1]
 
 
-def under(names: Names, value: Any, hint: Any = Any) -> Any:
-    """The value with the members under other names."""
-    return renamed(value, {MemberId: lambda member: names.get(member, member)}, hint)
+class Renamings:
+    """``all`` ways to exchange what is alike in ``start``, first that which exchanges nothing.
+
+    ``composed[one][other]``: which of them is the one, and then the other.
+    """
+
+    def __init__(self, question: Question, start: Any, symmetries: Iterable[Symmetry]) -> None:
+        groups = [(each, group) for each in symmetries for group in alike_in(start, each)]
+        count = prod(factorial(len(group)) for _, group in groups)
+        if count > MOST:
+            raise DoesNotApply("symmetry", f"{count:,} renamings; {MOST} at most")
+        choices = [
+            [(each, dict(zip(group, order, strict=True))) for order in permutations(group)]
+            for each, group in groups
+        ]
+        self.all = [Renamer(exchanging(start, chosen)) for chosen in product(*choices)]
+        orders = list(product(*(permutations(range(len(group))) for _, group in groups)))
+        at = {order: number for number, order in enumerate(orders)}
+        self.composed = [[at[tuple(map(_then, one, other))] for other in orders] for one in orders]
+        ghosts = chain.from_iterable(inv.ghosts for inv in question.invariants)
+        self._hints = {ghost.name: _first_hint(ghost.fold) for ghost in ghosts} | {
+            inv.name: _first_hint(inv.check) for inv in question.of_kind(Kind.HISTORY)
+        }
+
+    def known(self, way: Renamer, states: Values) -> Values:
+        """What monitors or ghosts know, under other names."""
+        return FrozenMap({name: way(state, self._hints[name]) for name, state in states.items()})
 
 
-def anonymous(member: Member) -> Member:
-    """The member without what is by name and makes no difference."""
-    memory = member.memory
-    if memory is None:
-        return member
-    writes = tuple(
-        evolve(write, messages=tuple(sorted(write.messages, key=lambda sent: sent.target)))
-        for write in memory.writes
-    )
-    node = evolve(memory.node, timeout=Ticks(0))
-    return evolve(member, memory=evolve(memory, node=node, writes=writes))
+def _then(one: tuple[int, ...], other: tuple[int, ...]) -> tuple[int, ...]:
+    return tuple(other[at] for at in one)
 
 
-@cache
-def _hint_of(invariant: Invariant) -> Any:
-    """What the state of a monitor is made of, as its function says."""
-    hints = typing.get_type_hints(invariant.check)
-    return next(iter(hints.values()))
+def _first_hint(function: Callable[..., Any]) -> Any:
+    """What the state of a monitor or ghost is made of, as its function says."""
+    try:
+        hints = typing.get_type_hints(function, include_extras=True)
+    except NameError:
+        return Any
+    return hints.get(next(iter(signature(function).parameters)), Any)
 
 
-def monitors_under(
-    names: Names, monitors: FrozenMap[str, Hashable], invariants: Mapping[str, Invariant]
-) -> FrozenMap[str, Hashable]:
-    """The monitors' states with the members under other names."""
-    return FrozenMap(
-        {name: under(names, state, _hint_of(invariants[name])) for name, state in monitors.items()}
-    )
+def hold_against_twins(space: Space, place: Any, twins: Iterable[Any]) -> None:
+    """Raise :class:`DoesNotApply` unless the twins hold, and go on, as the place does."""
+    space.checks["symmetry"] += 1
+    own = _leads_to(space, place)
+    for twin in twins:
+        try:
+            space.ask([twin])
+            other = _leads_to(space, twin)
+        except Broken:
+            raise DoesNotApply("symmetry", "an invariant breaks under other names only") from None
+        if own.keys() != other.keys():
+            action = (own | other)[min(own.keys() ^ other.keys())]
+            raise DoesNotApply("symmetry", f"names make a difference when {action.sentence()}")
+
+
+def _leads_to(space: Space, place: Any) -> dict[int, Any]:
+    steps = list(space.steps(place))
+    fingerprints = space.fingerprints([then for _, then in steps])
+    return dict(zip(fingerprints, (action for action, _ in steps), strict=True))
 
 
 class Lanes:
-    """Gives each value of a part its random numbers, one a lane, as one number."""
+    """A lane for each of so many renamings, in ``bits`` bits of a place's number."""
 
-    def __init__(self, ways: tuple[Names, ...]) -> None:
-        self.ways = ways
-        self._random = Random(0)
-        self._numbers: dict[Hashable, int] = {}
-        self._unpack = Struct(f"<{len(ways)}Q").unpack
-        self._bytes = len(ways) * LANE_BITS // 8
+    def __init__(self, count: int) -> None:
+        self.count = count
+        self.bits = 8 * LANE_BYTES * count
+        self._unpack = Struct("<" + "Q2x" * count).unpack
 
-    def of(self, renamed_part: Callable[[Names], Hashable]) -> int:
-        """The lanes of a part; ``renamed_part`` gives its place and value under other names."""
-        lanes = 0
-        for at, names in enumerate(self.ways):
-            part = renamed_part(names)
-            number = self._numbers.get(part)
-            if number is None:
-                number = self._numbers[part] = self._random.getrandbits(RANDOM_BITS)
-            lanes |= number << LANE_BITS * at
-        return lanes
+    def of(self, fingerprints: Iterable[int]) -> int:
+        """The lanes of a part that has these fingerprints under the renamings."""
+        return sum(each << 8 * LANE_BYTES * at for at, each in enumerate(fingerprints))
 
-    def least(self, lanes: list[int]) -> Iterator[int]:
-        """The marks of places with these lanes."""
-        size, unpack = self._bytes, self._unpack
-        return (min(unpack(each.to_bytes(size, "little"))) for each in lanes)
-
-
-class Weights:
-    """What a part adds to the number of a place: in its field, and in every lane."""
-
-    def __init__(self, parts: Parts, lanes: Lanes, monitors: Iterable[Invariant]) -> None:
-        self.parts = parts
-        self.lanes = lanes
-        self.monitors = {inv.name: inv for inv in monitors}
-        self._known: dict[tuple[int, int], int] = {}
-
-    def __call__(self, at: int, number: int) -> int:
-        """The weight of the part whose field begins there, when it has this number."""
-        known = self._known.get((at, number))
-        if known is None:
-            lanes = self.lanes.of(lambda names: self._renamed(at, number, names))
-            known = self._known[at, number] = (number << at) + (lanes << self.parts.fields.end)
-        return known
-
-    def _renamed(self, at: int, number: int, names: Names) -> Hashable:
-        """Where the part is under other names, and what it is then."""
-        parts, fields = self.parts, self.parts.fields
-        if at == 0:
-            group = evolve(parts.with_rest(number), members=FrozenMap())
-            return at, rest_of(under(names, group))
-        if at == REST_BITS:
-            return at, monitors_under(names, parts.monitors.values[number], self.monitors)
-        if at in fields.queues:
-            source, target = parts.links[fields.queues.index(at)]
-            link = parts.links.index((names[source], names[target]))
-            there = tuple(under(names, message) for message in parts.queue.there(number))
-            return fields.queues[link], there
-        member = names[parts.ids[fields.members.index(at)]]
-        renamed_member = anonymous(under(names, parts.member.values[number]))
-        return fields.members[parts.ids.index(member)], renamed_member
+    def least(self, places: Sequence[int], at: int = 0) -> list[int]:
+        """The fingerprints of places that have nothing but their lanes from bit ``at`` on."""
+        if self.count == 1:
+            return [place >> at & ALL_BITS for place in places]
+        size, unpack = self.bits // 8, self._unpack
+        return [min(unpack((place >> at).to_bytes(size, "little"))) for place in places]

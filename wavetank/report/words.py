@@ -31,8 +31,11 @@ LINE_MAX = 160
 """Characters of a line of a story; the page has the whole text."""
 
 
-def tell(trace: Trace) -> list[str]:
-    """A counterexample as a numbered story: one line a step, then what broke and the evidence."""
+def tell(trace: Trace, *, with_loop: bool = False) -> list[str]:
+    """A counterexample as a numbered story: one line a step, then what broke and the evidence.
+
+    ``with_loop``: of a livelock, also the steps of the layer's rounds that repeat.
+    """
     lines = []
     width = len(str(len(trace.actions)))
     scene = scene_of(trace.layer)
@@ -45,6 +48,7 @@ def tell(trace: Trace) -> list[str]:
                 lines.extend(shortened(f"  {'':>{width}}  > {each}") for each in told_once(said))
             else:
                 lines.append(f"  then the faults end: {calm_words(moment)}")
+                lines.extend(loop_lines(moment) if with_loop or trace.loop else ())
     lines.append(f"  {trace.invariant} {VERDICTS[trace.verdict]}:")
     lines.extend(f"    {sentence}" for sentence in trace.evidence)
     return lines
@@ -62,6 +66,12 @@ def calm_words(verdict: CalmVerdict[Any]) -> str:
     rounds = counted(verdict.rounds, "fair round")
     said = f"{rounds} ({counted(len(verdict.actions), 'step')})"
     return f"{said}, {these_repeat(verdict)}" if verdict.findings and verdict.cycle else said
+
+
+def loop_lines(verdict: CalmVerdict[Any]) -> list[str]:
+    """The steps that repeat for ever, if any do."""
+    loop = verdict.actions[(0, *verdict.round_ends)[-verdict.cycle - 1] :]
+    return [f"    again and again: {each}" for each in told_once(a.sentence() for a in loop)]
 
 
 def these_repeat(verdict: CalmVerdict[Any]) -> str:

@@ -21,7 +21,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.digest import digester
 from wavetank.model.world import Action, Layer, Observation, Transition
-from wavetank.runs.calm import CalmVerdict, calm_down
+from wavetank.runs.calm import CalmVerdict
 from wavetank.runs.failure import (
     BROKEN_OFF,
     HANGS_AFTER,
@@ -32,6 +32,7 @@ from wavetank.runs.failure import (
     watched,
     went_on,
 )
+from wavetank.runs.loops import go_round
 from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run, after_all_of, first_readings
 from wavetank.runs.shrink import shrink
@@ -115,7 +116,7 @@ def replay_clean(trace: Trace) -> Replay | None:
         if refusal(layer, run.world, action) is None and run.step(action):
             break
     if not run.findings and _is_liveness(trace, layer):
-        run.settle()
+        run.settle(trace.loop)
     if run.findings:
         said = "; ".join(run.findings[0].evidence)
         return Replay("other", len(run.actions), f"the clean model breaks it too: {said}")
@@ -158,7 +159,7 @@ def _replay(trace: Trace, *, only: bool) -> Replay:
         if run.findings:
             break
     if not run.findings and _is_liveness(trace, layer):
-        run.settle()
+        run.settle(trace.loop)
     return _judged(trace, run.findings, len(run.actions), drifted)
 
 
@@ -216,7 +217,7 @@ def story(trace: Trace) -> Iterator[Moment | CalmVerdict[Any]]:
         if findings:
             return
     if _is_liveness(trace, layer):
-        yield calm_down(checker, readings, world)
+        yield go_round(checker, readings, world, trace.loop)
 
 
 def rebase(trace: Trace) -> Trace | None:
@@ -240,7 +241,9 @@ def rebase(trace: Trace) -> Trace | None:
                 if run.findings or (possible and run.step(action)):
                     break
             if not run.findings and _is_liveness(trace, layer):
-                run.settle()
+                run.settle(trace.loop)
+            if run.findings and trace.loop:
+                return attrs.evolve(trace_of(run, defect, trace.driver, None), loop=trace.loop)
             if run.findings:
                 return trace_of(
                     shrink(run).run,

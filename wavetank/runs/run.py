@@ -17,7 +17,7 @@ from wavetank.invariants.invariant import Invariant
 from wavetank.model.digest import digester
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action, Layer, NotEnabled, Row, Rule, Transition
-from wavetank.runs.calm import CalmVerdict, calm_down
+from wavetank.runs.calm import CalmVerdict
 from wavetank.runs.failure import (
     BROKEN_OFF,
     InvariantThrows,
@@ -28,6 +28,7 @@ from wavetank.runs.failure import (
     stepping,
     went_on,
 )
+from wavetank.runs.loops import go_round
 
 W = TypeVar("W")
 
@@ -183,13 +184,13 @@ class Run(Generic[W]):
                 break
         return self.findings
 
-    def settle(self) -> tuple[Finding, ...]:
+    def settle(self, loop: tuple[Action, ...] = ()) -> tuple[Finding, ...]:
         """End the faults, run the fair schedule, and ask what must come true eventually.
 
         Where another kind of invariant breaks on the way, the fair steps up to there become part
-        of the run: it is a counterexample like any other.
+        of the run: it is a counterexample like any other. ``loop``: a fair one that is tried first.
         """
-        calm = calm_down(self.checker, self.readings, self.world)
+        calm = go_round(self.checker, self.readings, self.world, loop)
         self.findings = calm.findings
         if calm.verdict == "violated":
             self.actions.extend(calm.actions)

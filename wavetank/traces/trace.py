@@ -30,6 +30,7 @@ class Trace:
     ``digests``: stable digests of the world: at the start, then after each action.
     ``made_by``: versions of what made it, by name. ``driver`` and ``seed``: how it was found.
     ``manifests``: paths of the manifests that the configuration came from, if any.
+    ``loop``: of a livelock in another fair order than the layer's rounds, the steps that repeat.
     """
 
     layer: str
@@ -45,3 +46,4 @@ class Trace:
     made_by: dict[str, str] = field(factory=dict, eq=False)
     manifests: tuple[str, ...] = ()
     version: int = TRACE_VERSION
+    loop: tuple[Action, ...] = ()

@@ -43,6 +43,7 @@ FIELDS = {
     "verdict": str,
     "evidence": list,
     "actions": list,
+    "loop": list,
     "digests": list,
     "driver": str,
     "seed": (int, type(None)),
@@ -67,7 +68,9 @@ class NeedsExtensions(BadInput):
 def dump_trace(trace: Trace) -> str:
     """The trace as the text of its file."""
     layer = layer_named(trace.layer)
-    actions = [{"do": layer.name_of(a), **plain(a)} for a in trace.actions]
+    actions, loop = (
+        [{"do": layer.name_of(a), **plain(a)} for a in each] for each in (trace.actions, trace.loop)
+    )
     parts = {
         "format": FORMAT,
         "version": trace.version,
@@ -78,6 +81,7 @@ def dump_trace(trace: Trace) -> str:
         "verdict": trace.verdict,
         "evidence": list(trace.evidence),
         "actions": actions,
+        **({"loop": loop} if loop else {}),
         "digests": list(trace.digests),
         "driver": trace.driver,
         "seed": trace.seed,
@@ -86,7 +90,7 @@ def dump_trace(trace: Trace) -> str:
     }
     lines = []
     for name, value in parts.items():
-        if name in ("actions", "evidence") and value:
+        if name in ("actions", "loop", "evidence") and value:
             inside = ",\n".join("    " + json.dumps(item) for item in value)
             lines.append(f"  {json.dumps(name)}: [\n{inside}\n  ]")
         else:
@@ -109,6 +113,7 @@ def load_trace(text: str, where: str) -> Trace:
         raise BadInput(f"{where}: not a trace: {error}") from None
     if not isinstance(parts, dict) or parts.get("format") != FORMAT:
         raise BadInput(f'{where}: not a trace: expected an object with "format": "{FORMAT}"')
+    parts.setdefault("loop", [])
     _check_fields(parts, where)
     missing = missing_extensions(needed_extensions(parts["made_by"]))
     if missing:
@@ -153,21 +158,7 @@ def _load(parts: dict[str, Any], layer: Layer[Any], where: str) -> Trace:
                 f"{where}: $.defect: {defect.id} is a defect of {defect.layer}, which the "
                 f"{layer.name} world has no part of"
             )
-    kinds = {rule.name: rule.action for rule in layer.rules}
-    actions = []
-    for position, item in enumerate(parts["actions"]):
-        path = f"$.actions[{position}]"
-        if not isinstance(item, dict) or not isinstance(item.get("do"), str):
-            raise BadInput(f'{where}: {path}: expected an object like {{"do": "deliver", ...}}')
-        kind = kinds.get(item["do"])
-        if kind is None:
-            raise BadInput(
-                f"{where}: {path}.do: the {layer.name} layer has no action "
-                f"{item['do']!r}{nearest(item['do'], kinds)}"
-            )
-        values = {name: value for name, value in item.items() if name != "do"}
-        _check_named(kind, values, where, path)
-        actions.append(build(kind, values, where, path))
+    actions, loop = (_actions(parts, name, layer, where) for name in ("actions", "loop"))
     config = build(layer.config, parts["config"], where, "$.config")
     check_config(layer, config, where)
     try:
@@ -177,7 +168,8 @@ def _load(parts: dict[str, Any], layer: Layer[Any], where: str) -> Trace:
     return Trace(
         layer=parts["layer"],
         config=config,
-        actions=tuple(actions),
+        actions=actions,
+        loop=loop,
         invariant=parts["invariant"],
         evidence=tuple(parts["evidence"]),
         defect=parts["defect"],
@@ -189,6 +181,26 @@ def _load(parts: dict[str, Any], layer: Layer[Any], where: str) -> Trace:
         manifests=tuple(parts["manifests"]),
         version=parts["version"],
     )
+
+
+def _actions(parts: dict[str, Any], name: str, layer: Layer[Any], where: str) -> tuple[Any, ...]:
+    """The actions in the field of this name."""
+    kinds = {rule.name: rule.action for rule in layer.rules}
+    actions = []
+    for position, item in enumerate(parts[name]):
+        path = f"$.{name}[{position}]"
+        if not isinstance(item, dict) or not isinstance(item.get("do"), str):
+            raise BadInput(f'{where}: {path}: expected an object like {{"do": "deliver", ...}}')
+        kind = kinds.get(item["do"])
+        if kind is None:
+            raise BadInput(
+                f"{where}: {path}.do: the {layer.name} layer has no action "
+                f"{item['do']!r}{nearest(item['do'], kinds)}"
+            )
+        values = {key: value for key, value in item.items() if key != "do"}
+        _check_named(kind, values, where, path)
+        actions.append(build(kind, values, where, path))
+    return tuple(actions)
 
 
 PLACES = ("position", "number")

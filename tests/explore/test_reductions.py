@@ -1,0 +1,142 @@
+"""Reductions leave no world out, and notice by themselves when they do not apply."""
+
+from collections.abc import Generator, Iterator
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from tests.explore.questions import asking, asking_all, invariant
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.explore.explore import explore
+from wavetank.explore.plain import Plain
+from wavetank.explore.raft.bundles import Bundles
+from wavetank.explore.raft.tables import Tables
+from wavetank.explore.search import Limits
+from wavetank.explore.space import Space
+from wavetank.explore.symmetry import Renamings
+from wavetank.invariants.invariant import Kind
+from wavetank.invariants.raft.majorities import Members, members_of, nodes_of
+from wavetank.model.raft.election import grants_vote
+from wavetank.model.raft.group.observed import Applied
+
+
+def places_of(space: Space, depth: int = 99) -> set[Any]:
+    places = level = {space.first()}
+    for _ in range(depth):
+        level = {then for after in space.after(list(level)) for then in after} - places
+        places = places | level
+    return places
+
+
+COUNTS = {
+    "raft members=2": (0, 0, 0, 0),
+    "raft members=2 proposals=0 crash=1": (0, 0, 0, 1),
+}
+"""Worlds, orbits; and both again with confluence."""
+
+
+@pytest.mark.parametrize("line", COUNTS)
+def test_the_counts_are_pinned(line: str) -> None:
+    ways: Any = [(how, on) for on in (False, True) for how in ("tables", "symmetry")]
+    found = [explore(asking(line), how=how, confluence=on).searched.distinct for how, on in ways]
+    assert tuple(found) == COUNTS[line]
+
+
+ORBITS = {
+    "raft": ("members", 5),
+    "etcd clients=2 members=2 requests=0 watches=1": ("members clients", 2),
+    "kube nodes=2 replicas=0": ("nodes", 9),
+    "kube pods=2": ("pods", 2),
+}
+
+
+@pytest.mark.parametrize("line", ORBITS)
+def test_as_many_orbits_as_when_every_whole_world_is_renamed(line: str) -> None:
+    (names, depth), question = ORBITS[line], asking_all(line)
+    layer, worlds = question.layer, places_of(Plain(question), depth)
+    naive = Plain(question, Renamings(question, layer.start(question.config), layer.symmetries))
+    orbits = {frozenset(naive.twins(each)) for each in worlds}
+    explored = explore(question, how="symmetry", limits=Limits(depth))
+    assert explored.method.symmetry == names.split()
+    assert explored.searched.distinct == len(orbits) < len(worlds)
+
+
+@pytest.mark.parametrize(
+    "words", ["members=2", "members=1 crash=1 terms=2", "members=1 async_storage_writes=true"]
+)
+def test_bundles_stand_for_just_the_worlds_that_there_are(words: str) -> None:
+    question = asking_all(f"raft {words}")
+    every, reduced = Tables(question), Tables(question, confluence=True)
+    worlds, bundled = places_of(every), places_of(reduced)
+    assert {every.number(each) for place in bundled for each in reduced.worlds(place)} == worlds
+    assert len(bundled) < len(worlds)
+
+
+def test_a_world_that_is_passed_over_is_asked_too() -> None:
+    def the_leader_applies_first(members: Members) -> Iterator[str]:
+        applied = {node.id == node.leader: node.applied for node in nodes_of(members)}
+        if applied == {True: 0, False: 1}:
+            yield "its follower is ahead"
+
+    question = asking("raft members=2", invariant(the_leader_applies_first, reads=members_of))
+    explored = explore(question, confluence=True)
+    assert explored.method.confluence
+    assert explored.trace is not None
+
+
+def test_a_monitor_to_which_the_order_matters_ends_confluence() -> None:
+    def who_applied_last(last: int, seen: Applied) -> Generator[str, None, int]:
+        yield from ()
+        return seen.member
+
+    monitor = invariant(who_applied_last, Kind.HISTORY, sees=(Applied,))
+    explored = explore(asking("raft members=2 proposals=0", monitor), confluence=True)
+    assert "who_applied_last can tell" in explored.method.given_up[0]
+    assert explored.searched.is_complete
+
+
+def test_confluence_that_is_broken_on_purpose_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
+    def takes_syncs_for_silent(bundles: Bundles, move: Any, untold: Any, rest: int) -> Any:
+        return (move.value, ()) if bundles.silent and move.label.action.kind() == "sync" else None
+
+    monkeypatch.setattr(Bundles, "_after_silent", takes_syncs_for_silent)
+    explored = explore(asking("raft members=2"), confluence=True)
+    assert not explored.method.confluence
+    assert explored.searched.distinct == COUNTS["raft members=2"][0]
+
+
+def test_a_member_that_is_special_ends_symmetry() -> None:
+    def never_for_two(node: Any, message: Any) -> bool:
+        return message.source != 2 and grants_vote(node, message)
+
+    replaced = (Replacement(grants_vote.__module__, "grants_vote", never_for_two),)
+    defect = Defect(
+        id="X1", name="", title="", source="", layer="raft", breaks=(), replaces=replaced
+    )
+    explored = explore(asking("raft members=2 proposals=0"), defect=defect, how="symmetry")
+    assert "names make a difference when the oldest message" in explored.method.given_up[0]
+
+
+@pytest.mark.parametrize("special", [1, 2])
+def test_an_invariant_of_one_member_is_not_hidden_by_symmetry(special: int) -> None:
+    def it_never_leads(members: Members) -> Iterator[str]:
+        yield from ("it does" for node in nodes_of(members) if node.leader == special)
+
+    question = asking("raft members=2", invariant(it_never_leads, reads=members_of))
+    assert explore(question, how="symmetry").trace is not None
+
+
+def test_a_rule_that_looks_at_everybody_is_searched_by_parts() -> None:
+    def not_beside_another(group: Any, action: Any) -> str | None:
+        return "another has stood" if any(n.term for n in nodes_of(group.members)) else None
+
+    question = asking("raft")
+    rules = tuple(
+        evolve(rule, why_not=not_beside_another) if rule.name == "time_out" else rule
+        for rule in question.layer.rules
+    )
+    question = evolve(question, layer=evolve(question.layer, rules=rules))
+    explored, plain = (explore(question, limits=Limits(4), how=how) for how in ("tables", "plain"))
+    assert "time_out looks at several members" in explored.method.given_up[0]
+    assert explored.searched.distinct == plain.searched.distinct

@@ -1,0 +1,125 @@
+"""Orders, processes, disks and interrupts change nothing of what a search finds."""
+
+import multiprocessing
+import os
+import signal
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from attrs import evolve, frozen
+
+from tests.explore.questions import invariant
+from wavetank.bad_input import BadInput
+from wavetank.explore.explore import explore
+from wavetank.explore.search import Limits, Means, Searched, shifts
+from wavetank.explore.space import Question
+from wavetank.model.world import Action, Component, Layer, Rule, Transition
+
+Dials = tuple[int, ...]
+
+
+@frozen
+class Config:
+    """Three dials of nine figures."""
+
+
+@frozen
+class Turn(Action):
+    dial: int
+    by: int
+
+
+def turn(dials: Dials, action: Turn) -> Transition[Dials]:
+    at = action.dial
+    return Transition((*dials[:at], (dials[at] + action.by) % 9, *dials[at + 1 :]))
+
+
+TURN = Rule(Turn, turn, lambda dials: (range(3), (-1, 1)))
+PARTS = (Component("lock", lambda dials: dials),)
+LOCK = Layer("lock", Config, lambda _: (0, 0, 0), (TURN,), PARTS, lambda _: (), parts=("*",))
+QUESTION = Question(LOCK, Config(), ())
+ALL = (9**3, 6 * 9**3)
+
+
+def counts(**way: Any) -> tuple[int, int]:
+    searched = explore(QUESTION, **way).searched
+    return searched.distinct, searched.generated
+
+
+def it_stays_shut(dials: Dials) -> Iterator[str]:
+    if dials == (4, 6, 3):
+        yield "it opens"
+
+
+OPENS = evolve(QUESTION, invariants=(invariant(it_stays_shut, of="lock"),))
+
+
+@pytest.mark.parametrize("depth_first", [False, True])
+@pytest.mark.parametrize("workers", [1, 3])
+def test_each_world_is_expanded_once(depth_first: bool, workers: int, tmp_path: Path) -> None:
+    assert counts(means=Means(depth_first, workers, spill=tmp_path)) == ALL
+    assert not list(tmp_path.iterdir())
+
+
+def test_whole_worlds_are_as_many_as_their_fingerprints() -> None:
+    assert counts(exact=True) == ALL
+
+
+def test_depth_first_misses_nothing_within_its_depth() -> None:
+    assert counts(limits=Limits(6), means=Means(depth_first=True))[0] == counts(limits=Limits(6))[0]
+
+
+def test_a_shortest_way_outlives_a_checkpoint_and_other_workers(tmp_path: Path) -> None:
+    assert not explore(OPENS, limits=Limits(places=300), means=Means(checkpoint=tmp_path)).trace
+    explored = explore(OPENS, means=Means(workers=2, checkpoint=tmp_path))
+    assert explored.searched.resumed >= 300
+    assert explored.trace is not None
+    assert len(explored.trace.actions) == 4 + 3 + 3
+
+
+@pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
+def test_a_search_that_is_ended_goes_on(ending: int, tmp_path: Path) -> None:
+    def end(now: Searched) -> None:
+        shifts.SAVE_SECONDS = 0 if 100 < now.distinct < 300 else 99
+        if now.distinct > 400:
+            os.kill(os.getpid(), ending)
+
+    def begin() -> None:
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        counts(means=Means(checkpoint=tmp_path), on_progress=end)
+
+    process = multiprocessing.get_context("fork").Process(target=begin)
+    process.start()
+    process.join()
+    searched = explore(QUESTION, means=Means(checkpoint=tmp_path)).searched
+    assert (400 if ending == signal.SIGINT else 100) < searched.resumed < searched.distinct
+    assert (searched.distinct, searched.generated) == ALL
+
+
+def test_a_search_that_loses_a_worker_is_not_complete() -> None:
+    others = set(multiprocessing.active_children())
+
+    def kill(now: Searched) -> None:
+        for worker in set(multiprocessing.active_children()) - others:
+            worker.kill()
+
+    assert explore(QUESTION, means=Means(workers=2), on_progress=kill).searched.stopped == "worker"
+
+
+def test_a_checkpoint_of_something_else_or_a_damaged_one_is_refused(tmp_path: Path) -> None:
+    means = Means(checkpoint=tmp_path)
+    counts(limits=Limits(2), means=means)
+    with pytest.raises(BadInput, match="of a search with other invariants"):
+        explore(OPENS, means=means)
+    (tmp_path / "trail-0").write_bytes(b"")
+    with pytest.raises(BadInput, match="trail-0 is damaged"):
+        counts(means=means)
+
+
+def test_what_a_rule_says_it_touches_is_not_believed() -> None:
+    layer = evolve(LOCK, rules=(evolve(TURN, touches=lambda action: ("0", "1")),))
+    searched = explore(evolve(QUESTION, layer=layer)).searched
+    assert (searched.distinct, searched.generated) == ALL
+    assert searched.remarks == ["turn also touches 2, and was taken with it"]

@@ -1,0 +1,122 @@
+"""64 bits by which a value is known again, in every process and run; and numbers for values.
+
+``hash()`` differs between runs, and takes -1 for -2. The digests of traces leave defaults out so as
+to outlive changes of the model, and write a whole world each time. Here each object is written
+once, and stands in what holds it by its own hash (a Merkle tree).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Mapping
+from dataclasses import fields, is_dataclass
+from enum import Enum
+from functools import cache
+from hashlib import blake2b
+from types import FunctionType, NoneType
+from typing import Any, Generic, TypeVar
+
+import attrs
+
+from wavetank.bad_input import BadInput
+from wavetank.explore.space import DoesNotApply
+from wavetank.model.frozen_list import FrozenList
+
+K = TypeVar("K", bound=Hashable)
+V = TypeVar("V")
+
+ALL_BITS = (1 << 64) - 1
+_AS_THEY_ARE = frozenset((int, str, bool, float, bytes, NoneType))
+_KEPT_MOST = 100_000
+
+
+def collision_bound(places: int, renamings: int = 1) -> float:
+    """The chance, at most, that two of so many places have one fingerprint."""
+    return renamings * places**2 / 2.0**65
+
+
+class Fingerprinter:
+    """Makes fingerprints of values that share most of their parts."""
+
+    def __init__(self) -> None:
+        self._kept: dict[int, tuple[Any, str]] = {}
+
+    def __call__(self, *values: Any) -> int:
+        """That of the values together. Raises ``BadInput`` for what is no frozen value."""
+        if len(self._kept) > _KEPT_MOST:
+            self._kept.clear()
+        return int(self._hashed(values)[:16], 16)
+
+    def _hashed(self, value: Any) -> str:
+        known = self._kept.get(id(value))
+        if known is not None:
+            return known[1]
+        kind = value.__class__
+        parts = [
+            repr(part) if part.__class__ in _AS_THEY_ARE else self._hashed(part)
+            for part in _parts_of(kind)(value)
+        ]
+        if kind is frozenset:
+            parts.sort()
+        text = f"{kind.__module__}.{kind.__qualname__}({','.join(parts)}"
+        found = blake2b(text.encode(), digest_size=16).hexdigest()
+        self._kept[id(value)] = value, found
+        return found
+
+
+@cache
+def _parts_of(kind: Any) -> Callable[[Any], Any]:
+    if issubclass(kind, Enum):
+        return lambda value: (value.name,)
+    if issubclass(kind, tuple | frozenset | FrozenList):
+        return iter
+    if issubclass(kind, Mapping):
+        return lambda value: (*value, *value.values())
+    if issubclass(kind, type | FunctionType):
+        return lambda value: (value.__module__, value.__qualname__)
+    if issubclass(kind, int | str):
+        return lambda value: (repr(value),)
+    if attrs.has(kind):
+        names = [each.name for each in attrs.fields(kind) if each.eq]
+    elif is_dataclass(kind):
+        names = [each.name for each in fields(kind) if each.compare]
+    else:
+        raise BadInput(
+            f"a {kind.__qualname__} is part of a world or of a monitor's state; expected values "
+            "that cannot change: numbers, texts, tuples, frozensets, FrozenMaps, frozen classes"
+        )
+    return lambda value: [getattr(value, name) for name in names]
+
+
+class Numbers(Generic[K]):
+    """Gives each value a number below ``2 ** bits``, from 0 on, in the order they come up."""
+
+    def __init__(self, bits: int = 32) -> None:
+        self.values: list[K] = []
+        self._of: dict[K, int] = {}
+        self._of_object: dict[int, int] = {}
+        self._most = 1 << bits
+
+    def __call__(self, value: K) -> int:
+        """The number of ``value``."""
+        number = self._of_object.get(id(value))
+        if number is None:
+            number = self._of.setdefault(value, len(self.values))
+            if number == len(self.values):
+                if number >= self._most:
+                    raise DoesNotApply("tables", f"a part has more than {self._most:,} values")
+                self.values.append(value)
+                self._of_object[id(value)] = number
+        return number
+
+
+class Table(dict[K, V]):
+    """The values of a function, each made when it is first looked up."""
+
+    __slots__ = ("_make",)
+
+    def __init__(self, make: Callable[[K], V]) -> None:
+        self._make = make
+
+    def __missing__(self, key: K) -> V:
+        made = self[key] = self._make(key)
+        return made

@@ -1,0 +1,174 @@
+"""What must come true eventually, asked of every world of a search: lassos.
+
+Two questions. From every world the faults end and the layer's fair rounds run, clocks and all,
+until all is reached or they repeat. And no *other* fair order of the same actions may go round
+within the bounds while something is missing: there is such a loop just when a strongly connected
+component of those steps is fair as a whole (Lichtenstein and Pnueli, 1985).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+from wavetank.explore.fingerprints import Fingerprinter
+from wavetank.explore.plain import Place, Plain
+from wavetank.explore.space import ASKED, Broken, Question
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind
+from wavetank.model.world import Action
+from wavetank.runs.calm import calm_down
+from wavetank.runs.loops import owed
+
+Way = tuple[Action, ...]
+
+
+class Node(NamedTuple):
+    """A world in the graph of fair steps.
+
+    ``owed``: by the action that is, the step that is made for it and where that leads; None beyond
+    the bounds. ``is_missing``: whether something is not reached. ``values``: what is.
+    """
+
+    owed: dict[Action, tuple[Action, int | None]]
+    is_missing: bool
+    values: Hashable
+
+
+class Lively(Plain):
+    """World by world, for no reduction here keeps loops; the graph is kept for :meth:`lasso`."""
+
+    name = "world by world, with fair rounds from each"
+
+    def __init__(self, question: Question) -> None:
+        super().__init__(question)
+        eventually = question.of_kind(Kind.EVENTUALLY)
+        self.checker = Checker.of(question.layer, (*question.of_kind(*ASKED), *eventually))
+        self._patient: Checker[Any] = Checker.of(question.layer, eventually)
+        self._ghosts = sorted({ghost.name for inv in eventually for ghost in inv.ghosts})
+        self._fingerprint_of = Fingerprinter()
+        self._settle: set[Hashable] = set()
+        self._graph: dict[int, Node] = {}
+        self._came: dict[int, tuple[int, Action] | None] = {}
+
+    def _name(self, place: Place) -> int:
+        """Monitors are no part of it: they may count on while the world goes round."""
+        return self._fingerprint_of(place.world, *(place.ghosts[name] for name in self._ghosts))
+
+    def steps(self, place: Place) -> Iterator[tuple[Action, Place]]:
+        """Every enabled small step, noted in the graph."""
+        name, leads = self._name(place), {}
+        self._came.setdefault(name, None)
+        for action, then in super().steps(place):
+            leads[action] = self._name(then)
+            self._came.setdefault(leads[action], (name, action))
+            yield action, then
+        reached = self._patient.reached(place.world, place.readings)
+        due = owed(self.question.layer, place.world).items()
+        self._graph[name] = Node(
+            {action: (small, leads.get(small)) for action, small in due},
+            any(each.missing for each in reached),
+            tuple(each.value for each in reached),
+        )
+
+    def ask(self, places: Sequence[Place]) -> None:
+        """Run the fair rounds from each; once for all that have one shape after the first round."""
+        for place in places:
+            first, then = self._round(place)
+            ghosts = (then.ghosts[name] for name in self._ghosts)
+            shape = (self.question.layer.shape(then.world), *ghosts)
+            if shape not in self._settle:
+                for way, there in (((), place), (first, then)):
+                    if calm_down(self._patient, there.readings, there.world).findings:
+                        raise Broken(*way)
+                self._settle.add(shape)
+
+    def _round(self, place: Place) -> tuple[Way, Place]:
+        layer, world, readings, done = self.question.layer, place.world, place.readings, []
+        for action in layer.calm(world):
+            if layer.why_not(world, action) is None:
+                done.append(action)
+                try:
+                    for small, moved in layer.transitions(world, action, is_enabled=True):
+                        readings, _ = self._patient.read(readings, world, small, moved)
+                        world = moved.world
+                except Exception:  # the run that is made of it tells what a step throws
+                    raise Broken(*done) from None
+        return tuple(done), Place(world, readings.monitors, readings.ghosts)
+
+    def lasso(self) -> tuple[Way, Way] | None:
+        """The way to a nearest fair loop in which something is missing or moves, and the loop."""
+        graph = self._graph
+        order = {name: at for at, name in enumerate(self._came)}
+        found = [sorted(each, key=order.__getitem__) for each in _components(graph)]
+        for names in sorted(found, key=lambda each: order[each[0]]):
+            loop = _fair_loop({name: graph[name] for name in names})
+            if loop:
+                way, came = [], self._came[names[0]]
+                while came is not None:
+                    way.append(came[1])
+                    came = self._came[came[0]]
+                return tuple(reversed(way)), loop
+        return None
+
+
+def _fair_loop(component: dict[int, Node]) -> Way:
+    """A loop from its first node that wrongs no action and in which not all stays reached; or ()."""
+    first, start = next(iter(component.items()))
+    loop: list[tuple[int, Action, int]] = []
+
+    def go_on(is_goal: Callable[[int, Action, int], bool]) -> bool:
+        ways = {loop[-1][2] if loop else first: loop[:0]}
+        for name in (left := list(ways)):
+            for action, (_, then) in component[name].owed.items():
+                if then is not None and then in component:
+                    way = [*ways[name], (name, action, then)]
+                    if is_goal(*way[-1]):
+                        loop.extend(way)
+                        return True
+                    if then not in ways:
+                        ways[then] = way
+                        left.append(then)
+        return False
+
+    def is_unsettled(_name: int, _action: Action, then: int) -> bool:
+        return component[then].is_missing or component[then].values != start.values
+
+    if not go_on(is_unsettled):
+        return ()
+    for due in start.owed:
+
+        def is_fair(_name: int, action: Action, then: int, due: Action = due) -> bool:
+            return action == due or due not in component[then].owed
+
+        if not any(is_fair(*step) for step in loop) and not go_on(is_fair):
+            return ()
+    if loop[-1][2] != first:
+        go_on(lambda _name, _action, then: then == first)
+    return tuple(component[name].owed[action][0] for name, action, _ in loop)
+
+
+def _components(graph: dict[int, Node]) -> Iterator[list[int]]:
+    """The strongly connected components (Gabow, 2000), without recursion."""
+    at: dict[int, int | None] = {}
+    path: list[int] = []
+    bounds: list[int] = []
+    left = [(name, False) for name in graph]
+    while left:
+        name, is_done = left.pop()
+        if is_done:
+            if bounds[-1] == at[name]:
+                component = path[bounds[-1] :]
+                del path[bounds.pop() :]
+                at.update(dict.fromkeys(component))
+                yield component
+        elif name not in at:
+            at[name] = len(path)
+            bounds.append(len(path))
+            path.append(name)
+            left.append((name, True))
+            leads = (then for _, then in graph[name].owed.values() if then is not None)
+            left.extend((then, False) for then in leads if then in graph)
+        elif (earlier := at[name]) is not None:
+            while bounds[-1] > earlier:
+                bounds.pop()

@@ -1,0 +1,204 @@
+"""The invariants of a group, each asked once for every combination that it can tell apart.
+
+Each is shown outlines of its own. Of bundles it is asked about every combination of their values:
+so also about all worlds that confluence passes over.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from functools import partial
+from itertools import product, starmap
+from typing import Any, TypeVar
+
+from wavetank.explore.fingerprints import Numbers, Table
+from wavetank.explore.outlines import Outlines, ReadsMore
+from wavetank.explore.raft.moves import Open, ask_step
+from wavetank.explore.raft.places import FIELD, REST, Places, mask_of
+from wavetank.explore.space import Broken, DoesNotApply
+from wavetank.explore.stand_ins import LooksFurther, stand_in
+from wavetank.invariants.invariant import Invariant
+from wavetank.invariants.raft.majorities import members_of
+from wavetank.model.evolve import evolve
+from wavetank.model.raft.group.disk import Disk
+from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.group.member import Member, Memory
+from wavetank.model.raft.message import Message
+from wavetank.model.raft.node import Node, Stable, Unstable
+
+T = TypeVar("T")
+
+OPENED = frozenset((Member, Memory, Node, Disk, Stable, Unstable, Message))
+
+KEPT_MOST = 400_000
+"""Entries of a table that grows with the worlds rather than their parts; then it is emptied."""
+
+
+class Reader:
+    """The outlines that one invariant or rule is shown, and what it was asked.
+
+    ``of_bundle`` and ``of_queue``: the number, in ``rows``, of the numbers of their outlines.
+    """
+
+    def __init__(self, places: Places) -> None:
+        self.members, self.messages = Outlines(OPENED), Outlines(OPENED)
+        self.rows = rows = Numbers[tuple[int, ...]]()
+        self.of_value = of = Table[int, int](lambda at: self.members(places.values.values[at]))
+        self.of_bundle = Table[int, int](
+            lambda at: rows(tuple(sorted({of[value] for value, _ in places.bundle.values[at]})))
+        )
+        self.of_queue = Table[int, int](
+            lambda at: rows(tuple(map(self.messages, places.queue.values[at])))
+        )
+        self.held: set[Hashable] = set()
+
+    def learning(self, ask: Callable[..., T], *about: Any) -> T:
+        """Ask until the outlines have all that is read."""
+        while True:
+            try:
+                return ask(*about)
+            except ReadsMore:
+                for table in (self.of_value, self.of_bundle, self.of_queue):
+                    table.clear()
+
+
+class Questions:
+    """What is asked of places. ``asked``: how often an invariant was. Raises :class:`Broken`."""
+
+    def __init__(self, places: Places, invariants: Sequence[Invariant]) -> None:
+        self.places = places
+        self.asked = 0
+        self.readers = Table[Invariant, Reader](lambda inv: Reader(places))
+        self._each = [inv for inv in invariants if inv.each is members_of]
+        self._together = [inv for inv in invariants if inv.reads is members_of]
+        self._whole = [inv for inv in invariants if members_of not in (inv.each, inv.reads)]
+        self._of_members = mask_of(places.members.values())
+        self._of_others = mask_of((REST, *places.links.values()))
+        self._alone = Table(self._ask_alone)
+        self._views = Table(self._views_of)
+        self._members_held: set[int] = set()
+        self._others_held: set[int] = set()
+        self._views_held: set[tuple[int, ...]] = set()
+        self._needs_members = Table(self._ask_without_members)
+
+    def ask(self, places: Sequence[int]) -> list[int]:
+        """Ask all invariants of worlds; the places of which that was not only looked up."""
+        news = []
+        mask, views, held = self._of_members, self._views, self._views_held
+        fields = self.places.members.items()
+        by_members = {place & mask: place for place in places}
+        for members in set(by_members) - self._members_held:
+            asked = self.asked
+            shown = [views[member, members >> at & FIELD] for member, at in fields]
+            if not held.issuperset(zip(*shown, strict=True)):
+                self._ask_together(members, list(zip(*shown, strict=True)))
+            self._members_held.add(members)
+            if asked != self.asked:
+                news.append(by_members[members])
+        mask, others = self._of_others, self._others_held
+        for place in places if self._whole else ():
+            if place & mask not in others:
+                asked = self.asked
+                needs = [self.readers[i].learning(self._ask_whole, i, place) for i in self._whole]
+                if not any(needs):
+                    others.add(place & mask)
+                if asked != self.asked:
+                    news.append(place)
+        for kept in (self._members_held, others):
+            if len(kept) > KEPT_MOST:
+                kept.clear()
+        return news
+
+    def _say(self, check: Callable[..., Iterable[str]], *shown: Any) -> None:
+        self.asked += 1
+        try:
+            holds = not any(check(*shown))
+        except Exception:  # the run that is made of it tells what it throws
+            holds = False
+        if not holds:
+            raise Broken
+
+    def _ask_alone(self, about: tuple[Any, int]) -> None:
+        for inv in self._each:
+            self._say(inv.check, about[0], self.places.values.values[about[1]])
+
+    def _views_of(self, about: tuple[Any, int]) -> list[int]:
+        """What each invariant of several members sees of a bundle, in numbers of its own."""
+        member, bundle = about
+        for value, _ in self.places.bundle.values[bundle]:
+            self._alone[member, value]
+        return [self._view(at, bundle) for at in range(len(self._together))]
+
+    def _view(self, at: int, bundle: int) -> int:
+        return self.readers[self._together[at]].of_bundle[bundle] * len(self._together) + at
+
+    def _ask_together(self, place: int, views: list[tuple[int, ...]]) -> None:
+        bundles = self.places.bundles(place)
+        for at, (inv, view) in enumerate(zip(self._together, views, strict=True)):
+            if view not in self._views_held:
+                reader = self.readers[inv]
+                reader.learning(self._ask_each, reader, bundles, (), partial(self._of_all, inv))
+                now = tuple([self._view(at, bundle) for bundle in bundles])
+                self._views_held.add(now)
+                if now != view:
+                    self._views.clear()
+
+    def _of_all(self, inv: Invariant, members: list[Member]) -> Any:
+        return inv.check(self.places.by_id(members))
+
+    def _ask_each(
+        self, reader: Reader, bundles: list[int], about: Hashable, check: Callable[[Any], Any]
+    ) -> None:
+        """Ask about each combination of the bundles' outlines, unless it was with this ``about``."""
+        rows = [reader.of_bundle[bundle] for bundle in bundles]
+        for chosen in product(*[reader.rows.values[row] for row in rows]):
+            if (about, *chosen) not in reader.held:
+                self._say(check, [reader.members.values[each] for each in chosen])
+                reader.held.add((about, *chosen))
+
+    def _ask_whole(self, inv: Invariant, place: int) -> bool:
+        """Ask one that reads more than members; whether it has looked at them."""
+        reader = self.readers[inv]
+        of_queue, fields = reader.of_queue, self.places.links.values()
+        about = (inv, place & FIELD, *[of_queue[place >> at & FIELD] for at in fields])
+        if not self._needs_members[about]:
+            return False
+        self._ask_each(reader, self.places.bundles(place), about, partial(self._of_group, about))
+        return True
+
+    def _ask_without_members(self, about: tuple[Any, ...]) -> bool:
+        try:
+            self._say(self._of_group, about, [stand_in(each) for each in self.places.members])
+        except LooksFurther:
+            return True
+        return False
+
+    def _of_group(self, about: tuple[Any, ...], members: list[Member]) -> Any:
+        inv, rest, *rows = about
+        reader = self.readers[inv]
+        queues = [tuple([reader.messages.values[m] for m in reader.rows.values[at]]) for at in rows]
+        group = self.places.group(rest, members, queues)
+        if inv.each is not None:
+            return map(any, starmap(inv.check, inv.each(group).items()))
+        return inv.check(group if inv.reads is None else inv.reads(group))
+
+    def ask_open(self, asked: Open, place: int) -> None:
+        """Ask an invariant of a step with the other members of the place."""
+        others = {each: at for each, at in self.places.members.items() if each != asked.member}
+
+        def check(members: list[Member]) -> Iterable[str]:
+            def filled(group: RaftGroup) -> RaftGroup:
+                shown = dict(zip(others, members, strict=True))
+                return evolve(group, members=group.members.update(shown))
+
+            moved = evolve(asked.moved, world=filled(asked.moved.world))
+            return ask_step(asked.invariant, filled(asked.before), asked.action, moved)
+
+        reader, bundles = (
+            self.readers[asked.invariant],
+            [place >> at & FIELD for at in others.values()],
+        )
+        try:
+            reader.learning(self._ask_each, reader, bundles, id(asked), check)
+        except LooksFurther:
+            raise DoesNotApply("tables", f"{asked.invariant.name} reads the links") from None

@@ -1,0 +1,155 @@
+"""What an exhaustive search has covered, and what it has not: in words, and as data."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+from attrs import asdict
+
+from wavetank.counted import counted
+from wavetank.explore.explore import Explored
+from wavetank.explore.search import Means, Searched
+from wavetank.explore.space import Question
+from wavetank.invariants.invariant import Kind
+from wavetank.traces.codec import plain
+
+WHY = {
+    "depth": "the depth was bounded",
+    "places": "the budget is spent",
+    "seconds": "the budget is spent",
+    "interrupted": "interrupted",
+    "worker": "the process of a worker has ended",
+}
+
+
+def figures(now: Searched, kinds: int) -> str:
+    """Where a search stands that has so many kinds of action."""
+    speed = f", {now.distinct / now.seconds:,.0f} a second" if now.seconds > 1 else ""
+    return (
+        f"{counted(now.distinct, 'world')}, {counted(now.generated, 'step')}, {now.depth} deep, "
+        f"{now.waiting:,} waiting, {len(now.taken)} of {counted(kinds, 'kind')} of action{speed}"
+    )
+
+
+def verdict(explored: Explored, means: Means) -> Iterator[str]:
+    """The bounds, the shortcuts, what was shown, the figures."""
+    question, searched, method = explored.question, explored.searched, explored.method
+    yield from _bounds(question)
+    if explored.trace is None and (never := _never_taken(explored)):
+        yield f"never taken: {', '.join(never)}"
+    yield from (*method.given_up, *searched.remarks)
+    checks = searched.checks
+    if method.symmetry:
+        yield (
+            f"symmetry of {' and '.join(method.symmetry)}, {explored.renamings} renamings: checked "
+            f"in this run, in the {counted(checks.get('symmetry', 0), 'world')} with anything new"
+        )
+    if method.confluence:
+        yield (
+            f"confluence of silent steps: checked in this run, of {checks.get('confluence', 0):,} "
+            "pairs of steps; the invariants were asked of the worlds passed over too"
+        )
+    if explored.collision and explored.trace is None:
+        yield f"fingerprints of 64 bits: the chance of a collision is below {explored.collision:.1e}"
+    if searched.resumed:
+        yield f"resumed from {means.checkpoint} with {counted(searched.resumed, 'world')}"
+    yield _shown(explored, means)
+    if searched.stopped and means.checkpoint is not None:
+        yield f"The same command goes on from {means.checkpoint}."
+    yield f"{question.layer.name}: {figures(searched, len(question.rules))} ({explored.how})"
+
+
+def _bounds(question: Question) -> Iterator[str]:
+    yield f"within {' '.join(_words(plain(question.config, terse=True))) or 'its defaults'}"
+    if question.at_most:
+        yield "growing by at most " + ", ".join(f"{b.name}={b.most}" for b in question.at_most)
+    if question.after:
+        yield f"after the {counted(len(question.after), 'step')} that were given"
+    if only := [str(some) for some in question.some if some.only]:
+        yield f"of their kinds only: {'; '.join(only)}"
+    left_out = [*question.without, *(str(some) for some in question.some if not some.only)]
+    if not question.of_kind(Kind.EVENTUALLY):
+        left_out.append("what must come true eventually (--liveness)")
+    if left_out:
+        yield f"left out: {'; '.join(left_out)}"
+
+
+def _words(config: dict[str, Any]) -> Iterator[str]:
+    for name, value in config.items():
+        if isinstance(value, dict) and value:
+            yield from (word if name == "faults" else f"{name}.{word}" for word in _words(value))
+        elif isinstance(value, list):
+            yield f"{name}=[{','.join(map(_called, value))}]"
+        else:
+            yield f"{name}={'none' if value == {} else json.dumps(value)}"
+
+
+def _called(item: Any) -> str:
+    """An API object by its name, and how many replicas it has."""
+    if not isinstance(item, dict) or "metadata" not in item:
+        return json.dumps(item)
+    replicas = item.get("spec", {}).get("replicas")
+    return f"{item['metadata'].get('name')}{f'*{replicas}' if replicas else ''}"
+
+
+def _never_taken(explored: Explored) -> list[str]:
+    return [r.name for r in explored.question.rules if r.name not in explored.searched.taken]
+
+
+def _shown(explored: Explored, means: Means) -> str:
+    searched, trace, count = explored.searched, explored.trace, len(explored.question.invariants)
+    hold = f"{counted(count, 'invariant')} {'holds' if count == 1 else 'hold'}"
+    if trace is not None:
+        if trace.verdict == "not_reached":
+            return "Undecided: it is not reached within its bound, but nothing repeats."
+        if trace.verdict == "livelock":
+            return "A lasso: after these steps the loop can go on for ever, and is fair."
+        if means.depth_first or explored.method.confluence or explored.question.after:
+            return "There may be a shorter way: `wavetank shrink` looks for one."
+        return "No shorter way breaks anything within these bounds."
+    if searched.is_complete:
+        return f"Complete: {hold} in every world that can be come to."
+    if means.depth_first and searched.stopped != "depth":
+        return f"Undecided, {WHY[searched.stopped]}: {hold} in the worlds that were seen."
+    return (
+        f"Undecided, {WHY[searched.stopped]}: {hold} in all worlds at most "
+        f"{counted(searched.depth, 'step')} from the start."
+    )
+
+
+def as_data(explored: Explored) -> dict[str, Any]:
+    """The same for JSON."""
+    question, searched, trace = explored.question, explored.searched, explored.trace
+    return {
+        "world": question.layer.name,
+        "config": plain(question.config, terse=True),
+        "at_most": {bound.name: bound.most for bound in question.at_most},
+        "after": [action.sentence() for action in question.after],
+        "only": [str(some) for some in question.some if some.only],
+        "left_out": [*question.without, *(str(some) for some in question.some if not some.only)],
+        "worlds": searched.distinct,
+        "steps": searched.generated,
+        "depth": searched.depth,
+        "waiting": searched.waiting,
+        "complete": searched.is_complete,
+        "stopped": searched.stopped,
+        "resumed": searched.resumed,
+        "seconds": round(searched.seconds, 3),
+        "how": explored.how,
+        "method": asdict(explored.method),
+        "checks": searched.checks,
+        "remarks": searched.remarks,
+        "collision": explored.collision,
+        "never_taken": _never_taken(explored),
+        "invariants": [inv.name for inv in question.invariants],
+        "counterexample": trace
+        and {
+            "invariant": trace.invariant,
+            "verdict": trace.verdict,
+            "evidence": list(trace.evidence),
+            "story": [action.sentence() for action in trace.actions],
+            "loop": [action.sentence() for action in trace.loop],
+        },
+    }
