@@ -30,8 +30,8 @@ def places_of(space: Space, depth: int = 99) -> set[Any]:
 
 
 COUNTS = {
-    "raft members=2": (0, 0, 0, 0),
-    "raft members=2 proposals=0 crash=1": (0, 0, 0, 1),
+    "raft members=2": (505, 255, 165, 85),
+    "raft members=2 proposals=0 crash=1": (442, 226, 314, 162),
 }
 """Worlds, orbits; and both again with confluence."""
 

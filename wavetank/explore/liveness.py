@@ -113,7 +113,7 @@ class Lively(Plain):
 
 
 def _fair_loop(component: dict[int, Node]) -> Way:
-    """A loop from its first node that wrongs no action and in which not all stays reached; or ()."""
+    """A fair loop from its first node in which not all stays reached; or ()."""
     first, start = next(iter(component.items()))
     loop: list[tuple[int, Action, int]] = []
 

@@ -52,7 +52,7 @@ def verdict(explored: Explored, means: Means) -> Iterator[str]:
             "pairs of steps; the invariants were asked of the worlds passed over too"
         )
     if explored.collision and explored.trace is None:
-        yield f"fingerprints of 64 bits: the chance of a collision is below {explored.collision:.1e}"
+        yield f"64-bit fingerprints: the chance of a collision is below {explored.collision:.1e}"
     if searched.resumed:
         yield f"resumed from {means.checkpoint} with {counted(searched.resumed, 'world')}"
     yield _shown(explored, means)

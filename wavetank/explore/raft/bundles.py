@@ -65,7 +65,7 @@ class Bundles:
         return move.value, (*untold, seen) if seen else untold
 
     def _closed(self, about: tuple[MemberId, Bundle, int]) -> int:
-        """The number of the bundle of a member's values, with all that silent steps make of them."""
+        """The bundle of a member's values, with all that silent steps make of them."""
         member, values, rest = about
         found, left = set(values), list(values) if self.silent else []
         while left:

@@ -41,7 +41,7 @@ class Label(NamedTuple):
 
 
 class Open(NamedTuple):
-    """An ``invariant`` that has to see other members to judge the step ``moved`` of a ``member``."""
+    """An ``invariant`` that needs other members to judge the step ``moved`` of a ``member``."""
 
     invariant: Invariant
     member: MemberId

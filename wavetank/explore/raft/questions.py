@@ -149,7 +149,7 @@ class Questions:
     def _ask_each(
         self, reader: Reader, bundles: list[int], about: Hashable, check: Callable[[Any], Any]
     ) -> None:
-        """Ask about each combination of the bundles' outlines, unless it was with this ``about``."""
+        """Ask about each combination of the bundles' outlines, once for one ``about``."""
         rows = [reader.of_bundle[bundle] for bundle in bundles]
         for chosen in product(*[reader.rows.values[row] for row in rows]):
             if (about, *chosen) not in reader.held:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from itertools import product
+from itertools import islice, product
 from typing import Any
 
 from wavetank.explore.fingerprints import Table
@@ -151,10 +151,11 @@ class Tables(Space):
         return self.places.lanes.least(places, self.places.end)
 
     def look_again(self, place: int) -> None:
-        """Hold the tables against the layer's own rules and all invariants, in a world of a place."""
+        """Hold the tables against the rules and all invariants, in some worlds of a place."""
         after = [then for _, then in self.steps(place)]
         try:
-            truly = [then for _, then in self.plain.steps(next(self.worlds(place)))]
+            worlds = islice(self.worlds(place), 4)
+            truly = [then for each in worlds for _, then in self.plain.steps(each)]
         except Broken:
             self.ask(after)
             raise DoesNotApply("tables", "an invariant breaks in whole worlds only") from None
@@ -233,7 +234,8 @@ class Tables(Space):
         actions = [each for each in self.moves.alone[member, value, rest][1] if each.part == part]
         if not actions:
             return []
-        members, links = {member: self.places.values.values[value]}, {}
+        members = {member: self.places.values.values[value]}
+        links: dict[Any, Any] = {}
         (links if part in self.places.links else members)[part] = shown
         return self.moves.of(actions, self.moves.shown(rest, members, links), member, rest)
 

@@ -47,7 +47,7 @@ class Means:
     """How a search goes about it.
 
     ``depth_first``: else breadth first. ``workers``: processes. ``spill``: a folder for all that is
-    kept of the places seen, None for memory. ``checkpoint``: a folder to save it in and resume from.
+    kept of the places seen, None for memory. ``checkpoint``: a folder to resume it from.
     """
 
     depth_first: bool = False
