@@ -34,6 +34,7 @@ KINDS = [
     "core/v1/Event",
     "discovery/v1/EndpointSlice",
     "storage/v1/StorageClass",
+    "storage/v1/CSINode",
     "apps/v1/ReplicaSet",
     "apps/v1/Deployment",
     "apps/v1/StatefulSet",

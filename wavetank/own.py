@@ -225,6 +225,15 @@ from wavetank.model.raft.group.observed import (
 )
 from wavetank.model.raft.node import Role as Role
 from wavetank.model.renaming import Symmetry as Symmetry
+from wavetank.model.scheduler.config import ProfileConfig as ProfileConfig
+from wavetank.model.scheduler.config import SchedulerConfig as SchedulerConfig
+from wavetank.model.scheduler.plugin import Plugin as Plugin
+from wavetank.model.scheduler.plugin import Wait as Wait
+from wavetank.model.scheduler.refusal import Refusal as Refusal
+from wavetank.model.scheduler.scheduler import scheduler
+from wavetank.model.scheduler.snapshot import NodeInfo as NodeInfo
+from wavetank.model.scheduler.snapshot import Snapshot as Snapshot
+from wavetank.model.sorts import ProcessName
 from wavetank.model.world import (
     Action as Action,
 )
@@ -254,6 +263,7 @@ from wavetank.model.world import (
 )
 from wavetank.model.worlds.full_world import FullConfig as FullConfig
 from wavetank.model.worlds.full_world import FullWorld as FullWorld
+from wavetank.scheduler_plugins import checked
 from wavetank.views.scene import Arrow as Arrow
 from wavetank.views.scene import Card as Card
 from wavetank.views.scene import Fact as Fact
@@ -291,6 +301,16 @@ def add_controller(controller: Controller) -> None:
     bring(controller)
     for name in world_names():
         layer_named(name)
+
+
+def add_plugin(plugin: Plugin) -> None:
+    """Build every scheduler with a plugin of your own; a profile can name it in ``disabled``."""
+    place = place_of_caller()
+    built = scheduler(plugins=(checked(plugin, place),))
+    try:
+        put_controller(evolve(built, name=ProcessName(f"scheduler plugin {plugin.name}")), place)
+    except ValueError as error:
+        raise BadInput(f"{place}: {error}") from None
 
 
 def add_world(

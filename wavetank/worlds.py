@@ -339,7 +339,13 @@ def is_extended(name: str) -> bool:
 
 def own_controllers() -> dict[str, Controller]:
     """The controllers that a user has brought, by the place where each was added."""
-    return {each.place: each.what for each in _controllers.values()}
+    return {e.place: e.what for e in _controllers.values() if e.what.configured is None}
+
+
+def own_plugins() -> tuple[Any, ...]:
+    """The plugins of the scheduler that a user has brought."""
+    built = (each.what for each in _controllers.values() if each.what.configured is not None)
+    return tuple(plugin for each in built for plugin in each.start.plugins)
 
 
 def added_rules(name: str) -> dict[str, str]:

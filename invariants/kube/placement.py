@@ -15,7 +15,8 @@ from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.claims import allowed_by_claims
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.invariants.kube.scheduling import is_owed_a_node
+from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 
@@ -26,7 +27,7 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
     pods = plane.objects("Pod")
     running = [pod for pod in pods if pod.spec.node_name]
     for pod in pods:
-        if pod.spec.node_name or is_deleting(pod) or has_ended(pod):
+        if not is_owed_a_node(plane, pod):
             continue
         # It would be bound now, so what is asked at binding alone counts too.
         nodes = plane.objects("Node")

@@ -15,7 +15,7 @@ from attrs import frozen
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.budgets import guarded
 from wavetank.invariants.kube.pods import Placed, why_not_on
-from wavetank.invariants.kube.scheduling import SCHEDULER, is_scheduler, placed_as_known
+from wavetank.invariants.kube.scheduling import SCHEDULER, chosen, placed_as_known
 from wavetank.invariants.selection import selects
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node
@@ -23,10 +23,13 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.requests import Bind
-from wavetank.model.client.observed import Asked, MakesRoom, ReconcileBegan
+from wavetank.model.client.observed import Asked, MakesRoom, ReconcileBegan, Reserves
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+
+ALL_TRIED = 100
+"""Nodes up to which each is tried; of more a sample is."""
 
 LOWEST = -(2**31)
 """The lowest priority that there can be."""
@@ -87,7 +90,11 @@ def victims_are_what_it_takes(nothing: None, seen: MakesRoom) -> Generator[str, 
     if why is not None:
         yield f"{seen.sentence()}, and then it does not fit: {why}"
     for victim in (each for each in placed if key_of(each[0]) in seen.victims):
-        if _is_plain(pod) and why_not_on(pod, node, nodes, [*left, victim]) is None:
+        if (
+            _is_plain(pod)
+            and not seen.memory.plugins
+            and why_not_on(pod, node, nodes, [*left, victim]) is None
+        ):
             yield f"{seen.sentence()}, though it fits beside {key_of(victim[0])}"
 
 
@@ -110,7 +117,12 @@ sum of all, how many there are, and for how long the most important of them has 
 def room_is_made_where_it_costs_least(nothing: None, seen: MakesRoom) -> Generator[str, None, None]:
     """No other node could have been had for less: budgets come first, then who has to go."""
     pod = seen.view.get(Pod, seen.pod)
-    if pod is None or not _is_plain(pod):
+    if (
+        pod is None
+        or not _is_plain(pod)
+        or seen.memory.plugins
+        or len(seen.view.cache(Node)) > ALL_TRIED
+    ):
         return
     nodes, placed = _around(seen.view, seen.memory, pod, seen.pod)
     known = PodDisruptionBudget.kind in seen.view.kinds
@@ -189,11 +201,11 @@ class Kept:
     "kube",
     source="kubernetes/kubernetes issue 72124: the room that a preemptor has made [PRE-3]",
     start=FrozenMap(),
-    sees=(MakesRoom, ReconcileBegan, Asked),
+    sees=(MakesRoom, ReconcileBegan, Asked, Reserves),
     by=(SCHEDULER,),
 )
 def room_that_is_made_is_kept(
-    rooms: FrozenMap[str, Kept], seen: MakesRoom | ReconcileBegan | Asked
+    rooms: FrozenMap[str, Kept], seen: MakesRoom | ReconcileBegan | Asked | Reserves
 ) -> Generator[str, None, FrozenMap[str, Kept]]:
     """A pod is not bound into room that the scheduler has made for a more important one.
 
@@ -211,9 +223,10 @@ def room_that_is_made_is_kept(
         return rooms.set(seen.pod, Kept(pod.metadata.uid, least, seen.node))
     if isinstance(seen, ReconcileBegan):
         return rooms.discard(str(seen.key)) if seen.key in rooms else rooms
-    request, view, memory = seen.request, seen.view, seen.memory
-    if not isinstance(request, Bind) or not is_scheduler(seen.process):
+    choice, view, memory = chosen(seen), seen.view, seen.memory
+    if choice is None:
         return rooms
+    request = Bind(*choice)
     bound, node = view.get(Pod, request.key), view.get(Node, request.node_name)
     if bound is None or node is None or not (rooms or memory.nominated):
         return rooms
@@ -226,7 +239,7 @@ def room_that_is_made_is_kept(
         if waiting is None or waiting.metadata.uid != kept.uid or waiting.spec.node_name:
             continue
         # A scheduler that has started anew since knows of it only what the status tells.
-        waits = key in memory.unschedulable and key not in known and key != request.key
+        waits = key in memory.failed and key not in known and key != request.key
         if waits and kept.priority >= bound.spec.priority:
             expected.append((waiting, kept.node))
     why = why_not_on(bound, node, nodes, [*there, *expected])

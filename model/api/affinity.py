@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm
+from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Requirement
 from wavetank.model.api.wire import NOTHING, Rest, wire
 
 
@@ -127,3 +128,15 @@ class Affinity:
             *((term.weight, term.pod_affinity_term) for term in near),
             *((-term.weight, term.pod_affinity_term) for term in away),
         )
+
+
+def namespace_selector_of(term: PodAffinityTerm) -> LabelSelector | None:
+    """By which labels the term takes in further namespaces; None where it takes in none."""
+    if term.rest.get("namespaceSelector") is None:
+        return None
+    said = within(term.rest, "namespaceSelector")
+    expressions = (
+        Requirement(text_of(each, "key"), text_of(each, "operator"), each.get("values") or ())
+        for _, each in items_of(said, "matchExpressions")
+    )
+    return LabelSelector(within(said, "matchLabels"), tuple(expressions))

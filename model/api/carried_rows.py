@@ -7,9 +7,20 @@ from __future__ import annotations
 
 from wavetank.model.api import access, network_policy, runtime_class
 from wavetank.model.api.kind import row
+from wavetank.model.api.storage import CSINode
 from wavetank.model.api.validation import path_segment_name
 
 CARRIED = (
+    row(
+        "storage.k8s.io",
+        "csinodes",
+        CSINode,
+        subresources="",
+        gone="storage.k8s.io/v1beta1",
+        acted_on=True,
+        namespaced=False,
+        conditional=True,
+    ),
     row(
         "node.k8s.io",
         "runtimeclasses",

@@ -11,6 +11,7 @@ from typing import Any, ClassVar
 
 from attrs import frozen
 
+from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import ResourceRequirements
 from wavetank.model.api.wire import NOTHING, Rest, wire
@@ -85,3 +86,20 @@ class StorageClass:
     metadata: ObjectMeta
     provisioner: str = wire("", written=True)
     rest: Rest = NOTHING
+
+
+@frozen
+class CSINode:
+    """The CSI drivers of the node that has the name in ``metadata``; of no namespace."""
+
+    kind: ClassVar[str] = "CSINode"
+
+    metadata: ObjectMeta
+    rest: Rest = NOTHING
+
+
+def attach_limits(node: CSINode) -> dict[str, int]:
+    """How many volumes the node can have, by driver; one that names no number has no limit."""
+    drivers = (each for _, each in items_of(within(node.rest, "spec"), "drivers"))
+    said = ((text_of(each, "name"), within(each, "allocatable").get("count")) for each in drivers)
+    return {name: count for name, count in said if isinstance(count, int)}

@@ -14,6 +14,7 @@ from attrs import field, frozen
 
 from wavetank.model.apiserver.requests import Request
 from wavetank.model.client.candidacy import Candidacy
+from wavetank.model.digest import digest
 from wavetank.model.machines.commands import MachineCommand
 from wavetank.model.program import Program
 from wavetank.model.world import Observation
@@ -60,6 +61,13 @@ class Spawn:
 
 
 @frozen
+class Enqueue:
+    """These ``keys`` join the process's own work queue. Answered with None."""
+
+    keys: tuple[Hashable, ...]
+
+
+@frozen
 class Tell:
     """Something that can be seen from outside has happened. ``observation``: what."""
 
@@ -67,7 +75,7 @@ class Tell:
 
 
 Ask: TypeAlias = (
-    Request | Recall | Remember | Look | Elapsed | Stand | Spawn | Tell | MachineCommand
+    Request | Recall | Remember | Look | Elapsed | Stand | Spawn | Enqueue | Tell | MachineCommand
 )
 """All that a program can ask: the API server, its own process, the machine that it runs on."""
 
@@ -92,3 +100,21 @@ that it had was an error, its key is tried again."""
 def try_again(note: str = "") -> Reconciled:
     """The reconcile has failed: look at the key again."""
     return Reconciled(requeue_after=0, note=note)
+
+
+def is_value(memory: Any) -> bool:
+    """Whether it is frozen, all that is in it as well."""
+    try:
+        hash(memory)
+        digest(memory)
+    except TypeError:
+        return False
+    return True
+
+
+def is_result(result: Any) -> bool:
+    """Whether a program has returned what a reconcile may."""
+    if not isinstance(result, Reconciled) or not isinstance(result.note, str):
+        return False
+    after: Any = result.requeue_after
+    return after is None or type(after) is int

@@ -92,8 +92,10 @@ class Controller:
     ``tracks_its_writes``: in every world, and of all its writes. ``for_kinds``: it runs only in
     worlds where there can be an object of one of these kinds; empty: in all. ``reconciles``: the
     kind whose objects its keys name, "" where that is not said. ``may_watch``: further kinds, that
-    it has informers for where there can be an object of them. ``rank(view, key)``: keys of a higher
-    one are ahead of others in its queue; None: first come, first served. ``kinds``: of what it
+    it has informers for where there can be an object of them. ``wakes(memory, view, event)``:
+    further keys for its queue, by what it remembers. ``pop(memory, view, keys)``: which is next;
+    None: first come, first served. ``configured(config)``: its memory at the start where that
+    depends on the world's configuration. ``kinds``: of what it
     watches everywhere, in that order.
     """
 
@@ -111,7 +113,13 @@ class Controller:
     for_kinds: tuple[str, ...] = ()
     reconciles: str = ""
     may_watch: tuple[str, ...] = ()
-    rank: Callable[[View, Any], int] | None = field(default=None, eq=False)
+    wakes: Callable[[Any, View, WatchEvent], tuple[Hashable, ...]] | None = field(
+        default=None, eq=False
+    )
+    pop: Callable[[Any, View, tuple[Hashable, ...]], Hashable] | None = field(
+        default=None, eq=False
+    )
+    configured: Callable[[Any], Hashable] | None = field(default=None, eq=False)
     kinds: tuple[str, ...] = field(
         init=False, repr=False, eq=False, default=Factory(_kinds, takes_self=True)
     )

@@ -5,8 +5,7 @@ Rules of this file: none of it lets the process do anything but note what there 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable
-from functools import partial
+from collections.abc import Iterable
 
 from wavetank.model.client.candidacy import started_again
 from wavetank.model.client.controller import Controller, WatchEvent
@@ -22,25 +21,12 @@ def notice(
     memory, queue = process.memory, process.queue
     for event in events:
         memory = controller.observe(memory, event)
-        before, queue = queue, enqueue(queue, controller.keys(view, event))
-        if controller.rank is not None and queue is not before and len(queue) > 1:
-            queue = _ranked(queue, len(before), partial(controller.rank, view))
+        queue = enqueue(queue, controller.keys(view, event))
+        if controller.wakes is not None:
+            queue = enqueue(queue, controller.wakes(memory, view, event))
     if memory is process.memory and queue is process.queue:
         return process
     return evolve(process, memory=memory, queue=queue)
-
-
-def _ranked(
-    queue: tuple[Hashable, ...], known: int, rank: Callable[[Hashable], int]
-) -> tuple[Hashable, ...]:
-    """The queue, in which the keys after the first ``known`` are ahead of those of lower rank."""
-    ordered = list(queue[:known])
-    for key in queue[known:]:
-        place, mine = len(ordered), rank(key)
-        while place and rank(ordered[place - 1]) < mine:
-            place -= 1
-        ordered.insert(place, key)
-    return tuple(ordered)
 
 
 def due(process: Process, now: int) -> Process:

@@ -118,3 +118,19 @@ class MakesRoom(Observation):
     def sentence(self) -> str:
         gone = ", ".join(self.victims) or "nobody"
         return f"the scheduler makes room for {self.pod} on {self.node}: {gone} must go"
+
+
+@frozen(slots=False)
+class Reserves(Observation):
+    """A scheduler has chosen a node for a pod whose binding may have to wait.
+
+    ``pod``: its key. ``node``: where. ``view``, ``memory``: what the scheduler knew.
+    """
+
+    pod: ObjectKey
+    node: NodeName
+    view: View = field(eq=False, repr=False)
+    memory: Any = field(eq=False, repr=False)
+
+    def sentence(self) -> str:
+        return f"the scheduler reserves room for {self.pod} on {self.node}"

@@ -24,6 +24,7 @@ from wavetank.model.apiserver.requests import (
 )
 from wavetank.model.client.asks import (
     Elapsed,
+    Enqueue,
     Look,
     Recall,
     Reconciled,
@@ -31,6 +32,8 @@ from wavetank.model.client.asks import (
     Spawn,
     Stand,
     Tell,
+    is_result,
+    is_value,
     try_again,
 )
 from wavetank.model.client.candidacy import Candidacy
@@ -43,7 +46,6 @@ from wavetank.model.client.consistency import (
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
-from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.commands import Inspect, MachineCommand, perform
@@ -198,7 +200,10 @@ def reconcile(controller: Controller, process: Process, around: Around, name: st
 
     ``""``: the oldest that it does not work on.
     """
-    key = next(key for key in free_keys(process) if not name or str(key) == name)
+    free = free_keys(process)
+    key = next(key for key in free if str(key) == name) if name else free[0]
+    if controller.pop is not None and not name and len(free) > 1:
+        key = controller.pop(process.memory, around.view, free)
     place = process.queue.index(key)
     queue = process.queue[:place] + process.queue[place + 1 :]
     process = evolve(process, queue=queue)
@@ -295,7 +300,7 @@ def _run(
             case Recall():
                 answer = process.memory
             case Remember(memory):
-                if not step.program.startswith(_OURS) and not _is_value(memory):
+                if not step.program.startswith(_OURS) and not is_value(memory):
                     raise NoProgram(
                         f"{place_of(step)}: remembers {memory!r:.60}; a memory is a frozen value, "
                         "a tuple or a FrozenMap, say"
@@ -309,6 +314,8 @@ def _run(
                 process = evolve(process, candidacy=candidacy)
             case Tell(observation):
                 seen.append(observation)
+            case Enqueue(keys):
+                process = evolve(process, queue=enqueue(process.queue, keys))
             case Spawn():
                 spawned.append(asked)
             case _ if isinstance(asked, MachineCommand):
@@ -330,7 +337,7 @@ def _run(
         result = step.result
         if result is None and response is not None and not response.ok:
             result = try_again(f"{response.reason}: {response.message}")
-        elif result is not None and not _is_result(result):
+        elif result is not None and not is_result(result):
             raise NoProgram(
                 f"{place_of_start(name)}: {name.partition(':')[2]} returns {result!r}; "
                 "it returns a Reconciled, or nothing; requeue_after: whole seconds, note: a text"
@@ -349,24 +356,6 @@ def _run(
             beside=True,
         )
     return stepped
-
-
-def _is_value(memory: Any) -> bool:
-    """Whether it is frozen, all that is in it as well."""
-    try:
-        hash(memory)
-        digest(memory)
-    except TypeError:
-        return False
-    return True
-
-
-def _is_result(result: Any) -> bool:
-    """Whether a program has returned what a reconcile may."""
-    if not isinstance(result, Reconciled) or not isinstance(result.note, str):
-        return False
-    after: Any = result.requeue_after
-    return after is None or type(after) is int
 
 
 def _looked_at(step: Waiting[Any, Any, Any], view: View) -> View:

@@ -68,9 +68,13 @@ class Cast:
         return tuple(ProcessName(begins + node) for begins in self._on_nodes)
 
     def playing(
-        self, names: tuple[str, ...], replicas: int = 1, kinds: Iterable[str] = ()
+        self,
+        names: tuple[str, ...],
+        replicas: int = 1,
+        kinds: Iterable[str] = (),
+        also: tuple[str, ...] = (),
     ) -> tuple[ProcessName, ...]:
-        """The processes of a world: the controllers named, then kubectl.
+        """The processes of a world: the controllers named, those that run ``also``, then kubectl.
 
         When none is named, all that have something to do where there are objects of these
         ``kinds``; of those on request, those that are for one of them. ``replicas``: processes of
@@ -87,7 +91,7 @@ class Cast:
             brought = (c for c in self.on_request if not there.isdisjoint(c.for_kinds))
             needed = (c for c in stock if not c.for_kinds or self.may_meet(c.for_kinds, kinds))
             names = tuple(each.name for each in (*needed, *brought))
-        running = [name for name in known if name in names]
+        running = [name for name in known if name in names or name in also]
         others = range(2, replicas + 1)
         more = [ProcessName(f"{name}{REPLICA}{nth}") for name in running for nth in others]
         return (*running, *more, KUBECTL)

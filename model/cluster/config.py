@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 from attrs import field, frozen
-from attrs.validators import ge, le
+from attrs.validators import ge, le, max_len
 
 from wavetank.model.api.batch import Job, JobSpec
 from wavetank.model.api.meta import KubeObject, ObjectMeta
@@ -32,6 +32,7 @@ from wavetank.model.client.flags import are_flags
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.scheduler.config import SchedulerConfig
 
 GIB = 1024**3
 
@@ -130,6 +131,8 @@ class KubeConfig:
     ``gives_addresses``: Services get addresses, of which the API servers keep a range.
     ``upgraded_api_servers``: those, by name (``api-2``), that keep an IPAddress for each address
     beside the range, as since 1.33; the others are a release behind.
+    ``schedulers``: up to three, each a process of its own; empty: one with the default profile,
+    which does not look at Services and controllers to spread their pods.
     ``rare_wishes``: users also ask for what ``cluster/rare_wishes.py`` has.
     ``behaviours``: what containers do by themselves, by image; of all others the drivers choose.
     ``missing_images``: images that cannot be pulled. ``granted``: ConfigMaps and Secrets that pods
@@ -162,6 +165,7 @@ class KubeConfig:
     spare_api_servers: int = field(default=0, validator=ge(0), metadata={"digest": False})
     gives_addresses: bool = False
     upgraded_api_servers: tuple[str, ...] = ()
+    schedulers: tuple[SchedulerConfig, ...] = field(default=(), validator=max_len(3))
     rare_wishes: bool = False
     behaviours: FrozenMap[str, Behaviour] = FrozenMap()
     missing_images: tuple[str, ...] = ()

@@ -93,7 +93,10 @@ def crash(plane: ControlPlane, controller: Controller) -> ControlPlane:
 
 def start_process(plane: ControlPlane, controller: Controller) -> ControlPlane:
     """The process starts: it lists everything that it watches, then begins to work."""
-    plane = with_process(plane, started(controller, plane.processes[controller.name]))
+    process = started(controller, plane.processes[controller.name])
+    if controller.configured is not None:
+        process = evolve(process, memory=controller.configured(plane.config))
+    plane = with_process(plane, process)
     for stream in plane.watched_by(controller):
         plane = relist(plane, controller, stream).world
     return plane

@@ -36,6 +36,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.static_pods import static_pods
 from wavetank.model.machines.machine import Machine
 from wavetank.model.program import begin
+from wavetank.model.scheduler.scheduler import NAMES, OF_SPREADING
 from wavetank.model.sorts import Moment, ProcessName
 
 
@@ -87,7 +88,8 @@ def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPl
         faults=Faults(config.faults),
     )
     kinds = {obj.kind for obj in (*config.objects, *config.edits)}
-    for name in cast.playing(config.controllers, config.controller_replicas, kinds):
+    further = NAMES[1 : len(config.schedulers)]
+    for name in cast.playing(config.controllers, config.controller_replicas, kinds, further):
         plane = _add_process(plane, cast, name, kinds)
     for node in config.nodes:
         plane = add_node(plane, cast, node)
@@ -122,6 +124,10 @@ def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: 
     """Whether those look at a stream who need not: there is somebody that it matters to."""
     if stream in OF_VOLUMES:
         return binds_claims(config)
+    if stream in OF_SPREADING:
+        return bool(config.schedulers)
+    if stream == "CSINode":
+        return binds_claims(config) and cast.may_meet((stream,), kinds)
     if stream == Node.kind:
         return any(map(_stays_near, (*config.objects, *config.edits)))
     return cast.may_meet((stream,), kinds)

@@ -1,140 +1,139 @@
 """Inter-pod affinity: near which pods a pod runs, and which pods it keeps away from.
 
-Models ``plugins/interpodaffinity``. Rules of this file: what runs already is counted once a
-scheduling cycle, by label and value of the nodes (a *pair*); a node then only looks its labels up.
+Models ``plugins/interpodaffinity``. Rules of this file: what runs already is counted before the
+nodes are looked at, by the values of a node label (*domains*); a node then only looks its own up.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from functools import lru_cache
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TypeAlias
 
 from attrs import frozen
 
-from wavetank.model.api.affinity import Affinity, PodAffinityTerm
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.selectors import matches
-from wavetank.model.same import Same
+from wavetank.model.same import once
 from wavetank.model.scheduler.refusal import Refusal, never
-from wavetank.model.scheduler.scores import MAX_NODE_SCORE
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
+from wavetank.model.scheduler.tally import tally
+from wavetank.model.scheduler.terms import AWAY, NEAR, PREFERRED, Namespaces, Term, terms_of
 
-Pair = tuple[str, str]
+Domains: TypeAlias = tuple[str, Mapping[str, int]]
+"""A label of nodes, and by its values a number of pods."""
 
-REQUIRED_WEIGHT = 1
-"""What a required term of a pod that is there counts for a node (``hardPodAffinityWeight``)."""
-
-NO_AFFINITY = Affinity()
-
-
-def about(term: PodAffinityTerm, owner: Pod, other: Pod) -> bool:
-    """Whether the term of ``owner`` speaks of ``other``."""
-    spaces = term.namespaces or (owner.metadata.namespace,)
-    return other.metadata.namespace in spaces and matches(
-        term.label_selector, other.metadata.labels
-    )
+TOO_FAR = never("node(s) didn't match pod affinity rules")
+TOO_NEAR = Refusal(("node(s) didn't match pod anti-affinity rules",))
+NOT_WANTED = Refusal(("node(s) didn't satisfy existing pods anti-affinity rules",))
 
 
 @frozen
 class Counts:
-    """Pairs of the nodes and what runs there, as one pod sees it.
+    """What runs where, as one pod sees it; one entry a term.
 
-    ``forbidden``: where a pod runs that will not have this one near. ``near``: pods that all
-    required affinity terms speak of. ``away``: pods that an anti-affinity term speaks of.
+    ``forbidden``: pods that will not have this one near. ``near``: pods that all of its required
+    affinity terms speak of. ``away``: pods that an anti-affinity term of it speaks of.
+    ``is_first``: none of ``near`` runs anywhere, and it is such a pod itself.
     """
 
-    forbidden: frozenset[Pair]
-    near: Mapping[Pair, int]
-    away: Mapping[Pair, int]
+    forbidden: tuple[Domains, ...]
+    near: tuple[Domains, ...]
+    away: tuple[Domains, ...]
+    is_first: bool
 
 
-@lru_cache(maxsize=64)
-def count(pod: Same[Pod], snapshot: Same[Snapshot]) -> Counts:
-    """The counts of one scheduling cycle (PreFilter)."""
-    own, seen = pod.it, snapshot.it
-    forbidden = {
-        (term.topology_key, labels[term.topology_key])
-        for term, there, labels in seen.anti_affinity
-        if term.topology_key in labels and about(term, there, own)
-    }
-    wanted = own.spec.affinity or NO_AFFINITY
-    near: Counter[Pair] = Counter()
-    away: Counter[Pair] = Counter()
-    if wanted.pod or wanted.pod_anti:
-        for there, labels in _running(seen):
-            # A pod counts only where it is what all of the terms want.
-            if wanted.pod and all(about(term, own, there) for term in wanted.pod):
-                near.update(_pairs(wanted.pod, labels))
-            away.update(_pairs([t for t in wanted.pod_anti if about(t, own, there)], labels))
-    return Counts(frozenset(forbidden), near, away)
-
-
-def _running(snapshot: Snapshot) -> Iterator[tuple[Pod, Mapping[str, str]]]:
-    for info in snapshot.nodes:
-        for pod in info.pods:
-            yield pod, info.node.metadata.labels
-
-
-def _pairs(terms: Sequence[PodAffinityTerm], labels: Mapping[str, str]) -> list[Pair]:
-    keys = [term.topology_key for term in terms]
-    return [(key, labels[key]) for key in keys if key in labels]
-
-
-def inter_pod_affinity(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
-    """Required affinity and anti-affinity, the anti-affinity of those already there included."""
-    if pod.spec.affinity is None and not snapshot.anti_affinity:
+def count(pod: Pod, snapshot: Snapshot) -> Counts | None:
+    """PreFilter; None where nothing is required, by the pod or of it."""
+    own, others = terms_of(pod), _terms_about(pod, snapshot)
+    if not own and not others:
         return None
-    wanted = pod.spec.affinity or NO_AFFINITY
-    counts = count(Same(pod), Same(snapshot))
+    wanted = tuple(term for term in own if term.sort == NEAR)
+    near = tuple(_spoken_of(wanted, term.topology_key, snapshot) for term in wanted)
+    away = tuple(_spoken_of((t,), t.topology_key, snapshot) for t in own if t.sort == AWAY)
+    forbidden = tuple(_having(term, snapshot) for term in others if term.sort == AWAY)
+    is_such = all(term.is_about(pod, snapshot.namespaces) for term in wanted)
+    is_first = is_such and not any(pods for _, pods in near)
+    return Counts(forbidden, near, away, is_first) if forbidden or near or away else None
+
+
+def inter_pod_affinity(pod: Pod, info: NodeInfo, counts: Counts) -> Refusal | None:
+    """Required affinity and anti-affinity, the anti-affinity of those already there included."""
     labels = info.node.metadata.labels
-    if wanted.pod and not _is_near(pod, wanted.pod, labels, counts):
-        return never("node(s) didn't match pod affinity rules")
-    if any(counts.away.get(pair) for pair in _pairs(wanted.pod_anti, labels)):
-        return Refusal(("node(s) didn't match pod anti-affinity rules",))
-    if counts.forbidden and any(pair in counts.forbidden for pair in labels.items()):
-        return Refusal(("node(s) didn't satisfy existing pods anti-affinity rules",))
+    for key, pods in counts.near:
+        if key not in labels or not (counts.is_first or labels[key] in pods):
+            return TOO_FAR
+    for key, pods in counts.away:
+        if labels.get(key) in pods:
+            return TOO_NEAR
+    for key, pods in counts.forbidden:
+        if labels.get(key) in pods:
+            return NOT_WANTED
     return None
 
 
-def _is_near(
-    pod: Pod, terms: tuple[PodAffinityTerm, ...], labels: Mapping[str, str], counts: Counts
-) -> bool:
-    """Such pods run in each domain of the node; or nowhere at all, and the pod is such a one."""
-    pairs = _pairs(terms, labels)
-    if len(pairs) < len(terms):
-        return False
-    if all(counts.near.get(pair) for pair in pairs):
-        return True
-    return not counts.near and all(about(term, pod, pod) for term in terms)
+def preferred_weights(
+    pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot, required_weight: int
+) -> list[int] | None:
+    """For each node the weights of the terms that speak of what runs in its domains.
+
+    ``required_weight``: what the required affinity of a pod that is there counts. None without any.
+    """
+    weighed = [
+        (term.weight, _spoken_of((term,), term.topology_key, snapshot))
+        for term in terms_of(pod)
+        if term.sort == PREFERRED
+    ]
+    weighed += [
+        (required_weight if term.sort == NEAR else term.weight, _having(term, snapshot))
+        for term in _terms_about(pod, snapshot)
+        if term.sort != AWAY
+    ]
+    if not weighed:
+        return None
+    raw = [0] * len(nodes)
+    for weight, (key, pods) in weighed:
+        for at, info in enumerate(nodes):
+            domain = info.node.metadata.labels.get(key)
+            if domain is not None:
+                raw[at] += weight * pods.get(domain, 0)
+    return raw
 
 
-def inter_pod_affinity_scores(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
-    """What is preferred, by the pod and by those that run; the best node has 100, the worst 0."""
-    raw = preferred_weights(pod, nodes, snapshot)
-    return stretched(raw, min(raw, default=0), max(raw, default=0))
+@once
+def _terms_about(pod: Pod, snapshot: Snapshot) -> list[Term]:
+    """What pods that run say about this one, each term once."""
+    if not snapshot.has_affinity:
+        return []
+    said = tally(_terms_on, None, snapshot.nodes)
+    return [term for term in said if term.is_about(pod, snapshot.namespaces)]
 
 
-def stretched(raw: Sequence[int], least: int, most: int) -> list[int]:
-    """The numbers brought to 0..100 from the range that they are in."""
-    if most == least:
-        return [0 for _ in raw]
-    return [int(MAX_NODE_SCORE * ((score - least) / (most - least))) for score in raw]
+def _terms_on(_: None, info: NodeInfo) -> Iterable[tuple[Term, int]]:
+    return info.terms.items()
 
 
-def preferred_weights(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
-    """For each node the weights of the terms that speak of what runs in its domains."""
-    weights: Counter[Pair] = Counter()
-    own = (pod.spec.affinity or NO_AFFINITY).preferred_pods
-    for there, labels in _running(snapshot):
-        its = there.spec.affinity
-        wanted = [(weight, term) for weight, term in own if about(term, pod, there)]
-        if its is not None:
-            terms = (*((REQUIRED_WEIGHT, term) for term in its.pod), *its.preferred_pods)
-            wanted += [(weight, term) for weight, term in terms if about(term, there, pod)]
-        for weight, term in wanted:
-            if term.topology_key in labels:
-                weights[term.topology_key, labels[term.topology_key]] += weight
-    if not weights:
-        return [0 for _ in nodes]
-    return [sum(weights[pair] for pair in info.node.metadata.labels.items()) for info in nodes]
+def _having(term: Term, snapshot: Snapshot) -> Domains:
+    """Where the pods run that have this term."""
+    return term.topology_key, tally(_having_on, term, snapshot.nodes)
+
+
+def _having_on(term: Term, info: NodeInfo) -> Iterable[tuple[str, int]]:
+    number = info.terms.get(term, 0)
+    domain = info.node.metadata.labels.get(term.topology_key) if number else None
+    return () if domain is None else ((domain, number),)
+
+
+def _spoken_of(terms: tuple[Term, ...], key: str, snapshot: Snapshot) -> Domains:
+    """Where the pods run that all of these terms speak of."""
+    return key, tally(_spoken_of_on, (terms, key, snapshot.namespaces), snapshot.nodes)
+
+
+def _spoken_of_on(
+    asked: tuple[tuple[Term, ...], str, Namespaces], info: NodeInfo
+) -> Iterable[tuple[str, int]]:
+    terms, key, namespaces = asked
+    pods = info.labelled(terms[0].selector)
+    if not pods or key not in info.node.metadata.labels:
+        return ()
+    for term in terms:
+        pods = [pod for pod in pods if term.is_about(pod, namespaces)]
+    return ((info.node.metadata.labels[key], len(pods)),)

@@ -1,28 +1,24 @@
-"""The filters: for a pod and a node, why the pod cannot run there.
+"""The filters that look at one node alone: why a pod cannot run there.
 
-Models the default Filter plugins of the scheduler, as a table in their order. Rules of this file:
-one row a plugin; a filter sees the pod, the node and the snapshot of its scheduling cycle, nothing
-newer.
+Models NodeUnschedulable, NodeName, TaintToleration, NodeAffinity, NodePorts and NodeResourcesFit.
+Rules of this file: a filter sees the pod, the node and what its PreFilter has found, which stands
+before it here.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Sequence
 from functools import lru_cache
 
-from wavetank.model.api.pod import ContainerPort, Pod, PodSpec
-from wavetank.model.api.selectors import Taint, untolerated
-from wavetank.model.same import Same
-from wavetank.model.scheduler.affinity import inter_pod_affinity
+from wavetank.model.api.affinity import NodeAffinity
+from wavetank.model.api.pod import ContainerPort, Pod
+from wavetank.model.api.selectors import Taint, node_affinity_matches, untolerated
 from wavetank.model.scheduler.refusal import Refusal, never
-from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, pod_requests, selects
-from wavetank.model.scheduler.spread import pod_topology_spread
-from wavetank.model.scheduler.volumes import volume_binding, volume_restrictions, volume_zone
-
-Filter = Callable[[Pod, NodeInfo, Snapshot], Refusal | None]
+from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, host_ports, pod_requests, selects
 
 UNSCHEDULABLE = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
+NOT_SELECTED = never("node(s) didn't match Pod's node affinity/selector")
+EVERY_ADDRESS = frozenset({"", "0.0.0.0"})
 
 
 def node_unschedulable(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
@@ -33,62 +29,82 @@ def node_unschedulable(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal 
     return None if tolerated else never("node(s) were unschedulable")
 
 
-def node_name(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
+def node_name(pod: Pod, info: NodeInfo, name: str) -> Refusal | None:
     """A pod that names its node runs nowhere else."""
-    if pod.spec.node_name in ("", info.name):
+    if name == info.name:
         return None
     return never("node(s) didn't match the requested node name")
 
 
 def taint_toleration(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
     """Every NoSchedule and NoExecute taint has to be tolerated."""
-    taint = untolerated(info.node.spec.taints, pod.spec.tolerations)
+    taints = info.node.spec.taints
+    taint = untolerated(taints, pod.spec.tolerations) if taints else None
     if taint is None:
         return None
     return never(f"node(s) had untolerated taint {{{taint.key}: {taint.value}}}")
 
 
-def node_affinity(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
+def asks_for_nodes(pod: Pod, added: NodeAffinity) -> NodeAffinity | None:
+    """What the profile has ``added`` to the pod's node affinity; None where both take any node."""
+    spec = pod.spec
+    asks = spec.node_selector or (spec.affinity is not None and spec.affinity.node is not None)
+    return added if asks or added.required is not None else None
+
+
+def node_affinity(pod: Pod, info: NodeInfo, added: NodeAffinity) -> Refusal | None:
     """Node selector and required node affinity."""
-    if selects(pod, info.node):
-        return None
-    return never("node(s) didn't match Pod's node affinity/selector")
+    if added.required is not None:
+        terms = added.required.node_selector_terms
+        if not node_affinity_matches({}, terms, info.node.metadata.labels, info.name):
+            return never("node(s) didn't match scheduler-enforced node affinity")
+    return None if selects(pod, info.node) else NOT_SELECTED
 
 
-def node_ports(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
+def ports_wanted(pod: Pod) -> list[ContainerPort] | None:
+    """The pod's ports at the node's own address, None without any."""
+    return host_ports(pod) or None
+
+
+def node_ports(pod: Pod, info: NodeInfo, wanted: Sequence[ContainerPort]) -> Refusal | None:
     """A port of the node is taken by one pod, on each of its addresses."""
-    wanted = host_ports(Same(pod.spec))
-    if not wanted:
-        return None
-    taken = [port for there in info.pods for port in host_ports(Same(there.spec))]
-    clash = any(
-        (mine.host_port, mine.protocol) == (other.host_port, other.protocol)
-        and (mine.host_ip == other.host_ip or {mine.host_ip, other.host_ip} & EVERY_ADDRESS)
-        for mine in wanted
-        for other in taken
-    )
-    taken_words = "node(s) didn't have free ports for the requested pod ports"
-    return Refusal((taken_words,)) if clash else None
+    for other in info.ports:
+        for mine in wanted:
+            if (mine.host_port, mine.protocol) == (other.host_port, other.protocol) and (
+                mine.host_ip == other.host_ip or {mine.host_ip, other.host_ip} & EVERY_ADDRESS
+            ):
+                return Refusal(("node(s) didn't have free ports for the requested pod ports",))
+    return None
 
 
-EVERY_ADDRESS = frozenset({"", "0.0.0.0"})
-
-
-@lru_cache(maxsize=1024)
-def host_ports(spec: Same[PodSpec]) -> tuple[ContainerPort, ...]:
-    """What the containers of a pod listen on at the node's own address."""
-    return tuple(port for each in spec.it.containers for port in each.ports if port.host_port)
-
-
-def node_resources_fit(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
-    """What the node has left of every resource that the pod requests."""
-    allocatable, there = info.node.status.allocatable, info.requested
-    short = [
-        name
+def room_wanted(pod: Pod, ignored: tuple[str, ...]) -> list[tuple[str, int]]:
+    """(resource, amount) of the pod's requests, but for extended ones that are ``ignored``."""
+    return [
+        (name, amount)
         for name, amount in pod_requests(pod).items()
-        if amount and amount > allocatable.get(name, 0) - there.get(name, 0)
+        if amount and not ("/" in name and (name in ignored or name.partition("/")[0] in ignored))
     ]
-    return Refusal(tuple(map(lacks, in_order(short)))) if short else None
+
+
+def node_resources_fit(
+    pod: Pod, info: NodeInfo, wanted: Sequence[tuple[str, int]]
+) -> Refusal | None:
+    """What the node has left of every resource; no preemption helps where it is too small."""
+    allocatable, there = info.node.status.allocatable, info.requested
+    short: tuple[str, ...] = ()
+    is_too_small = False
+    for name, amount in wanted:
+        has = allocatable.get(name, 0)
+        if amount > has - there.get(name, 0):
+            short += (name,)
+            is_too_small = is_too_small or (amount > has and name != "pods")
+    return short_of(short, is_too_small) if short else None
+
+
+@lru_cache(maxsize=256)
+def short_of(names: tuple[str, ...], unresolvable: bool = False) -> Refusal:
+    """The refusal of a node on which these resources do not suffice."""
+    return Refusal(tuple(map(lacks, in_order(names))), unresolvable)
 
 
 def lacks(name: str) -> str:
@@ -100,51 +116,3 @@ def in_order(names: Iterable[str]) -> list[str]:
     """Resources as the scheduler goes through them: its own first, then the others."""
     first = ("pods", "cpu", "memory", "ephemeral-storage")
     return sorted(names, key=lambda name: (first.index(name) if name in first else 4, name))
-
-
-def volumes(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
-    """Whether the pod's claims keep it off the node; where nobody binds claims, none does."""
-    storage = snapshot.storage
-    if storage is None or not pod.spec.rest or not pod.spec.rest.get("volumes"):
-        return None
-    there = tuple(each for node in snapshot.nodes for each in node.pods)
-    return (
-        volume_restrictions(pod, there, storage)
-        or volume_binding(pod, info.node, storage)
-        or volume_zone(pod, info.node, storage)
-    )
-
-
-FILTERS: tuple[tuple[str, Filter], ...] = (
-    ("NodeUnschedulable", lambda *seen: node_unschedulable(*seen)),
-    ("NodeName", lambda *seen: node_name(*seen)),
-    ("TaintToleration", lambda *seen: taint_toleration(*seen)),
-    ("NodeAffinity", lambda *seen: node_affinity(*seen)),
-    ("NodePorts", lambda *seen: node_ports(*seen)),
-    ("NodeResourcesFit", lambda *seen: node_resources_fit(*seen)),
-    ("VolumeBinding", lambda *seen: volumes(*seen)),
-    ("PodTopologySpread", lambda *seen: pod_topology_spread(*seen)),
-    ("InterPodAffinity", lambda *seen: inter_pod_affinity(*seen)),
-)
-"""Plugin by name. The lambdas look the filter up when called, so that a defect can replace it."""
-
-
-def rejection(
-    pod: Pod,
-    info: NodeInfo,
-    snapshot: Snapshot,
-    filters: tuple[tuple[str, Filter], ...] = FILTERS,
-) -> Refusal | None:
-    """What the first plugin that has something against the node says; None when the pod can run."""
-    for _, check in filters:
-        refusal = check(pod, info, snapshot)
-        if refusal is not None:
-            return refusal
-    return None
-
-
-def explain(refusals: Mapping[str, Refusal]) -> str:
-    """The scheduler's sentence: how many nodes there are, and how many for each reason."""
-    counts = Counter(reason for refusal in refusals.values() for reason in refusal.reasons)
-    words = ", ".join(sorted(f"{count} {reason}" for reason, count in counts.items()))
-    return f"0/{len(refusals)} nodes are available: {words or 'no nodes'}."

@@ -13,7 +13,9 @@ from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.sorts import Mark, NodeName, ObjectKey, Uid
+from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.scheduler.plugin import Plugin
+from wavetank.model.sorts import Mark, Moment, NodeName, ObjectKey, Uid
 
 
 @frozen
@@ -21,13 +23,30 @@ class Assumed:
     """A pod that counts on its node already: which (uid), where, and since when it was bound.
 
     ``uid``: the pod's. ``node_name``: where it was bound. ``bound_at``: seconds on the scheduler's
-    clock. ``waits``: it is bound only when its claims are.
+    clock. ``waits_for``: the plugin that holds its binding up, "" for none. ``is_slow``: other
+    things may happen between the decision and the request for its binding.
     """
 
     uid: Uid
     node_name: NodeName
     bound_at: Mark
-    waits: bool = False
+    waits_for: str = ""
+    is_slow: bool = False
+
+
+@frozen
+class Failed:
+    """A pod whose last attempt has failed.
+
+    ``uid``: the pod's. ``plugins``: that refused it, ascending. ``backoff``: for how many seconds
+    it backs off, ``until`` when. ``is_error``: it had a node, and comes back without any event.
+    """
+
+    uid: Uid
+    plugins: tuple[str, ...]
+    backoff: int
+    until: Moment
+    is_error: bool = False
 
 
 @frozen
@@ -57,15 +76,20 @@ class Preempting:
 class Memory:
     """What one process of the scheduler remembers.
 
-    ``assumed``: by pod key; gone once the cache shows them bound. ``unschedulable``: the keys of
-    pods that fitted nowhere when last tried, ascending. ``nominated``: by key, the pods that room
+    ``assumed``: by pod key; gone once the cache shows them bound. ``failed``: by key, the
+    pods that were tried in vain and are not bound yet. ``nominated``: by key, the pods that room
     is being made for; ``preempting``: by key, those whose victims are being deleted.
+    ``next_node``: the place of the node at which the next search begins. ``config``: as it was read
+    at the start, None for the default. ``plugins``: those of a user's own that it is built with.
     """
 
     assumed: FrozenMap[ObjectKey, Assumed] = FrozenMap()
-    unschedulable: tuple[ObjectKey, ...] = ()
+    failed: FrozenMap[ObjectKey, Failed] = FrozenMap()
     nominated: FrozenMap[ObjectKey, Nominated] = FrozenMap()
     preempting: FrozenMap[ObjectKey, Preempting] = FrozenMap()
+    next_node: int = 0
+    config: SchedulerConfig | None = None
+    plugins: tuple[Plugin, ...] = ()
 
 
 def nominate(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
@@ -86,13 +110,18 @@ def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
 
 
 def follow(memory: Memory, event: WatchEvent) -> Memory:
-    """The nominations as the pod's status tells them.
+    """The nominations as the pod's status tells them; failures end with the wait for a node.
 
     One that was decided here and is not in the status yet stays (``UpdateNominatedPod``).
     """
     if event.kind != Pod.kind:
         return memory
     pod: Pod = event.obj
+    failed = memory.failed.get(event.key)
+    if failed is not None and (
+        event.type == "DELETED" or pod.spec.node_name or failed.uid != pod.metadata.uid
+    ):
+        memory = evolve(memory, failed=memory.failed.discard(event.key))
     known, told = memory.nominated.get(event.key), pod.status.nominated_node_name
     if known is None and not told:
         return memory

@@ -20,6 +20,7 @@ from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.apiserver.requests import Delete, Get, Response, UpdateStatus
 from wavetank.model.client.asks import (
     Ask,
+    Enqueue,
     Recall,
     Reconciled,
     Reconciling,
@@ -35,6 +36,8 @@ from wavetank.model.program import Program, program
 from wavetank.model.same import Same
 from wavetank.model.scheduler.memory import Memory, Preempting, nominate, reserve
 from wavetank.model.scheduler.preemption import PREEMPTED, Preemption, best
+from wavetank.model.scheduler.profile import Profile
+from wavetank.model.scheduler.queue import woken_by_room
 from wavetank.model.scheduler.snapshot import Snapshot
 from wavetank.model.sorts import Uid
 
@@ -59,7 +62,7 @@ def _nominated(status: PodStatus, node_name: str) -> PodStatus:
 
 
 def make_room(
-    view: View, pod: Pod, snapshot: Snapshot, nominated: Sequence[Pod]
+    view: View, pod: Pod, snapshot: Snapshot, nominated: Sequence[Pod], profile: Profile
 ) -> Program[Ask, Any, str]:
     """Have less important pods deleted where that helps. Gives what came of it, in words."""
     key, said = key_of(pod), pod.status.nominated_node_name
@@ -67,11 +70,13 @@ def make_room(
         return ""
     known = PodDisruptionBudget.kind in view.kinds
     budgets = view.list(PodDisruptionBudget) if known else ()
-    asked = Preemption(pod, snapshot, tuple(nominated), budgets)
+    asked = Preemption(pod, snapshot, tuple(nominated), budgets, profile)
     if not asked.is_eligible():
         return "it waits for its room"
     found = asked.candidates()
     memory: Memory = yield Recall()
+    if key in memory.nominated and memory.nominated[key].node_name not in best(found)[:1]:
+        yield Enqueue(woken_by_room(memory, view, pod))
     if not found:
         yield Remember(nominate(memory, key, pod, ""))
         if said:

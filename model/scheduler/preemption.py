@@ -8,6 +8,7 @@ named.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import cached_property
 from math import inf
 
 from attrs import frozen
@@ -16,7 +17,7 @@ from wavetank.model.api.meta import Condition
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.scheduler.profile import CURRENT, Profile
+from wavetank.model.scheduler.profile import CURRENT, Profile, first_refusal, prepared
 from wavetank.model.scheduler.refusal import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, only_with, with_node, with_pods
 
@@ -26,7 +27,7 @@ class Candidate:
     """A node on which the pod would fit.
 
     ``node_name``: its name. ``victims``: the pods that have to go, the most important first
-    (:attr:`Profile.sorts_victims`).
+    (in 1.20: first those whose budget would be broken).
     ``violations``: how many of them break a budget.
     """
 
@@ -64,11 +65,15 @@ class Preemption:
             if refusal is not None and refusal.unresolvable:
                 return True
             less = (each for each in info.pods if each.spec.priority < pod.spec.priority)
-            return not any(is_leaving(each, profile.all_that_leave) for each in less)
+            return not any(is_leaving(each, profile.is_1_20) for each in less)
         return True
 
     def refuses(self, info: NodeInfo) -> Refusal | None:
-        """Why the pod does not fit on the node as ``info`` has it.
+        """Why the pod does not fit on the node as ``info`` has it."""
+        return self.first_refusal(info)[1]
+
+    def first_refusal(self, info: NodeInfo) -> tuple[str, Refusal | None]:
+        """The same with the plugin that says so.
 
         Nominated pods that are no less important count as if they ran there; and it has to fit
         without them, too, for they may never come (``RunFilterPluginsWithNominatedPods``).
@@ -81,37 +86,53 @@ class Preemption:
             and each.spec.priority >= self.pod.spec.priority
         ]
         for there in (with_pods(info, expected), info) if expected else (info,):
-            refusal = self.profile.refuses(self.pod, there, with_node(self.snapshot, there))
-            if refusal is not None:
-                return refusal
-        return None
+            seen = (
+                with_node(self.snapshot, there) if expected or self._looks_around else self.snapshot
+            )
+            found = first_refusal(prepared(self.profile, self.pod, seen), self.pod, there)
+            if found[1] is not None:
+                break
+        return found
+
+    @cached_property
+    def _looks_around(self) -> bool:
+        """Whether PreFilter would find something else with fewer pods on a node."""
+        return not all(row[0].is_local for row in prepared(self.profile, self.pod, self.snapshot))
 
     def candidates(self) -> tuple[Candidate, ...]:
-        """Every node on which the pod would fit if less important ones went, ascending by name."""
-        found = (self._candidate(info) for info in self.snapshot.nodes)
-        return tuple(each for each in found if each is not None)
+        """The nodes on which the pod would fit if less important ones went, ascending by name.
+
+        The search ends when there are as many as the profile asks for, and one breaks no budget.
+        """
+        args, found, is_free = self.profile.config, list[Candidate](), False
+        refused = ((info, self.refuses(info)) for info in self.snapshot.nodes)
+        nodes = [info for info, why in refused if why is not None and not why.unresolvable]
+        share = len(nodes) * args.min_candidate_nodes_percentage // 100
+        for each in filter(None, map(self._candidate, nodes)):
+            found.append(each)
+            is_free = is_free or not each.violations
+            if is_free and len(found) >= max(share, args.min_candidate_nodes_absolute):
+                break
+        return tuple(found)
 
     def _candidate(self, info: NodeInfo) -> Candidate | None:
         """The least that has to go from the node; None when that does not help."""
-        refusal = self.refuses(info)
-        if refusal is None or refusal.unresolvable:
-            return None
         least = self.pod.spec.priority
         stay = [each for each in info.pods if each.spec.priority >= least]
         less = [each for each in info.pods if each.spec.priority < least]
-        if not less or self.refuses(only_with(info, stay)) is not None:
+        if not less or self.refuses(left := only_with(info, stay)) is not None:
             return None
         guarded, free = _by_budget(sorted(less, key=_importance), self.budgets)
         victims: list[Pod] = []
         broken = 0
         for number, each in enumerate((*guarded, *free)):
             # As many as possible are spared, those with a budget first.
-            if self.refuses(only_with(info, [*stay, each])) is None:
-                stay.append(each)
+            if self.refuses(spared := with_pods(left, (each,))) is None:
+                left = spared
             else:
                 victims.append(each)
                 broken += number < len(guarded)
-        if self.profile.sorts_victims:
+        if not self.profile.is_1_20:
             victims.sort(key=_importance)
         return Candidate(info.name, tuple(victims), broken)
 

@@ -6,6 +6,9 @@ the words that ``kubectl describe pod`` shows.
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Mapping
+
 from attrs import frozen
 
 
@@ -24,3 +27,10 @@ class Refusal:
 def never(reason: str) -> Refusal:
     """A refusal that no preemption can help."""
     return Refusal((reason,), unresolvable=True)
+
+
+def explain(refusals: Mapping[str, Refusal]) -> str:
+    """The scheduler's sentence: how many nodes there are, and how many for each reason."""
+    counts = Counter(reason for refusal in refusals.values() for reason in refusal.reasons)
+    words = ", ".join(sorted(f"{count} {reason}" for reason, count in counts.items()))
+    return f"0/{len(refusals)} nodes are available: {words or 'no nodes'}."

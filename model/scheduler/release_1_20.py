@@ -6,38 +6,42 @@ Rules of this file: only the differences, each with where it comes from in that 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
+from wavetank.model.api.affinity import NodeAffinity
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler.affinity import inter_pod_affinity, preferred_weights, stretched
+from wavetank.model.scheduler.affinity import Counts, inter_pod_affinity
+from wavetank.model.scheduler.config import ProfileConfig
 from wavetank.model.scheduler.filters import (
-    FILTERS,
-    Filter,
-    in_order,
-    lacks,
     node_affinity,
+    short_of,
     taint_toleration,
 )
-from wavetank.model.scheduler.profile import Profile
+from wavetank.model.scheduler.plugin import Plugin
+from wavetank.model.scheduler.plugins import default_plugins
 from wavetank.model.scheduler.refusal import Refusal, never
 from wavetank.model.scheduler.scores import (
     MAX_NODE_SCORE,
     balanced_allocation_1_20,
     least_allocated,
+    stretched,
 )
 from wavetank.model.scheduler.scoring import (
     image_locality_scores,
-    node_affinity_scores,
-    taint_toleration_scores,
     usage,
 )
-from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, counted_requests, pod_requests
-from wavetank.model.scheduler.spread import pod_topology_spread_scores
+from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, counted_requests
+from wavetank.model.scheduler.spread import (
+    SOFT,
+    constraints_of,
+    crowding,
+)
 
 
-def node_affinity_1_20(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
+def node_affinity_1_20(pod: Pod, info: NodeInfo, added: NodeAffinity) -> Refusal | None:
     """The same in other words."""
-    refusal = node_affinity(pod, info, snapshot)
+    refusal = node_affinity(pod, info, added)
     return None if refusal is None else never("node(s) didn't match Pod's node affinity")
 
 
@@ -50,19 +54,21 @@ def taint_toleration_1_20(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refus
     return never(f"node(s) had taint {taint}, that the pod didn't tolerate")
 
 
-def inter_pod_affinity_1_20(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
+def inter_pod_affinity_1_20(pod: Pod, info: NodeInfo, counts: Counts) -> Refusal | None:
     """With a first reason that says the same of all."""
-    refusal = inter_pod_affinity(pod, info, snapshot)
+    refusal = inter_pod_affinity(pod, info, counts)
     if refusal is None:
         return None
     first = "node(s) didn't match pod affinity/anti-affinity"
     return evolve(refusal, reasons=(first, *refusal.reasons))
 
 
-def node_resources_fit_1_20(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
+def node_resources_fit_1_20(
+    pod: Pod, info: NodeInfo, asked: Sequence[tuple[str, int]]
+) -> Refusal | None:
     """A node that is overcommitted in cpu, memory or storage takes only pods that ask for nothing
     at all (``fitsRequest``)."""
-    wanted = pod_requests(pod)
+    wanted = dict(asked)
     names = {"pods"}
     if any(amount for name, amount in wanted.items() if name != "pods"):
         names |= {"cpu", "memory", "ephemeral-storage", *(n for n, more in wanted.items() if more)}
@@ -72,22 +78,19 @@ def node_resources_fit_1_20(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Ref
         for name in names
         if there.get(name, 0) + wanted.get(name, 0) > allocatable.get(name, 0)
     ]
-    return Refusal(tuple(map(lacks, in_order(short)))) if short else None
+    return short_of(tuple(sorted(short))) if short else None
 
 
 def least_allocated_1_20(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
     """The overhead of a pod counts in whole units (``calculatePodResourceRequest``)."""
-    more = _counted(pod)
-    return [
-        sum(least_allocated(used, has) for used, has in usage(info, info.counted, more)) // 2
-        for info in nodes
-    ]
+    rows = usage(nodes, ("cpu", "memory"), _counted(pod), counted=True)
+    return [sum(least_allocated(used, has) for used, has in row) // 2 for row in rows]
 
 
 def balanced_1_20(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
     """Another formula, and pods that ask for nothing count here, too."""
-    more = _counted(pod)
-    return [balanced_allocation_1_20(*usage(info, info.counted, more)) for info in nodes]
+    rows = usage(nodes, ("cpu", "memory"), _counted(pod), counted=True)
+    return [balanced_allocation_1_20(*row) for row in rows]
 
 
 def _counted(pod: Pod) -> dict[str, int]:
@@ -99,38 +102,36 @@ def _counted(pod: Pod) -> dict[str, int]:
     return counted
 
 
-def inter_pod_affinity_scores_1_20(
-    pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot
-) -> list[int]:
-    """The range always has 0 in it."""
-    raw = preferred_weights(pod, nodes, snapshot)
-    return stretched(raw, min((0, *raw)), max((0, *raw)))
-
-
 def prefer_avoid_pods(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
     """Nodes whose annotation asks to avoid the pods of some controllers; others have all points."""
     return [MAX_NODE_SCORE for _ in nodes]
 
 
-OTHERWISE: dict[str, Filter] = {
-    "NodeAffinity": node_affinity_1_20,
-    "TaintToleration": taint_toleration_1_20,
-    "InterPodAffinity": inter_pod_affinity_1_20,
-    "NodeResourcesFit": node_resources_fit_1_20,
-}
+def plugins_1_20(args: ProfileConfig) -> tuple[Plugin, ...]:
+    """The default plugins of that release."""
 
-RELEASE_1_20 = Profile(
-    tuple((name, OTHERWISE.get(name, check)) for name, check in FILTERS),
-    (
-        ("ImageLocality", 1, image_locality_scores),
-        ("InterPodAffinity", 1, inter_pod_affinity_scores_1_20),
-        ("NodeAffinity", 1, node_affinity_scores),
-        ("NodePreferAvoidPods", 10000, prefer_avoid_pods),
-        ("NodeResourcesBalancedAllocation", 1, balanced_1_20),
-        ("NodeResourcesLeastAllocated", 1, least_allocated_1_20),
-        ("PodTopologySpread", 2, pod_topology_spread_scores),
-        ("TaintToleration", 1, taint_toleration_scores),
-    ),
-    sorts_victims=False,
-    all_that_leave=True,
-)
+    def spread(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
+        """Cut off, not rounded; and the system's constraints want both labels, too."""
+        soft = constraints_of(pod, snapshot, SOFT, args.default_constraints)
+        return list(map(int, crowding(pod, nodes, snapshot, soft, needs_all=True)))
+
+    otherwise: dict[str, dict[str, Any]] = {
+        "TaintToleration": {"filter": taint_toleration_1_20, "weight": 1},
+        "NodeAffinity": {"filter": node_affinity_1_20, "weight": 1},
+        "NodeResourcesFit": {"filter": node_resources_fit_1_20, "score": None},
+        "PodTopologySpread": {"score": spread},
+        "InterPodAffinity": {
+            "filter": inter_pod_affinity_1_20,
+            "normalize": lambda raw: stretched(raw, min((0, *raw)), max((0, *raw))),
+            "weight": 1,
+        },
+        "NodeResourcesBalancedAllocation": {"score": balanced_1_20},
+        "ImageLocality": {
+            "score": lambda pod, *seen: image_locality_scores(pod.spec.containers, *seen)
+        },
+    }
+    return (
+        Plugin("NodePreferAvoidPods", score=prefer_avoid_pods, weight=10000),
+        Plugin("NodeResourcesLeastAllocated", score=least_allocated_1_20),
+        *(evolve(each, **otherwise.get(each.name, {})) for each in default_plugins(args)),
+    )

@@ -9,6 +9,7 @@ used here, so that rounding falls the same way.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import pairwise
 from math import sqrt
 
 MAX_NODE_SCORE = 100
@@ -19,6 +20,21 @@ def least_allocated(requested: int, capacity: int) -> int:
     if capacity == 0 or requested > capacity:
         return 0
     return (capacity - requested) * MAX_NODE_SCORE // capacity
+
+
+def most_allocated(requested: int, capacity: int) -> int:
+    """Less room left is better: the used share of one resource, in percent, rounded down."""
+    return min(requested, capacity) * MAX_NODE_SCORE // capacity if capacity else 0
+
+
+def on_shape(shape: Sequence[tuple[int, int]], utilization: int) -> int:
+    """The score on the broken line through the points (utilization, score up to 10)."""
+    if utilization <= shape[0][0]:
+        return 10 * shape[0][1]
+    for (left, low), (right, high) in pairwise(shape):
+        if utilization <= right:
+            return 10 * low + int(10 * (high - low) * (utilization - left) / (right - left))
+    return 10 * shape[-1][1]
 
 
 def balanced_allocation(usage: Sequence[tuple[int, int]]) -> int:
@@ -51,6 +67,13 @@ def normalized(raw: Sequence[int], *, reverse: bool = False) -> tuple[int, ...]:
     """Raw counts brought to 0..100 by the largest; ``reverse`` where fewer is better."""
     highest = max(raw, default=0)
     if highest == 0:
-        return tuple(MAX_NODE_SCORE if reverse else 0 for _ in raw)
+        return (MAX_NODE_SCORE if reverse else 0,) * len(raw)
     scaled = (MAX_NODE_SCORE * count // highest for count in raw)
     return tuple(MAX_NODE_SCORE - score if reverse else score for score in scaled)
+
+
+def stretched(raw: Sequence[int], least: int, most: int) -> list[int]:
+    """The numbers brought to 0..100 from the range that they are in."""
+    if most == least:
+        return [0 for _ in raw]
+    return [int(MAX_NODE_SCORE * ((score - least) / (most - least))) for score in raw]

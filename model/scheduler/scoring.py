@@ -1,51 +1,59 @@
 """The Score plugins: among the nodes where a pod can run, how good each one is.
 
 Models the default Score plugins (``pkg/scheduler/framework/plugins``). Rules of this file: a
-plugin is asked about all these nodes at once and answers with a number from 0 to 100 for each, as
-it is after normalisation and before its weight.
+plugin is asked about all these nodes at once and answers with a number for each, as it is before
+normalisation; or with None where it has nothing to say of the pod.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
+from typing import TypeAlias
 
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Container, Pod
 from wavetank.model.api.selectors import matches_term, tolerates
-from wavetank.model.scheduler.affinity import inter_pod_affinity_scores
+from wavetank.model.scheduler.config import ProfileConfig
 from wavetank.model.scheduler.scores import (
     MAX_NODE_SCORE,
     balanced_allocation,
     least_allocated,
-    normalized,
+    most_allocated,
+    on_shape,
 )
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, counted_requests, pod_requests
-from wavetank.model.scheduler.spread import pod_topology_spread_scores
+from wavetank.model.scheduler.tally import tally
 
-Score = Callable[[Pod, Sequence[NodeInfo], Snapshot], list[int]]
+Usage: TypeAlias = tuple[tuple[int, int], ...]
+"""(used with the pod, capacity) of some resources of one node."""
 
 SMALLEST_IMAGE, LARGEST_IMAGE = 23 * 1024**2, 1000 * 1024**2
 """Bytes between which the images of a container count (``imagelocality``)."""
 
 
-def taint_toleration_scores(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
-    """Fewer taints that say PreferNoSchedule and are not tolerated are better."""
-    stood = [each for each in pod.spec.tolerations if each.effect in ("", "PreferNoSchedule")]
-    raw = [
+def taint_toleration_scores(pod: Pod, nodes: Sequence[NodeInfo]) -> list[int]:
+    """How many taints say PreferNoSchedule and are not tolerated."""
+    stood = pod.spec.tolerations
+    return [
         sum(
             taint.effect == "PreferNoSchedule" and not any(tolerates(each, taint) for each in stood)
             for taint in info.node.spec.taints
         )
+        if info.node.spec.taints
+        else 0
         for info in nodes
     ]
-    return list(normalized(raw, reverse=True))
 
 
-def node_affinity_scores(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
+def node_affinity_scores(
+    pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig
+) -> list[int] | None:
     """The weights of the preferred terms that the node matches."""
     affinity = pod.spec.affinity
-    terms = () if affinity is None else affinity.preferred_nodes
-    raw = [
+    terms = args.added_affinity.preferred + (() if affinity is None else affinity.preferred_nodes)
+    if not terms:
+        return None
+    return [
         sum(
             term.weight
             for term in terms
@@ -53,25 +61,24 @@ def node_affinity_scores(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot
         )
         for info in nodes
     ]
-    return list(normalized(raw))
 
 
-def image_locality_scores(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
+def image_locality_scores(
+    containers: Sequence[Container], nodes: Sequence[NodeInfo], snapshot: Snapshot
+) -> list[int] | None:
     """More of the images are there already, by size; one that few nodes have counts less."""
-    having = Counter(
-        name
-        for info in snapshot.nodes
-        for name in dict.fromkeys(n for image in info.node.status.images for n in image.names)
-    )
-    wanted = [with_tag(container.image) for container in pod.spec.containers]
+    if not containers or not any(info.node.status.images for info in nodes):
+        return None
+    having = tally(_images_on, None, snapshot.nodes)
+    wanted = [with_tag(container.image) for container in containers]
+    shares = [(name, having.get(name, 0) / len(snapshot.nodes)) for name in wanted]
     least, most = SMALLEST_IMAGE, LARGEST_IMAGE * len(wanted)
-    scores = []
-    for info in nodes:
-        sizes = {n: image.size_bytes for image in info.node.status.images for n in image.names}
-        there = sum(int(sizes.get(n, 0) * (having[n] / len(snapshot.nodes))) for n in wanted)
-        counted = min(max(there, least), most)
-        scores.append(MAX_NODE_SCORE * (counted - least) // (most - least))
-    return scores
+    there = (sum(int(info.images.get(name, 0) * share) for name, share in shares) for info in nodes)
+    return [MAX_NODE_SCORE * (min(max(e, least), most) - least) // (most - least) for e in there]
+
+
+def _images_on(_: None, info: NodeInfo) -> Iterable[tuple[str, int]]:
+    return [(name, 1) for name in info.images]
 
 
 def with_tag(image: str) -> str:
@@ -79,46 +86,61 @@ def with_tag(image: str) -> str:
     return image if image.rfind(":") > image.rfind("/") else f"{image}:latest"
 
 
-def least_allocated_scores(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
-    """More room left of cpu and memory is better."""
-    return [room_left(pod, info) for info in nodes]
+def allocation_scores(pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig) -> list[int]:
+    """How full each node would be, by the profile's strategy."""
+    rows = usage(nodes, args.resources, counted_requests(pod), counted=True)
+    weights = tuple(args.resources.values())
+    return [_allocation(row, weights, args.scoring_strategy, args.shape) for row in rows]
 
 
-def room_left(pod: Pod, info: NodeInfo) -> int:
-    """The free shares of cpu and memory with the pod, on the average, in percent."""
-    shares = usage(info, info.counted, counted_requests(pod))
-    return sum(least_allocated(used, has) for used, has in shares) // 2
+@lru_cache(maxsize=16384)
+def _allocation(row: Usage, weights: tuple[int, ...], strategy: str, shape: Usage) -> int:
+    """The weighted mean over the resources that the node has."""
+    is_shaped = strategy == "RequestedToCapacityRatio"
+    formula = least_allocated if strategy == "LeastAllocated" else most_allocated
+    total = weighed = 0
+    for at, (used, capacity) in enumerate(row):
+        score = on_shape(shape, formula(used, capacity)) if is_shaped else formula(used, capacity)
+        if capacity and (score or not is_shaped):
+            total, weighed = total + score * weights[at], weighed + weights[at]
+    if not weighed:
+        return 0
+    return int(total / weighed + 0.5) if is_shaped else total // weighed
 
 
 def balanced_allocation_scores(
-    pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot
-) -> list[int]:
-    """Even use of cpu and memory is better."""
-    return [balance(pod, info) for info in nodes]
+    pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig
+) -> list[int] | None:
+    """Even use of the resources is better; a pod that requests none of them is skipped."""
+    wanted = pod_requests(pod)
+    if not any(map(wanted.get, args.balanced_resources)):
+        return None
+    return list(map(_balance, usage(nodes, args.balanced_resources, wanted, counted=False)))
 
 
-def balance(pod: Pod, info: NodeInfo) -> int:
-    """How evenly cpu and memory are used with the pod, at most 100."""
-    return balanced_allocation(usage(info, info.requested, pod_requests(pod)))
+@lru_cache(maxsize=16384)
+def _balance(row: Usage) -> int:
+    return balanced_allocation(row)
 
 
 def usage(
-    info: NodeInfo, there: Mapping[str, int], more: Mapping[str, int]
-) -> list[tuple[int, int]]:
-    """(used with the pod, capacity) of cpu and memory."""
-    has = info.node.status.allocatable
-    return [
-        (there.get(name, 0) + more.get(name, 0), has.get(name, 0)) for name in ("cpu", "memory")
-    ]
+    nodes: Sequence[NodeInfo], names: Iterable[str], more: Mapping[str, int], *, counted: bool
+) -> Iterable[Usage]:
+    """Of each node with ``more`` on it, by what its pods are ``counted`` as or by their requests.
 
-
-SCORES: tuple[tuple[str, int, Score], ...] = (
-    ("TaintToleration", 3, taint_toleration_scores),
-    ("NodeAffinity", 2, node_affinity_scores),
-    ("PodTopologySpread", 2, pod_topology_spread_scores),
-    ("InterPodAffinity", 2, inter_pod_affinity_scores),
-    ("NodeResourcesFit", 1, least_allocated_scores),
-    ("NodeResourcesBalancedAllocation", 1, balanced_allocation_scores),
-    ("ImageLocality", 1, image_locality_scores),
-)
-"""Plugin by name, with its weight in the default profile."""
+    No node has any of an extended resource that the pod does not ask for.
+    """
+    columns = []
+    for name in names:
+        amount = more.get(name, 0)
+        matters = amount or name in ("cpu", "memory", "ephemeral-storage")
+        columns.append(
+            [
+                (
+                    (info.counted if counted else info.requested).get(name, 0) + amount,
+                    info.node.status.allocatable.get(name, 0) if matters else 0,
+                )
+                for info in nodes
+            ]
+        )
+    return zip(*columns, strict=True) if columns else [()] * len(nodes)

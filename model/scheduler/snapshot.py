@@ -6,21 +6,34 @@ counts as if it were bound, until the cache shows it bound or the binding has fa
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from functools import lru_cache
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property, lru_cache
+from operator import attrgetter
+from typing import Any
 
-from attrs import frozen
+from attrs import field, frozen
 
-from wavetank.model.api.affinity import PodAffinityTerm
+from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements, is_terminal
+from wavetank.model.api.pod import (
+    Container,
+    ContainerPort,
+    Pod,
+    PodSpec,
+    ResourceRequirements,
+    is_terminal,
+)
 from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.selectors import node_affinity_matches
+from wavetank.model.api.selectors import LabelSelector, matches, node_affinity_matches
 from wavetank.model.api.service import Service
+from wavetank.model.api.storage import attach_limits
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
-from wavetank.model.scheduler.volumes import Storage
+from wavetank.model.scheduler.storage import Storage
+from wavetank.model.scheduler.terms import Namespaces, Term, terms_of
 
 
 def selects(pod: Pod, node: Node) -> bool:
@@ -80,6 +93,14 @@ def counted_requests(pod: Pod) -> FrozenMap[str, int]:
     return _counted(Same(pod.spec))
 
 
+def host_ports(pod: Pod) -> list[ContainerPort]:
+    """What its containers and sidecars listen on at the node's own address."""
+    running = pod.spec.containers
+    if pod.spec.init_containers:
+        running += tuple(c for c in pod.spec.init_containers if c.restart_policy == "Always")
+    return [port for each in running for port in each.ports if port.host_port]
+
+
 @frozen
 class NodeInfo:
     """A node, the pods on it, and what they request in all.
@@ -90,8 +111,8 @@ class NodeInfo:
     """
 
     node: Node
-    pods: tuple[Pod, ...]
-    requested: Mapping[str, int]
+    pods: tuple[Pod, ...] = ()
+    requested: Mapping[str, int] = FrozenMap()
     counted: Mapping[str, int] = FrozenMap()
 
     @property
@@ -99,20 +120,67 @@ class NodeInfo:
         """The node's name."""
         return self.node.metadata.name
 
+    @cached_property
+    def ports(self) -> Sequence[ContainerPort]:
+        """Those of the node that are taken."""
+        return [port for pod in self.pods for port in host_ports(pod)]
 
-@frozen
+    @cached_property
+    def images(self) -> Mapping[str, int]:
+        """Bytes of the images that it has, by each of their names."""
+        return {name: each.size_bytes for each in self.node.status.images for name in each.names}
+
+    @cached_property
+    def terms(self) -> Mapping[Term, int]:
+        """What its pods say about other pods, and how many of them say it."""
+        found: dict[Term, int] = {}
+        for pod in self.pods:
+            for term in terms_of(pod):
+                found[term] = found.get(term, 0) + 1
+        return found
+
+    @cached_property
+    def label_values(self) -> frozenset[str]:
+        """Of all its pods: most selectors can tell by them that they find nobody here."""
+        return frozenset().union(*[pod.metadata.labels.values() for pod in self.pods])
+
+    def labelled(self, selector: LabelSelector | None) -> Sequence[Pod]:
+        """Its pods with such labels, of any namespace."""
+        if selector is None or not self.label_values.issuperset(selector.match_labels.values()):
+            return ()
+        if not selector.match_expressions:
+            wanted = selector.match_labels.items()
+            return [pod for pod in self.pods if wanted <= pod.metadata.labels.items()]
+        for each in selector.match_expressions:
+            if each.operator == "In" and self.label_values.isdisjoint(each.values):
+                return ()
+        return [pod for pod in self.pods if matches(selector, pod.metadata.labels)]
+
+
+_NAME = attrgetter("node.metadata.name")
+
+
+@frozen(slots=False)
 class Snapshot:
     """All nodes by name, as one scheduling cycle sees them.
 
-    ``nodes``: ascending by name. ``anti_affinity``: (term, pod, labels of its node) for what the
-    pods that are there will not have beside them. ``services``: with whose other pods a pod is
-    spread that says nothing itself. ``storage``: claims and volumes, None where nobody binds them.
+    ``nodes``: ascending by name. ``services``, ``owners`` (selectors of controllers by kind,
+    namespace and name): with whose other pods a pod is spread that says nothing itself.
+    ``storage``: claims and volumes, None where nobody binds them. ``namespaces``: their labels.
+    ``has_affinity``: False only if no pod there has any, which spares looking.
     """
 
     nodes: tuple[NodeInfo, ...]
-    anti_affinity: tuple[tuple[PodAffinityTerm, Pod, Mapping[str, str]], ...] = ()
     services: tuple[Service, ...] = ()
     storage: Storage | None = None
+    owners: Mapping[tuple[str, str, str], LabelSelector | None] = FrozenMap()
+    namespaces: Namespaces = FrozenMap()
+    has_affinity: bool = field(default=True, eq=False)
+
+    def named(self, name: str) -> NodeInfo | None:
+        """The node of this name, None when there is none."""
+        at = bisect_left(self.nodes, name, key=_NAME)
+        return self.nodes[at] if at < len(self.nodes) and self.nodes[at].name == name else None
 
 
 def take_snapshot(
@@ -128,11 +196,35 @@ def take_snapshot(
         if where and not is_terminal(pod):
             on.setdefault(where, []).append(pod)
     infos = [
-        with_pods(NodeInfo(node, (), FrozenMap()), on.get(node.metadata.name, ()))
+        with_pods(NodeInfo(node), on.get(node.metadata.name, ()))
         for node in sorted(nodes, key=lambda node: node.metadata.name)
     ]
-    terms = tuple(t for info in infos for t in _anti_affinity(info))
-    return Snapshot(tuple(infos), terms, tuple(services))
+    return Snapshot(tuple(infos), tuple(services), has_affinity=any(map(_has_affinity, infos)))
+
+
+def snapshot_of_objects(objects: Iterable[KubeObject]) -> Snapshot:
+    """The snapshot of a cluster with these objects, of any kinds.
+
+    Claims count if there is a volume, a StorageClass or a CSINode among them.
+    """
+    of: dict[str, list[Any]] = defaultdict(list)
+    for obj in objects:
+        of[obj.kind].append(obj)
+    storage = Storage(
+        {key_of(each): each for each in of["PersistentVolumeClaim"]},
+        {each.metadata.name: each for each in of["PersistentVolume"]},
+        tuple(of["StorageClass"]),
+        {each.metadata.name: attach_limits(each) for each in of["CSINode"]},
+    )
+    return evolve(
+        take_snapshot(of["Node"], of["Pod"], of["Service"]),
+        storage=storage if storage.volumes or storage.classes or storage.limits else None,
+        owners={
+            (each.kind, each.metadata.namespace, each.metadata.name): each.spec.selector
+            for each in (*of["ReplicaSet"], *of["StatefulSet"])
+        },
+        namespaces=FrozenMap({e.metadata.name: e.metadata.labels for e in of["Namespace"]}),
+    )
 
 
 def with_assumed(snapshot: Snapshot, assumed: Iterable[tuple[Pod, str]]) -> Snapshot:
@@ -141,28 +233,43 @@ def with_assumed(snapshot: Snapshot, assumed: Iterable[tuple[Pod, str]]) -> Snap
     for pod, where in assumed:
         if not is_terminal(pod):
             on.setdefault(where, []).append(pod)
-    infos = [
-        _with_pods(Same(info), tuple(map(Same, on[info.name]))) if info.name in on else info
-        for info in snapshot.nodes
-    ]
-    if all(pod.spec.affinity is None for pods in on.values() for pod in pods):
-        return evolve(snapshot, nodes=tuple(infos))
-    terms = tuple(t for info in infos for t in _anti_affinity(info))
-    return evolve(snapshot, nodes=tuple(infos), anti_affinity=terms)
+    infos = filter(None, map(snapshot.named, on))
+    changed = {info.name: _with_pods(Same(info), tuple(map(Same, on[info.name]))) for info in infos}
+    return with_nodes(snapshot, changed)
 
 
 def with_node(snapshot: Snapshot, info: NodeInfo) -> Snapshot:
     """The snapshot with one node as it would be."""
-    if any(each is info for each in snapshot.nodes):
-        return snapshot
-    infos = tuple(info if each.name == info.name else each for each in snapshot.nodes)
-    terms = tuple(t for each in infos for t in _anti_affinity(each))
-    return evolve(snapshot, nodes=infos, anti_affinity=terms)
+    is_so = snapshot.named(info.name) is info
+    return snapshot if is_so else with_nodes(snapshot, {info.name: info})
+
+
+def with_nodes(snapshot: Snapshot, changed: Mapping[str, NodeInfo | None]) -> Snapshot:
+    """The snapshot in which the nodes of these names are new, otherwise, or (None) gone."""
+    nodes, has_affinity = list(snapshot.nodes), snapshot.has_affinity
+    for name, info in changed.items():
+        at = bisect_left(nodes, name, key=_NAME)
+        is_there = at < len(nodes) and nodes[at].name == name
+        nodes[at : at + is_there] = () if info is None else (info,)
+        has_affinity = has_affinity or (info is not None and _has_affinity(info))
+    return evolve(snapshot, nodes=tuple(nodes), has_affinity=has_affinity)
+
+
+def without_pod(info: NodeInfo, pod: Pod) -> NodeInfo:
+    """The node without this very pod of its own."""
+    requested, counted = (
+        {name: amount - less.get(name, 0) for name, amount in had.items()}
+        for had, less in (
+            (info.requested, pod_requests(pod)),
+            (info.counted, counted_requests(pod)),
+        )
+    )
+    return NodeInfo(info.node, tuple([e for e in info.pods if e is not pod]), requested, counted)
 
 
 def only_with(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
     """The node with these pods and no others."""
-    return with_pods(NodeInfo(info.node, (), FrozenMap()), pods)
+    return with_pods(NodeInfo(info.node), pods)
 
 
 def with_pods(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
@@ -189,8 +296,5 @@ def _with_pods(info: Same[NodeInfo], pods: tuple[Same[Pod], ...]) -> NodeInfo:
     return with_pods(info.it, [pod.it for pod in pods])
 
 
-def _anti_affinity(info: NodeInfo) -> Iterator[tuple[PodAffinityTerm, Pod, Mapping[str, str]]]:
-    for pod in info.pods:
-        affinity = pod.spec.affinity
-        if affinity is not None:
-            yield from ((term, pod, info.node.metadata.labels) for term in affinity.pod_anti)
+def _has_affinity(info: NodeInfo) -> bool:
+    return any(pod.spec.affinity is not None for pod in info.pods)

@@ -1,19 +1,21 @@
 """The filters that look at a pod's claims: where its volumes are, or could be.
 
-Models the plugins VolumeRestrictions, VolumeBinding and VolumeZone. Rules of this file: it is asked
-where somebody binds claims (``Snapshot.storage``); elsewhere they are in nobody's way. How many
-volumes a node can have is not looked at: only CSINode objects would say.
+Models the plugins VolumeRestrictions, NodeVolumeLimits, VolumeBinding and VolumeZone, each with its
+PreFilter first. Rules of this file: claims are asked about where somebody binds them
+(``Snapshot.storage``); elsewhere they are in nobody's way.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
-from attrs import frozen
+from collections.abc import Iterable, Iterator
+from typing import TypeAlias
 
 from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.claims import (
     ONE_POD,
+    SELECTED_NODE,
+    ZONE,
     can_be_made_for,
     can_be_on,
     class_of,
@@ -21,30 +23,107 @@ from wavetank.model.api.claims import (
     suffices,
     waits_for_a_pod,
 )
-from wavetank.model.api.meta import is_deleting, key_of
-from wavetank.model.api.node import Node
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
+from wavetank.model.apiserver.requests import Response
+from wavetank.model.client.view import View
+from wavetank.model.evolve import evolve
+from wavetank.model.scheduler.plugin import Binding
 from wavetank.model.scheduler.refusal import Refusal, never
+from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
+from wavetank.model.scheduler.storage import Storage
+from wavetank.model.scheduler.tally import tally
+
+Disk: TypeAlias = tuple[tuple[object, ...], bool]
+"""A disk that a pod names itself, and whether others who only read may have it too."""
+
+DISKS = (
+    ("awsElasticBlockStore", ("volumeID",)),
+    ("gcePersistentDisk", ("pdName",)),
+    ("iscsi", ("iqn",)),
+    ("rbd", ("pool", "image")),
+)
+
+TOPOLOGY = (
+    (ZONE, "failure-domain.beta.kubernetes.io/zone"),
+    ("topology.kubernetes.io/region", "failure-domain.beta.kubernetes.io/region"),
+)
+"""Labels that say where a volume or a node is, each with its older name."""
+
+IN_USE = Refusal(
+    (
+        "node has pod using PersistentVolumeClaim with the same name and "
+        "ReadWriteOncePod access mode",
+    )
+)
 
 
-@frozen
-class Storage:
-    """What one scheduling cycle sees: ``claims`` by key, ``volumes`` by name, and ``classes``."""
-
-    claims: Mapping[str, PersistentVolumeClaim]
-    volumes: Mapping[str, PersistentVolume]
-    classes: tuple[StorageClass, ...] = ()
-
-
-def unbound(pod: Pod, storage: Storage) -> tuple[PersistentVolumeClaim, ...]:
-    """The pod's claims that have no volume yet."""
-    claims = (storage.claims.get(key) for key in claims_of(pod))
-    return tuple(each for each in claims if each is not None and each.status.phase != "Bound")
+def exclusive(pod: Pod, snapshot: Snapshot) -> tuple[list[Disk], bool] | None:
+    """The pod's own disks, and whether another pod has a claim of it that is for a single one."""
+    if "volumes" not in pod.spec.rest:
+        return None
+    claims = {} if snapshot.storage is None else snapshot.storage.claims
+    single = [key for key in claims_of(pod) if key in claims and ONE_POD in modes_of(claims[key])]
+    is_taken = any(key in tally(_claims_on, None, snapshot.nodes) for key in single)
+    disks = list(_disks(pod))
+    return (disks, is_taken) if disks or is_taken else None
 
 
-def volume_binding(pod: Pod, node: Node, storage: Storage) -> Refusal | None:
-    """Claims are there; their volumes can be on the node, or one can be found or made for it."""
+def _claims_on(_: None, info: NodeInfo) -> Iterable[tuple[str, int]]:
+    return [(key, 1) for pod in info.pods for key in claims_of(pod)]
+
+
+def _disks(pod: Pod) -> Iterator[Disk]:
+    for _, volume in items_of(pod.spec.rest, "volumes"):
+        for source, names in DISKS:
+            if source in volume:
+                said = within(volume, source)
+                shares = bool(said.get("readOnly")) and source != "awsElasticBlockStore"
+                yield (source, *map(said.get, names)), shares
+
+
+def volume_restrictions(pod: Pod, info: NodeInfo, state: tuple[list[Disk], bool]) -> Refusal | None:
+    """A disk is written by one pod of a node; a claim that one pod may use is used by no other."""
+    mine, is_taken = state
+    for other in info.pods if mine else ():
+        for disk, shares in _disks(other):
+            if any(disk == own and not (shares and reads) for own, reads in mine):
+                return Refusal(("node(s) had no available disk",))
+    return IN_USE if is_taken else None
+
+
+def to_attach(pod: Pod, snapshot: Snapshot) -> tuple[Storage, list[tuple[str, str]]] | None:
+    """What would be attached for the pod, where nodes have limits."""
+    storage = snapshot.storage
+    if storage is None or not storage.limits:
+        return None
+    wanted = list(storage.attachments(pod))
+    return (storage, wanted) if wanted else None
+
+
+def node_volume_limits(
+    pod: Pod, info: NodeInfo, state: tuple[Storage, list[tuple[str, str]]]
+) -> Refusal | None:
+    """No driver gets more volumes than the node can attach; one that pods share counts once."""
+    storage, wanted = state
+    for driver, most in storage.limits.get(info.name, {}).items():
+        mine = {volume for its, volume in wanted if its == driver}
+        others = (each for other in info.pods for each in storage.attachments(other))
+        there = {volume for its, volume in others if its == driver} if mine else mine
+        if not mine <= there and len(mine | there) > most:
+            return Refusal(("node(s) exceed max volume count",))
+    return None
+
+
+def storage_for(pod: Pod, snapshot: Snapshot) -> Storage | None:
+    """Claims and volumes, for a pod that has a claim."""
+    return snapshot.storage if snapshot.storage is not None and any(claims_of(pod)) else None
+
+
+def volume_binding(pod: Pod, info: NodeInfo, storage: Storage) -> Refusal | None:
+    """Claims are there; their volumes can be on the node, or one can be found or made for each."""
+    lacking = False
     for key in claims_of(pod):
         claim = storage.claims.get(key)
         if claim is None or is_deleting(claim):
@@ -52,47 +131,77 @@ def volume_binding(pod: Pod, node: Node, storage: Storage) -> Refusal | None:
             gone = "not found" if claim is None else "is being deleted"
             return never(f'persistentvolumeclaim "{name}" {gone}')
         if claim.status.phase == "Bound":
-            volume = storage.volumes.get(claim.spec.rest.get("volumeName", ""))
-            if volume is not None and not can_be_on(volume, node):
+            volume = storage.volume_of(key)
+            if volume is not None and not can_be_on(volume, info.node):
                 return never("node(s) didn't match PersistentVolume's node affinity")
             continue
         of = class_of(claim, storage.classes)
-        if not waits_for_a_pod(of):
+        if of is None or not waits_for_a_pod(of):
             return never("pod has unbound immediate PersistentVolumeClaims")
-        assert of is not None
-        there = (each for each in storage.volumes.values() if suffices(each, claim, of))
-        if not (any(can_be_on(each, node) for each in there) or can_be_made_for(of, node)):
-            return never("node(s) didn't find available persistent volumes to bind")
+        lacking = lacking or not can_be_made_for(of, info.node)
+    if lacking and not _finds_volumes(pod, info, storage):
+        return never("node(s) didn't find available persistent volumes to bind")
     return None
 
 
-def volume_zone(pod: Pod, node: Node, storage: Storage) -> Refusal | None:
-    """A volume that says its zone or region by a label is on nodes of that one only."""
-    for key in claims_of(pod):
+def _finds_volumes(pod: Pod, info: NodeInfo, storage: Storage) -> bool:
+    """Each claim gets a free volume of its own, after those of the pods assumed there (Reserve)."""
+    free = [each for each in storage.free if can_be_on(each, info.node)]
+    for key in dict.fromkeys(key for each in (*info.pods, pod) for key in claims_of(each)):
         claim = storage.claims.get(key)
-        name = "" if claim is None else claim.spec.rest.get("volumeName", "")
-        volume = storage.volumes.get(name)
-        said = {} if volume is None else volume.metadata.labels
-        for label in ("topology.kubernetes.io/zone", "topology.kubernetes.io/region"):
-            zones = set(filter(None, said.get(label, "").split("__")))
-            if zones and node.metadata.labels.get(label) not in zones:
-                return never("node(s) had no available volume zone")
+        of = None if claim is None else class_of(claim, storage.classes)
+        if claim is None or of is None or claim.status.phase == "Bound":
+            continue
+        found = next((each for each in free if suffices(each, claim, of)), None)
+        if found is not None:
+            free.remove(found)
+        elif key in claims_of(pod) and not can_be_made_for(of, info.node):
+            return False
+    return True
+
+
+def open_claims(view: View, pod: Pod) -> list[str]:
+    """The keys of the pod's claims that the scheduler does not see bound."""
+    if StorageClass.kind not in view.kinds:
+        return []
+    claims = ((key, view.get(PersistentVolumeClaim, key)) for key in claims_of(pod))
+    return [key for key, claim in claims if claim is None or claim.status.phase != "Bound"]
+
+
+def select_node(view: View, pod: Pod, node: str) -> Binding:
+    """PreBind: say for which node the claims of a pod want their volumes."""
+    for key in open_claims(view, pod):
+        claim = view.get(PersistentVolumeClaim, key)
+        if claim is None or claim.metadata.annotations.get(SELECTED_NODE) == node:
+            continue
+        notes = claim.metadata.annotations.set(SELECTED_NODE, node)
+        wanted = evolve(claim, metadata=evolve(claim.metadata, annotations=notes))
+        answer: Response = yield view.update(wanted)
+        if not answer.ok:
+            return Refusal((f"{answer.reason}: {answer.message}",))
     return None
 
 
-def volume_restrictions(pod: Pod, others: tuple[Pod, ...], storage: Storage) -> Refusal | None:
-    """A claim that one pod may use is used by no other. ``others``: those that have a node."""
-    mine = set()
-    for key in claims_of(pod):
-        claim = storage.claims.get(key)
-        if claim is not None and ONE_POD in modes_of(claim):
-            mine.add(key)
-    for other in others if mine else ():
-        if key_of(other) != key_of(pod) and not mine.isdisjoint(claims_of(other)):
-            return Refusal(
-                (
-                    "node has pod using PersistentVolumeClaim with the same name and "
-                    "ReadWriteOncePod access mode",
-                )
-            )
-    return None
+def zones_of(pod: Pod, snapshot: Snapshot) -> list[tuple[str, str, list[str]]] | None:
+    """(label, its current name, values) by which the pod's volumes say where they are."""
+    if snapshot.storage is None:
+        return None
+    return [
+        (label, names[0], volume.metadata.labels[label].split("__"))
+        for volume in map(snapshot.storage.volume_of, claims_of(pod))
+        for names in TOPOLOGY
+        for label in names
+        if volume is not None and volume.metadata.labels.get(label)
+    ] or None
+
+
+def volume_zone(
+    pod: Pod, info: NodeInfo, zones: list[tuple[str, str, list[str]]]
+) -> Refusal | None:
+    """Such a volume is on nodes of its zone and region only; or on those that tell neither."""
+    labels = info.node.metadata.labels
+    if not any(label in labels for names in TOPOLOGY for label in names):
+        return None
+    if all(labels.get(label, labels.get(name)) in values for label, name, values in zones):
+        return None
+    return never("node(s) had no available volume zone")

@@ -43,7 +43,8 @@ from wavetank.model.controllers.replica_set import REPLICA_SET
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
 from wavetank.model.controllers.volumes import VOLUMES
-from wavetank.model.scheduler.scheduler import SCHEDULER
+from wavetank.model.scheduler.memory import Memory
+from wavetank.model.scheduler.scheduler import NAMES, SCHEDULER, scheduler
 from wavetank.model.sorts import Moment
 from wavetank.model.world import Component, Layer
 from wavetank.model.worlds.fair_round import fair_round
@@ -89,14 +90,19 @@ def cast_of(
 ) -> Cast:
     """Who plays: the ``stock`` and a user's own always, the others where a configuration says so.
 
-    ``on_nodes``: what runs on each node beside its kubelet.
+    ``on_nodes``: what runs on each node beside its kubelet. A scheduler among ``extra`` is no
+    further process: all schedulers are built with its plugins.
 
     Raises ``ValueError`` when two have one name.
     """
     extra = tuple(extra)
+    plugins = tuple(p for c in extra if isinstance(c.start, Memory) for p in c.start.plugins)
+    extra = tuple(each for each in extra if not isinstance(each.start, Memory))
+    first, *further = (scheduler(number, plugins) for number in range(len(NAMES)))
+    stock = (first if plugins and each is SCHEDULER else each for each in stock)
     always = (*_collecting(tuple(stock), extra), *extra)
     names = {each.name for each in always}
-    on_request = [each for each in ON_REQUEST if each.name not in names]
+    on_request = [each for each in (*ON_REQUEST, *further) if each.name not in names]
     return Cast(always, on_request, brought_by(extra), on_nodes)
 
 

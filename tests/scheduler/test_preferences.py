@@ -16,7 +16,7 @@ from wavetank.model.api.pod import Container, ContainerPort, Pod, PodSpec
 from wavetank.model.api.selectors import LabelSelector, Taint
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.scheduler import decide
+from wavetank.model.scheduler.decision import decide
 from wavetank.model.scheduler.snapshot import take_snapshot
 
 N1, N2 = (example_node(name, "a") for name in ("n1", "n2"))
@@ -33,26 +33,26 @@ def avoided(node: Node) -> Node:
 
 
 def test_a_node_to_be_avoided_is_taken_last() -> None:
-    assert decide(pod("web"), take_snapshot([N1, N2], []))[0] == "n1"
-    assert decide(pod("web"), take_snapshot([avoided(N1), N2], []))[0] == "n2"
+    assert decide(pod("web"), take_snapshot([N1, N2], [])).node == "n1"
+    assert decide(pod("web"), take_snapshot([avoided(N1), N2], [])).node == "n2"
 
 
 def test_a_pod_goes_to_those_that_it_would_rather_be_near() -> None:
     there = [pod("db", "n2", app="db")]
     liked = PodAffinity(preferred=(WeightedPodAffinityTerm(100, NEAR),))
-    assert decide(pod("web"), take_snapshot([N1, N2], there))[0] == "n1"
+    assert decide(pod("web"), take_snapshot([N1, N2], there)).node == "n1"
     near = pod("web", affinity=Affinity(pod_affinity=liked))
-    assert decide(near, take_snapshot([N1, N2], there))[0] == "n2"
+    assert decide(near, take_snapshot([N1, N2], there)).node == "n2"
 
 
 def test_pods_that_ask_for_the_same_room_are_not_taken_for_each_other() -> None:
     """A port of the node is taken although a pod without one has just been let in there."""
     ports = (Container("main", "web:1", ports=(ContainerPort(80, host_port=80),)),)
     snapshot = take_snapshot([N1, N2], [pod("a", "n1", containers=ports)])
-    assert decide(pod("b"), snapshot)[0] == "n2"
-    assert decide(pod("c", containers=ports), snapshot)[0] == "n2"
+    assert decide(pod("b"), snapshot).node == "n2"
+    assert decide(pod("c", containers=ports), snapshot).node == "n2"
     full = take_snapshot([N1], [pod("a", "n1", containers=ports)])
-    assert decide(pod("b"), full)[0] == "n1"
+    assert decide(pod("b"), full).node == "n1"
     node, refusals = decide(pod("c", containers=ports), full)
     assert not node
     assert "free ports" in refusals["n1"].reasons[0]

@@ -24,7 +24,7 @@ from wavetank.checks.conditions import USUAL, Conditions
 from wavetank.checks.days import Days, ordinary_days
 from wavetank.checks.deadline import at_most
 from wavetank.checks.needs import granted, made_up_pod_classes, need_causes
-from wavetank.checks.nodes import nodes_of, nodes_remark
+from wavetank.checks.nodes import nodes_of, nodes_remark, schedulers_for
 from wavetank.checks.outcomes import joined
 from wavetank.checks.parts import is_large, parts
 from wavetank.checks.placement import (
@@ -129,6 +129,7 @@ def config_of(manifests: Manifests) -> tuple[KubeConfig, bool]:
     new = tuple(f"{image}-next" for image in images)
     bad = tuple(f"{image}-bad" for image in images)
     config = KubeConfig(
+        schedulers=schedulers_for(manifests),
         nodes=nodes,
         objects=(*made_up_pod_classes(manifests), *objects, *bare, *made_up_classes(manifests)),
         edits=tuple(other_versions(manifests.objects)),

@@ -6,13 +6,14 @@ from collections.abc import Sequence
 
 from attrs import evolve
 
-from wavetank.checks.workloads import with_pods
+from wavetank.checks.workloads import with_pods, workloads
 from wavetank.invariants.feasibility.problem import requests_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.node import Node
 from wavetank.model.api.quantity import format_amount
 from wavetank.model.cluster.config import GIB, KubeConfig
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
 
 ROOM = {"cpu": 2000, "memory": 4 * GIB, "ephemeral-storage": 50 * GIB}
 """Of the smallest node that is made up: millicores, bytes, bytes."""
@@ -69,3 +70,9 @@ def _as_registered(node: Node, size: int) -> Node:
         metadata=evolve(node.metadata, labels=FrozenMap(labels)),
         status=evolve(node.status, allocatable=FrozenMap(room)),
     )
+
+
+def schedulers_for(manifests: Manifests) -> tuple[SchedulerConfig, ...]:
+    """Where pods name schedulers of their own, the default one stands in for all of them."""
+    names = {DEFAULT_SCHEDULER, *(each.spec.scheduler_name for each in workloads(manifests))}
+    return (SchedulerConfig(tuple(map(ProfileConfig, sorted(names)))),) if len(names) > 1 else ()

@@ -38,7 +38,7 @@ _OTHER_KINDS = frozenset(
     {
         *("Binding", "ComponentStatus", "Endpoints", "PodTemplate", "ReplicationController"),
         *("Scale", "Eviction", "IngressClass", "NetworkPolicy"),
-        *("ServiceCIDR", "CSIDriver", "CSINode", "CSIStorageCapacity", "VolumeAttachment"),
+        *("ServiceCIDR", "CSIDriver", "CSIStorageCapacity", "VolumeAttachment"),
         *("VolumeAttributesClass",),
     }
 )

@@ -236,6 +236,11 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
         AGE,
         said("PreemptionPolicy", "preemptionPolicy", "PreemptLowerPriority"),
     ),
+    "CSINode": (
+        NAME,
+        Column("Drivers", lambda data, now: len(at(data, "spec.drivers") or ())),
+        AGE,
+    ),
     "RuntimeClass": (NAME, said("Handler", "handler", ""), AGE),
     "Role": (NAME, _CREATED),
     "ClusterRole": (NAME, _CREATED),

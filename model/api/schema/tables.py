@@ -356,5 +356,9 @@ rbac/v1/RoleBinding apiVersion:string kind:string metadata:meta/v1/ObjectMeta ro
 rbac/v1/RoleRef # apiGroup:string kind!:string name!:string
 rbac/v1/Subject # apiGroup:string kind!:string name!:string namespace:string
 scheduling/v1/PriorityClass apiVersion:string description:string globalDefault:bool kind:string metadata:meta/v1/ObjectMeta preemptionPolicy:string=PreemptLowerPriority|Never value:int32
+storage/v1/CSINode apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec!:storage/v1/CSINodeSpec
+storage/v1/CSINodeDriver allocatable:storage/v1/VolumeNodeResources name!:string nodeID!:string topologyKeys:[]string
+storage/v1/CSINodeSpec drivers!:[]storage/v1/CSINodeDriver@name~name^merge
 storage/v1/StorageClass allowVolumeExpansion:bool allowedTopologies:[]core/v1/TopologySelectorTerm apiVersion:string kind:string metadata:meta/v1/ObjectMeta mountOptions:[]string parameters:{}string provisioner!:string reclaimPolicy:string=Retain|Delete volumeBindingMode:string=Immediate|WaitForFirstConsumer
+storage/v1/VolumeNodeResources count:int32
 """

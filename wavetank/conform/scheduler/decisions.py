@@ -20,8 +20,8 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import Service
 from wavetank.model.scheduler.preemption import Preemption, best
+from wavetank.model.scheduler.profile import RELEASE_1_20
 from wavetank.model.scheduler.refusal import Refusal
-from wavetank.model.scheduler.release_1_20 import RELEASE_1_20
 from wavetank.model.scheduler.snapshot import NodeInfo, take_snapshot
 
 

@@ -29,5 +29,5 @@ DEFECT = Defect(
         controllers=("scheduler",),
         faults=FrozenMap({"break watch": 1}),
     ),
-    replaces=(Replacement("wavetank.model.scheduler.scheduler", "is_settled", is_settled),),
+    replaces=(Replacement("wavetank.model.scheduler.cache", "is_settled", is_settled),),
 )

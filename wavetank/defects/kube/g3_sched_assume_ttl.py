@@ -30,8 +30,6 @@ DEFECT = Defect(
         objects=(web_deployment(2),),
     ),
     replaces=(
-        Replacement(
-            "wavetank.model.scheduler.scheduler", "assumed_pod_expired", assumed_pod_expired
-        ),
+        Replacement("wavetank.model.scheduler.cache", "assumed_pod_expired", assumed_pod_expired),
     ),
 )

@@ -1,0 +1,154 @@
+"""From the choice of a node to the binding: assume, Reserve, Permit, PreBind, Bind, PostBind.
+
+Models ``bindingCycle`` and ``handleBindingCycleError`` (pkg/scheduler/schedule_one.go). Rules of
+this file: a failure at any point ends in :func:`give_up`. Whoever waits keeps its room, and is
+looked at again through the work queue.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.client.asks import (
+    Enqueue,
+    Look,
+    Recall,
+    Reconciled,
+    Reconciling,
+    Remember,
+    Spawn,
+    Tell,
+)
+from wavetank.model.client.observed import Reserves
+from wavetank.model.client.view import View
+from wavetank.model.evolve import evolve
+from wavetank.model.program import program
+from wavetank.model.scheduler.cache import is_settled, snapshot_of
+from wavetank.model.scheduler.memory import Assumed, Memory, nominate
+from wavetank.model.scheduler.plugin import Wait
+from wavetank.model.scheduler.plugins import VOLUME_BINDING
+from wavetank.model.scheduler.profile import Profile
+from wavetank.model.scheduler.queue import backoff_left, profile_for, with_failure, woken_by_room
+from wavetank.model.scheduler.refusal import Refusal
+from wavetank.model.scheduler.volumes import open_claims
+
+WAIT_MAX = 900
+"""Seconds that a pod waits at Permit at most, whatever the plugin says."""
+
+
+def assume(view: View, memory: Memory, profile: Profile, pod: Pod, node: str) -> Reconciling:
+    """The pod counts on the node from now on; the binding cycle goes on beside the next pod."""
+    key = key_of(pod)
+    is_slow = bool(memory.plugins or open_claims(view, pod))
+    waiting = tuple(other for other, each in memory.assumed.items() if each.waits_for)
+    kept = memory.nominated.get(key)
+    assumed = Assumed(pod.metadata.uid, node, view.now, is_slow=is_slow)
+    memory = nominate(evolve(memory, assumed=memory.assumed.set(key, assumed)), key, pod, "")
+    yield Remember(memory)
+    if is_slow:
+        yield Tell(Reserves(key, node, view, memory))
+        yield Enqueue(waiting)
+    if kept is not None and kept.node_name != node:
+        yield Enqueue(woken_by_room(memory, view, pod))
+    for plugin, reserve in profile.at["reserve"]:
+        snapshot = snapshot_of(view, memory)
+        refusal = reserve(pod, snapshot.named(node), snapshot)
+        if refusal is not None:
+            return (yield from give_up(view, profile, pod, node, plugin.name, refusal))
+    return (yield from go_on(view, memory, profile, pod))
+
+
+def go_on(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconciling:
+    """Begin the binding cycle of an assumed pod, unless it has to wait or has waited too long."""
+    key = key_of(pod)
+    assumed = memory.assumed[key]
+    node, has_asked = assumed.node_name, assumed.waits_for == VOLUME_BINDING
+    if has_asked:
+        name, seconds = VOLUME_BINDING, profile.config.bind_timeout_seconds
+        said: Refusal | Wait | None = Wait(seconds) if open_claims(view, pod) else None
+    else:
+        name, said = _permit(view, memory, profile, pod, node)
+    if isinstance(said, Wait):
+        left = assumed.bound_at + said.seconds - view.now
+        if left > 0:
+            yield Remember(_waiting(memory, pod, name))
+            return Reconciled(left, f"assumed on {node}, it waits for {name}")
+        said = Refusal((f"it has waited for {name} for {said.seconds} s",))
+    if said is not None:
+        return (yield from give_up(view, profile, pod, node, name, said))
+    if assumed.waits_for:
+        yield Remember(_waiting(memory, pod, ""))
+    yield Spawn(bind, (view, key, node))
+    return Reconciled(note="its claims are bound" if has_asked else f"assumed on {node}")
+
+
+def _permit(
+    view: View, memory: Memory, profile: Profile, pod: Pod, node: str
+) -> tuple[str, Refusal | Wait | None]:
+    """The first plugin that refuses, else the least patient of those that let the pod wait."""
+    waits = []
+    for plugin, permit in profile.at["permit"]:
+        snapshot = snapshot_of(view, memory)
+        info = snapshot.named(node)
+        said = Refusal((f"node {node} is gone",)) if info is None else permit(pod, info, snapshot)
+        if isinstance(said, Refusal):
+            return plugin.name, said
+        if said is not None:
+            waits.append((min(said.seconds, WAIT_MAX), plugin.name))
+    return (min(waits)[1], Wait(min(waits)[0])) if waits else ("", None)
+
+
+def _assumed(memory: Memory, pod: Pod) -> Assumed | None:
+    found = memory.assumed.get(key_of(pod))
+    return found if found is not None and found.uid == pod.metadata.uid else None
+
+
+def _waiting(memory: Memory, pod: Pod, plugin: str) -> Memory:
+    assumed = _assumed(memory, pod)
+    if assumed is None:
+        return memory
+    waiting = evolve(assumed, waits_for=plugin)
+    return evolve(memory, assumed=memory.assumed.set(key_of(pod), waiting))
+
+
+@program
+def bind(view: View, key: str, node: str) -> Reconciling:
+    """One binding cycle. It is left while claims are being bound, and begun anew when they are."""
+    pod = view.get(Pod, key)
+    profile = None if pod is None else profile_for((yield Recall()), pod)
+    assert pod is not None and profile is not None
+    for plugin, step in (*profile.at["pre_bind"], profile.at["bind"][0]):
+        refusal = yield from step(view, pod, node)
+        if refusal is not None:
+            return (yield from give_up(view, profile, pod, node, plugin.name, refusal))
+        if plugin.name == VOLUME_BINDING and open_claims(view, pod):
+            yield Remember(_waiting((yield Recall()), pod, plugin.name))
+            return Reconciled(0, f"its claims want volumes for {node}")
+    for _, step in profile.at["post_bind"]:
+        yield from step(view, pod, node)
+    return Reconciled(note=f"bound to {node}")
+
+
+def give_up(
+    view: View, profile: Profile, pod: Pod, node: str, plugin: str, refusal: Refusal
+) -> Reconciling:
+    """Unreserve, last plugin first. The pod backs off, and its room is offered to the others."""
+    for _, unreserve in reversed(profile.at["unreserve"]):
+        yield from unreserve(view, pod, node)
+    key, why = key_of(pod), ", ".join(refusal.reasons)
+    memory: Memory = yield Recall()
+    assumed = _assumed(memory, pod)
+    if assumed is None:
+        return Reconciled(0, why)
+    now: View = yield Look()
+    if not is_settled(assumed, now.get(Pod, key)):
+        memory = with_failure(memory, pod, now.now, (plugin,), is_error=True)
+    memory = forget(memory, key)
+    yield Remember(memory)
+    yield Enqueue(woken_by_room(memory, now, pod))
+    return Reconciled(backoff_left(memory, key, now.now), why)
+
+
+def forget(memory: Memory, key: str) -> Memory:
+    """The pod holds no room any longer (``ForgetPod``)."""
+    return evolve(memory, assumed=memory.assumed.discard(key))

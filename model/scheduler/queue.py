@@ -1,0 +1,126 @@
+"""The scheduling queue: which pod is next, and what brings back one that has failed.
+
+Models ``internal/queue`` (``PriorityQueue``). Rules of this file: the four queues are told from the
+work queue of the process and its memory. A pod is *gated* while PreEnqueue refuses it;
+*unschedulable* from a refusal until a hint or the flush puts it into the work queue; there it is in
+*backoff* until its time is over, and else *active*. When nothing is active the backoff of a refused
+pod is cut short (``SchedulerPopFromBackoffQ``); that after an error never is.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Mapping, Sequence
+from functools import lru_cache
+
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.process import Process
+from wavetank.model.client.view import View
+from wavetank.model.evolve import evolve
+from wavetank.model.same import Same
+from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.scheduler.memory import Failed, Memory
+from wavetank.model.scheduler.plugin import Plugin
+from wavetank.model.scheduler.profile import Profile, profile_of
+
+FLUSH_SECONDS = 300
+"""After so long an unschedulable pod is tried again although nothing has changed."""
+
+DEFAULT = SchedulerConfig()
+
+
+@lru_cache(maxsize=32)
+def profiles(config: SchedulerConfig, own: Same[tuple[Plugin, ...]]) -> Mapping[str, Profile]:
+    """Those of a scheduler, by name. Raises ``ValueError`` as :func:`profile_of` does."""
+    return {each.scheduler_name: profile_of(each, own.it) for each in config.profiles}
+
+
+def profile_for(memory: Memory, pod: Pod) -> Profile | None:
+    """By which the pod is to be scheduled; None when it wants no node, or none from here."""
+    if pod.spec.node_name or is_deleting(pod) or is_terminal(pod):
+        return None
+    return profiles(memory.config or DEFAULT, Same(memory.plugins)).get(pod.spec.scheduler_name)
+
+
+def is_held_back(profile: Profile, pod: Pod) -> bool:
+    """Run PreEnqueue."""
+    return any(gate(pod) is not None for _, gate in profile.at["pre_enqueue"])
+
+
+def with_failure(
+    memory: Memory, pod: Pod, now: int, plugins: tuple[str, ...], *, is_error: bool = False
+) -> Memory:
+    """These plugins have refused the pod, or have met an error: it backs off twice as long."""
+    key, config = key_of(pod), memory.config or DEFAULT
+    before = memory.failed.get(key)
+    seconds = config.pod_initial_backoff_seconds if before is None else 2 * before.backoff
+    seconds = min(seconds, config.pod_max_backoff_seconds)
+    failed = Failed(pod.metadata.uid, plugins, seconds, now + seconds, is_error)
+    return evolve(memory, failed=memory.failed.set(key, failed))
+
+
+def backoff_left(memory: Memory, key: str, now: int) -> int:
+    """Seconds for which the pod still backs off."""
+    failed = memory.failed.get(key)
+    return 0 if failed is None else max(0, min(failed.until - now, failed.backoff))
+
+
+def pop(memory: Memory, view: View, keys: Sequence[Hashable]) -> Hashable:
+    """Active pods before those in backoff; by priority, then as they came (``PrioritySort``)."""
+    pods = view.cache(Pod).objects
+
+    def place(key: Hashable) -> tuple[int, int]:
+        cached = pods.get(str(key))
+        left = backoff_left(memory, str(key), view.now) if memory.failed else 0
+        return left, 0 if cached is None else -cached.obj.spec.priority
+
+    return min(keys, key=place)
+
+
+def own_key(view: View, event: WatchEvent) -> tuple[str, ...]:
+    """A pod without a node is looked at when it comes, changes or goes."""
+    return (event.key,) if event.kind == Pod.kind and not event.obj.spec.node_name else ()
+
+
+def woken(memory: Memory, view: View, event: WatchEvent) -> tuple[str, ...]:
+    """The pods that wait on their nodes, and the unschedulable ones that the event may help."""
+    found = [key for key, each in memory.assumed.items() if each.waits_for]
+    for key, failed in memory.failed.items():
+        pod = None if failed.is_error or key in memory.assumed else view.get(Pod, key)
+        profile = None if pod is None else profile_for(memory, pod)
+        if pod is not None and profile is not None and _may_help(event, pod, failed, profile):
+            found.append(key)
+    return tuple(found)
+
+
+def _may_help(event: WatchEvent, pod: Pod, failed: Failed, profile: Profile) -> bool:
+    if event.kind == "Node" and event.type == "ADDED":
+        return True
+    hints = (profile.plugins[name].hint for name in failed.plugins)
+    return any(hint is None or hint(pod, event) for hint in hints)
+
+
+def woken_by_room(memory: Memory, view: View, pod: Pod) -> tuple[str, ...]:
+    """The others that it may help when the pod no longer has what was assumed or kept for it."""
+    gone = WatchEvent("DELETED", Pod.kind, key_of(pod), pod, pod)
+    return tuple(key for key in woken(memory, view, gone) if key != gone.key)
+
+
+def queue_of(process: Process, view: View, pod: Pod) -> str:
+    """Where a scheduler has the pod: active, backoff, unschedulable, gated, waiting (at Permit or
+    for its claims) or binding; "" for nowhere."""
+    memory: Memory = process.memory
+    key, profile = key_of(pod), profile_for(memory, pod)
+    if profile is None:
+        return ""
+    if is_held_back(profile, pod):
+        return "gated"
+    if key in memory.assumed:
+        return "waiting" if memory.assumed[key].waits_for else "binding"
+    if key in process.queue:
+        return "backoff" if backoff_left(memory, key, view.now) else "active"
+    if key not in memory.failed:
+        return ""
+    is_moved = (memory.failed[key].until, key) in process.later
+    return "backoff" if is_moved else "unschedulable"
