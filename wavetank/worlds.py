@@ -105,6 +105,8 @@ OF_KUBE = (
     "wavetank.invariants.kube.uids",
     "wavetank.invariants.kube.decisions",
     "wavetank.invariants.kube.scheduling",
+    "wavetank.invariants.kube.scheduling_queue",
+    "wavetank.invariants.kube.layouts",
     "wavetank.invariants.kube.endpoints",
     "wavetank.invariants.kube.silent_nodes",
     "wavetank.invariants.kube.situations",

@@ -7,7 +7,8 @@ neither the scheduler nor a controller is asked. Where nobody binds claims they 
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from typing import Any
 
 from wavetank.invariants.invariant import always, history
@@ -16,6 +17,7 @@ from wavetank.invariants.kube.views import machines, stored
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import attach_limits
 from wavetank.model.apiserver.requests import Bind
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
@@ -82,7 +84,33 @@ def allowed_by_claims(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]) -> l
         volume = plane.object(VOLUME, claim.spec.rest.get("volumeName", ""))
         if volume is not None:
             found = [node for node in found if not is_out_of_reach(volume, node)]
-    return found
+    return [
+        node for node in found if not _over_limit(plane.object, pod, node, plane.objects("Pod"))
+    ]
+
+
+def _over_limit(get: Callable[[str, str], Any], pod: Pod, node: Node, pods: Iterable[Pod]) -> str:
+    """The driver of which the pod brings the node a volume too many, "" for none.
+
+    ``get(kind, key)``: an object. Each claim stands for one volume.
+    """
+    name = node.metadata.name
+    told = get("CSINode", name)
+    if told is None:
+        return ""
+
+    def driver(key: str) -> Any:
+        claim = get(CLAIM, key)
+        volume = claim and get(VOLUME, claim.spec.rest.get("volumeName", ""))
+        of = claim and get(CLASS, claim.spec.storage_class_name or "")
+        return volume.spec.rest.get("csi", {}).get("driver") if volume else of and of.provisioner
+
+    there = {
+        k for p in pods if p.spec.node_name == name and not has_ended(p) for k in claimed_by(p)
+    }
+    had, new = (Counter(map(driver, keys)) for keys in (there, set(claimed_by(pod)) - there))
+    limits = attach_limits(told).items()
+    return next((each for each, most in limits if new[each] and had[each] + new[each] > most), "")
 
 
 def _is_taken(plane: ControlPlane, pod: Pod, key: str, claim: Any) -> bool:
@@ -125,6 +153,10 @@ def pods_go_where_their_volumes_are(nothing: None, seen: Asked) -> Generator[str
         volume = view.get(VOLUME, name)
         if node is not None and volume is not None and is_out_of_reach(volume, node):
             yield f"{seen.sentence()}, which cannot have its volume {name}"
+    if pod is not None and node is not None and "CSINode" in view.kinds:
+        driver = _over_limit(view.get, pod, node, view.on_node(Pod, request.node_name))
+        if driver:
+            yield f"{seen.sentence()}, which can attach no more volumes of {driver}"
 
 
 def _has_one_node(volume: Any) -> bool:

@@ -93,7 +93,7 @@ def node_is_not_overcommitted(
     not counted. Where they leave no room the kubelet turns pods away. Schedulers of which one
     leads after the other do not know at first what the one before has bound.
     """
-    if after.config.controller_replicas > 1:
+    if after.config.controller_replicas > 1 or len(after.config.schedulers) > 1:
         return
     for name in sorted({bound.node for bound in observed}):
         node = after.object("Node", name)

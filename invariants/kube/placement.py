@@ -45,6 +45,8 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
 )
 def what_is_bound_is_a_placement(plane: ControlPlane) -> Iterator[str]:
     """The pods that the scheduler has bound could be placed together: z3 finds a placement."""
+    if plane.config.controller_replicas > 1 or len(plane.config.schedulers) > 1:
+        return  # each knows only what it has bound itself
     nodes = plane.objects("Node")
     names = {node.metadata.name for node in nodes}
     there = [

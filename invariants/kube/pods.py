@@ -21,7 +21,7 @@ from wavetank.invariants.feasibility.problem import (
     spreads_over,
 )
 from wavetank.invariants.selection import first_against, node_is_wanted, selects
-from wavetank.model.api.affinity import PodAffinityTerm
+from wavetank.model.api.affinity import PodAffinityTerm, namespace_selector_of
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
@@ -119,9 +119,18 @@ def _has_no_room(pod: Pod, node: Node, nodes: Mapping[str, Node], placed: Placed
 
 
 def _is_about(term: PodAffinityTerm, owner: Pod, other: Pod) -> bool:
-    spaces = term.namespaces or (owner.metadata.namespace,)
-    labels = other.metadata.labels
-    return other.metadata.namespace in spaces and selects(term.label_selector, labels)
+    """Of a namespace only the label of its name is known."""
+    space, wider = other.metadata.namespace, namespace_selector_of(term)
+    spaces = term.namespaces or ((owner.metadata.namespace,) if wider is None else ())
+    if space not in spaces and not selects(wider, {"kubernetes.io/metadata.name": space}):
+        return False
+    mine, labels = owner.metadata.labels, other.metadata.labels
+    return selects(term.label_selector, labels) and all(
+        (labels.get(key) == mine[key]) == is_same
+        for field, is_same in (("matchLabelKeys", True), ("mismatchLabelKeys", False))
+        for key in term.rest.get(field) or ()
+        if key in mine
+    )
 
 
 def _is_near(term: PodAffinityTerm, node: Node, other: Node | None) -> bool:
@@ -152,13 +161,14 @@ def _is_too_far(pod: Pod, node: Node, nodes: Mapping[str, Node], placed: Placed)
         return False
     if any(term.topology_key not in node.metadata.labels for term in terms):
         return True
-    found = [
-        any(_is_about(t, pod, other) and _is_near(t, node, nodes.get(on)) for other, on in placed)
-        for t in terms
+    such = [
+        nodes[on]
+        for other, on in placed
+        if on in nodes and all(_is_about(t, pod, other) for t in terms)
     ]
-    if all(found):
+    if all(any(_is_near(term, node, there) for there in such) for term in terms):
         return False
-    is_first = not any(_is_about(term, pod, other) for term in terms for other, _ in placed)
+    is_first = not any(t.topology_key in there.metadata.labels for t in terms for there in such)
     return not (is_first and all(_is_about(term, pod, pod) for term in terms))
 
 
@@ -203,12 +213,16 @@ def _is_one_too_many(pod: Pod, node: Node, nodes: Mapping[str, Node], placed: Pl
     return False
 
 
+NO_ROOM = "it has no room left"
+TOO_MANY = "there are too many of its like already"
+TOO_NEAR = "a pod there and this one must not be together"
+
 _REASONS: tuple[tuple[str, Callable[[Pod, Node, Mapping[str, Node], Placed], bool]], ...] = (
     ("it does not tolerate its taints", _is_kept_off),
     ("its labels are not those that it asks for", _is_not_wanted),
-    ("it has no room left", _has_no_room),
+    (NO_ROOM, _has_no_room),
     ("a port of the node that it wants is taken", _wants_a_taken_port),
-    ("there are too many of its like already", _is_one_too_many),
-    ("a pod there and this one must not be together", _is_too_near),
+    (TOO_MANY, _is_one_too_many),
+    (TOO_NEAR, _is_too_near),
     ("a pod that it must be near to is not there", _is_too_far),
 )

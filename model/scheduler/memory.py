@@ -109,6 +109,12 @@ def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
     return nominate(memory, key, pod, node_name)
 
 
+def is_responsible(memory: Memory, pod: Pod) -> bool:
+    """Whether the pod names one of its profiles; of other pods it only sees where they run."""
+    profiles = (memory.config or SchedulerConfig()).profiles
+    return any(each.scheduler_name == pod.spec.scheduler_name for each in profiles)
+
+
 def follow(memory: Memory, event: WatchEvent) -> Memory:
     """The nominations as the pod's status tells them; failures end with the wait for a node.
 
@@ -123,7 +129,7 @@ def follow(memory: Memory, event: WatchEvent) -> Memory:
     ):
         memory = evolve(memory, failed=memory.failed.discard(event.key))
     known, told = memory.nominated.get(event.key), pod.status.nominated_node_name
-    if known is None and not told:
+    if known is None and not (told and is_responsible(memory, pod)):
         return memory
     if event.type == "DELETED" or pod.spec.node_name or is_terminal(pod):
         return nominate(memory, event.key, pod, "")

@@ -26,6 +26,7 @@ from wavetank.model.controllers.cron_job.controller import CRON_JOB
 from wavetank.model.controllers.daemon_set.controller import DAEMON_SET
 from wavetank.model.controllers.databases import DATABASES
 from wavetank.model.controllers.deployment import DEPLOYMENT
+from wavetank.model.controllers.descheduler import DESCHEDULER
 from wavetank.model.controllers.disruption import DISRUPTION
 from wavetank.model.controllers.endpoints import ENDPOINTS
 from wavetank.model.controllers.garbage_collector import (
@@ -76,6 +77,7 @@ ON_REQUEST: tuple[Controller, ...] = (
     ADDRESS_REPAIR,
     BINDER,
     ATTACH_DETACH,
+    DESCHEDULER,
     SERVICE_ACCOUNTS,
 )
 """Those that run only where a world's configuration names them, or has what they are for."""

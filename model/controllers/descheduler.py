@@ -1,0 +1,54 @@
+"""The descheduler evicts pods that are not spread as they want, and hopes for the scheduler.
+
+Models ``RemovePodsViolatingTopologySpreadConstraint`` of kubernetes-sigs/descheduler, with soft
+constraints and without ``nodeFit``. Rules of this file: one constraint at a time, one pod a look.
+It runs only in worlds that name it.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, is_active
+from wavetank.model.api.selectors import matches
+from wavetank.model.apiserver.requests import Evict
+from wavetank.model.client.asks import Reconciled, Reconciling
+from wavetank.model.client.controller import Controller
+from wavetank.model.client.view import View
+from wavetank.model.program import program
+from wavetank.model.sorts import ProcessName
+
+INTERVAL_SECONDS = 10
+
+
+@program
+def reconcile(view: View, key: str) -> Reconciling:
+    """Evict a pod of the fullest domain of the first constraint that does not hold."""
+    pods = [pod for pod in view.list(Pod) if is_active(pod)]
+    said = ((p.metadata.namespace, c) for p in pods for c in p.spec.topology_spread_constraints)
+    for space, spread in dict.fromkeys(said):
+        its = [
+            p
+            for p in pods
+            if p.metadata.namespace == space and matches(spread.label_selector, p.metadata.labels)
+        ]
+        domains: dict[str, list[Pod]] = {}
+        for node in view.list(Node):
+            if spread.topology_key in node.metadata.labels:
+                there = domains.setdefault(node.metadata.labels[spread.topology_key], [])
+                there += [pod for pod in its if pod.spec.node_name == node.metadata.name]
+        ranked = sorted(domains.values(), key=len) or [[]]
+        managed = [pod for pod in ranked[-1] if controller_of(pod) is not None]
+        if managed and len(ranked[-1]) - len(ranked[0]) > spread.max_skew:
+            yield Evict(key_of(managed[-1]))
+            break
+    return Reconciled(INTERVAL_SECONDS)
+
+
+DESCHEDULER = Controller(
+    name=ProcessName("descheduler"),
+    watches=(Node.kind, Pod.kind),
+    reconcile=reconcile,
+    keys=lambda view, event: (),
+    first_keys=("the cluster",),
+)

@@ -1,0 +1,29 @@
+"""F9: room that one scheduler has made is kept from its own pods only."""
+
+from attrs import evolve
+
+from wavetank.defects.defect import Anomaly
+from wavetank.defects.kube.f11_cascade import HIGH, crowded
+from wavetank.hunts.kube_variants import important
+from wavetank.hunts.scheduler_variants import (
+    TWO_SCHEDULERS,
+    web_with,
+)
+
+DEFECT = Anomaly(
+    id="F9",
+    name="preempt-two-schedulers-livelock",
+    title="One scheduler preempts a pod, the other puts its successor back, again and again.",
+    source="kubernetes/kubernetes issue 130429",
+    layer="kube",
+    breaks=("preempting_comes_to_an_end",),
+    holds=("the_scheduler_binds_where_the_pod_fits", "only_less_important_pods_make_room"),
+    faults="none: the second scheduler is quicker",
+    config=evolve(
+        crowded(
+            {"n1": 600}, (HIGH, web_with(1, scheduler_name="batch")), important("db", "high", 500)
+        ),
+        schedulers=TWO_SCHEDULERS[::-1],
+        wishes=1,
+    ),
+)

@@ -1,0 +1,32 @@
+"""G10: a replacement is placed while its zone is being drained, and nobody moves it back.
+
+The constraint is a soft one here. With a hard one the report's race needs a scheduler that sees the
+replacement before the eviction, which one watch of pods never shows.
+"""
+
+from attrs import evolve
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.scheduler_variants import (
+    OVER_ZONES,
+    in_zones,
+    web_with,
+)
+from wavetank.model.scheduler.spread import SOFT
+
+DEFECT = Anomaly(
+    id="G10",
+    name="spread-eviction-skew",
+    title="A pod is evicted and replaced, and three zones keep 0, 1 and 2 pods.",
+    source="kubernetes/kubernetes issues 122909 and 105661",
+    layer="kube",
+    breaks=("pods_are_spread_after_evictions",),
+    holds=("the_scheduler_binds_where_the_pod_fits",),
+    faults="none: a drain, and the node comes back",
+    config=in_zones(
+        "abc",
+        web_with(3, topology_spread_constraints=(evolve(OVER_ZONES, when_unsatisfiable=SOFT),)),
+        wishes=3,
+        warm_up=3,
+    ),
+)

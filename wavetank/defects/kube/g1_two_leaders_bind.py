@@ -1,0 +1,29 @@
+"""G1: the old leader's binding and the new one's know nothing of each other."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.scheduler_variants import (
+    APART,
+    in_zones,
+    web_pod,
+)
+from wavetank.model.frozen_map import FrozenMap
+
+DEFECT = Anomaly(
+    id="G1",
+    name="sched-leader-overlap-antiaffinity",
+    title="The scheduler changes its leader, and two pods that must be apart get one node.",
+    source="kubernetes/kubernetes issue 65257",
+    layer="kube",
+    breaks=("whoever_leads_keeps_pods_apart",),
+    holds=("the_scheduler_binds_where_the_pod_fits",),
+    faults="a leader that loses its lease, a slow answer or a slow cache",
+    config=in_zones(
+        "a",
+        web_pod("web-b", affinity=APART),
+        edits=(web_pod("web-a", affinity=APART),),
+        wishes=2,
+        controllers=("scheduler",),
+        controller_replicas=2,
+        faults=FrozenMap({"slow answer": 4, "break watch": 2}),
+    ),
+)

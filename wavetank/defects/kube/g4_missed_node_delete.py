@@ -1,0 +1,36 @@
+"""G4: the end of a node never reaches the scheduler's cache, and pods are sent there."""
+
+from attrs import evolve
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.scheduler_variants import (
+    in_zones,
+    web_with,
+)
+from wavetank.model.client.controller import Controller
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.informers import receive as rightly
+from wavetank.model.world import Transition
+
+
+def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:
+    """The scheduler's watch goes on past the deletion of a node."""
+    name, change = controller.name, plane.next_change(controller.name, stream)
+    if (name, stream) != ("scheduler", "Node") or change is None or not change.deleted:
+        return rightly(plane, controller, stream)
+    watching = plane.informers[stream]
+    watching = watching.set(name, evolve(watching[name], position=change.resource_version))
+    return Transition(evolve(plane, informers=plane.informers.set(stream, watching)))
+
+
+DEFECT = Defect(
+    id="G4",
+    name="sched-missed-node-delete",
+    title="The scheduler misses that a node is deleted, and keeps its ghost.",
+    source="kubernetes/kubernetes issues 94437 and 56261",
+    layer="kube",
+    breaks=("informers_catch_up",),
+    faults="none: a node is removed",
+    config=in_zones("ab", web_with(2), wishes=2),
+    replaces=(Replacement("wavetank.model.cluster.informers", "receive", receive),),
+)

@@ -1,0 +1,26 @@
+"""G6: old pods count when new ones are spread, and then they go."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.scheduler_variants import (
+    OVER_ZONES,
+    in_zones,
+    web_with,
+)
+
+DEFECT = Anomaly(
+    id="G6",
+    name="spread-rollout-skew",
+    title="Each pod of a rollout is placed within maxSkew, and at its end all are in one zone.",
+    source="kubernetes/kubernetes issues 98215 and 105661",
+    layer="kube",
+    breaks=("pods_are_spread_after_a_rollout",),
+    holds=("the_scheduler_binds_where_the_pod_fits",),
+    faults="none: a rollout without matchLabelKeys",
+    config=in_zones(
+        "aab",
+        web_with(2, topology_spread_constraints=(OVER_ZONES,)),
+        images=("web:2",),
+        wishes=1,
+        warm_up=3,
+    ),
+)

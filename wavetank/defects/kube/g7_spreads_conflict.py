@@ -1,0 +1,31 @@
+"""G7: the zone that is next has no node that is next."""
+
+from attrs import evolve
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.scheduler_variants import (
+    OVER_ZONES,
+    in_zones,
+    web_with,
+)
+from wavetank.model.scheduler.spread import HOSTNAME
+
+DEFECT = Anomaly(
+    id="G7",
+    name="spread-conflict-unschedulable",
+    title="Pods spread over zones and over nodes: five find a node, the sixth never does.",
+    source="Kubernetes documentation: Pod Topology Spread Constraints; Kivi, case C3",
+    layer="kube",
+    breaks=("spreading_leaves_a_node",),
+    holds=("the_scheduler_binds_where_the_pod_fits",),
+    faults="none: two zones of unequal size",
+    config=in_zones(
+        "aab",
+        web_with(
+            5, topology_spread_constraints=(OVER_ZONES, evolve(OVER_ZONES, topology_key=HOSTNAME))
+        ),
+        scales=(6,),
+        wishes=1,
+        warm_up=3,
+    ),
+)

@@ -1,0 +1,35 @@
+"""G8: the descheduler counts on a node that the scheduler does not take."""
+
+from attrs import evolve
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.scheduler_variants import (
+    MAKERS,
+    OVER_ZONES,
+    in_zones,
+    web_with,
+)
+from wavetank.model.api.node import NodeSpec
+from wavetank.model.api.selectors import Taint
+from wavetank.model.cluster.config import example_node
+from wavetank.model.scheduler.spread import SOFT
+
+DEFECT = Anomaly(
+    id="G8",
+    name="descheduler-ping-pong",
+    title="The descheduler evicts a pod to spread it, and the scheduler puts it back, for ever.",
+    source="kubernetes-sigs/descheduler issues 566, 828 and 921",
+    layer="kube",
+    breaks=("descheduling_comes_to_an_end",),
+    holds=("the_scheduler_binds_where_the_pod_fits",),
+    faults="none: a tainted node",
+    config=in_zones(
+        "",
+        web_with(2, topology_spread_constraints=(evolve(OVER_ZONES, when_unsatisfiable=SOFT),)),
+        nodes=(
+            example_node("n1", "zone-a"),
+            evolve(example_node("n2", "zone-b"), spec=NodeSpec(taints=(Taint("dedicated"),))),
+        ),
+        controllers=(*MAKERS, "descheduler"),
+    ),
+)

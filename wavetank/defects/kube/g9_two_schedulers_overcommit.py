@@ -1,0 +1,27 @@
+"""G9: nobody validates a binding; the kubelet turns away what is too much."""
+
+from attrs import evolve
+
+from wavetank.defects.defect import Anomaly
+from wavetank.defects.kube.f11_cascade import crowded
+from wavetank.hunts.scheduler_variants import (
+    TWO_SCHEDULERS,
+    web_pod,
+)
+
+DEFECT = Anomaly(
+    id="G9",
+    name="binding-not-revalidated",
+    title="Two schedulers give the same room to two pods.",
+    source="kubernetes/kubernetes issue 60469",
+    layer="kube",
+    breaks=("schedulers_do_not_give_room_twice",),
+    holds=("the_scheduler_binds_where_the_pod_fits", "a_machine_has_what_it_promises"),
+    faults="none: two caches",
+    config=evolve(
+        crowded({"n1": 600}, (web_pod("web"), web_pod("job", scheduler_name="batch"))),
+        schedulers=TWO_SCHEDULERS,
+        wishes=0,
+        warm_up=0,
+    ),
+)

@@ -1,0 +1,65 @@
+"""Worlds in which the scheduler has more to decide than where there is room."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
+from wavetank.model.api.claims import ZONE
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Container, ContainerPort, Pod, TopologySpreadConstraint
+from wavetank.model.api.workloads import Deployment
+from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
+from wavetank.model.scheduler.spread import HOSTNAME
+
+WEB = web_deployment().spec.selector
+APART = Affinity(pod_anti_affinity=PodAffinity((PodAffinityTerm(WEB, HOSTNAME),)))
+OVER_ZONES = TopologySpreadConstraint(ZONE, label_selector=WEB)
+TWO_SCHEDULERS = (SchedulerConfig(), SchedulerConfig((ProfileConfig("batch"),)))
+MAKERS = ("deployment-controller", "replicaset-controller", "scheduler")
+
+
+def web_with(replicas: int, **said: Any) -> Deployment:
+    """The Deployment ``web``, whose pods have these fields in their spec."""
+    web = web_deployment(replicas)
+    template = evolve(web.spec.template, spec=evolve(web.spec.template.spec, **said))
+    return evolve(web, spec=evolve(web.spec, template=template))
+
+
+def web_pod(name: str, **said: Any) -> Pod:
+    """One such pod, of nobody."""
+    template = web_with(1, **said).spec.template
+    return Pod(ObjectMeta(name, labels=template.labels), template.spec)
+
+
+def in_zones(zones: str, *objects: Any, **changes: Any) -> KubeConfig:
+    """One node a letter, in that zone; nothing fails and nobody wishes anything, but as said."""
+    nodes = tuple(example_node(f"n{n}", f"zone-{zone}") for n, zone in enumerate(zones, 1))
+    quiet = KubeConfig(
+        nodes,
+        objects=objects,
+        images=(),
+        scales=(),
+        wishes=0,
+        faults=FrozenMap(),
+        controllers=MAKERS,
+    )
+    return evolve(quiet, **changes)
+
+
+def neighbours() -> KubeConfig:
+    """Pods that keep apart and spread; others want to be near them, and a port of the node."""
+    near = Affinity(pod_affinity=PodAffinity((PodAffinityTerm(WEB, ZONE),)))
+    port = (Container("cache", "cache:1", ports=(ContainerPort(80, host_port=80),)),)
+    spec = web_pod("cache", affinity=near, containers=port).spec
+    web = web_with(2, affinity=APART, topology_spread_constraints=(OVER_ZONES,))
+    caches = (Pod(ObjectMeta(f"cache-{number}"), spec) for number in (1, 2))
+    return KubeConfig(in_zones("aab").nodes, objects=(web, *caches))
+
+
+VARIANTS: Mapping[str, KubeConfig] = {"neighbours": neighbours()}
