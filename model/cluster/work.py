@@ -24,6 +24,7 @@ from wavetank.model.cluster.processes import hear, reconcile, start_process
 from wavetank.model.cluster.programs import OfProgram, Programs, request_of
 from wavetank.model.cluster.servers import follow_etcd, may_follow
 from wavetank.model.domains import OpenDomain
+from wavetank.model.scheduler.memory import Memory as SchedulerMemory
 from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.world import Action, Row, Rule, Schedule, Steps, Transition
 
@@ -140,6 +141,8 @@ def _names_there(plane: ControlPlane, process: ProcessName) -> tuple[str, ...]:
     queue = plane.processes[process].queue
     if len(queue) < 2:
         return ("",)
+    if isinstance(plane.processes[process].memory, SchedulerMemory):
+        return ("",)  # its queue has an order of its own
     return ("", *map(str, free_keys(plane.processes[process])[1:]))
 
 
@@ -296,7 +299,10 @@ def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[Control
             break
         untried = (key for key in free_keys(process) if key not in tried)
         key = next(untried, None)
-        if key is None:
+        if key is not None and controller.pop is not None and len(process.queue) > 1:
+            keys = tuple(sorted(free_keys(process), key=tried.__contains__))
+            key = controller.pop(process.memory, plane.view(controller), keys)
+        if key is None or key in tried:
             break
         tried.add(key)
         plane = yield Reconcile(name, str(key))

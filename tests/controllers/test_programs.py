@@ -215,7 +215,7 @@ def test_the_scheduler_goes_on_while_a_binding_is_under_way(scheduler):
     scheduler.begins()
     assert isinstance(scheduler.process.running[0].request, Bind)
     scheduler.begins()
-    assert scheduler.process.memory.unschedulable == ("default/web-2",)
+    assert tuple(scheduler.process.memory.failed) == ("default/web-2",)
     assert len(scheduler.process.running) == 1
 
 
@@ -223,7 +223,7 @@ def test_a_binding_that_is_refused_gives_its_room_back_and_its_pod_comes_again(s
     scheduler.begins()
     scheduler.hears(lambda _: Response(409, "Conflict", "it is being deleted"))
     assert not scheduler.process.memory.assumed
-    assert "default/web-1" in scheduler.process.queue
+    assert scheduler.process.later == ((1, "default/web-1"),), "after its backoff"
 
 
 def test_a_budget_counts_by_what_the_deployment_wants_and_not_by_its_surge(driven: Any) -> None:

@@ -53,6 +53,7 @@ def test_pods_that_ask_for_the_same_room_are_not_taken_for_each_other() -> None:
     assert decide(pod("c", containers=ports), snapshot).node == "n2"
     full = take_snapshot([N1], [pod("a", "n1", containers=ports)])
     assert decide(pod("b"), full).node == "n1"
-    node, refusals = decide(pod("c", containers=ports), full)
+    decision = decide(pod("c", containers=ports), full)
+    node, refusals = decision.node, decision.refusals
     assert not node
     assert "free ports" in refusals["n1"].reasons[0]
