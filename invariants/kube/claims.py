@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
+from math import inf
 from typing import Any
 
 from wavetank.invariants.invariant import always, history
@@ -17,7 +18,6 @@ from wavetank.invariants.kube.views import machines, stored
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.storage import attach_limits
 from wavetank.model.apiserver.requests import Bind
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
@@ -109,7 +109,8 @@ def _over_limit(get: Callable[[str, str], Any], pod: Pod, node: Node, pods: Iter
         k for p in pods if p.spec.node_name == name and not has_ended(p) for k in claimed_by(p)
     }
     had, new = (Counter(map(driver, keys)) for keys in (there, set(claimed_by(pod)) - there))
-    limits = attach_limits(told).items()
+    drivers = told.rest.get("spec", {}).get("drivers") or ()
+    limits = ((each["name"], (each.get("allocatable") or {}).get("count", inf)) for each in drivers)
     return next((each for each, most in limits if new[each] and had[each] + new[each] > most), "")
 
 

@@ -21,11 +21,13 @@ from wavetank.invariants.feasibility.problem import (
     spreads_over,
 )
 from wavetank.invariants.selection import first_against, node_is_wanted, selects
-from wavetank.model.api.affinity import PodAffinityTerm, namespace_selector_of
+from wavetank.model.api.affinity import PodAffinityTerm
+from wavetank.model.api.codec import decode
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
-from wavetank.model.api.selectors import Taint
+from wavetank.model.api.selectors import LabelSelector, Taint
+from wavetank.model.api.wire import thaw
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
 
@@ -120,7 +122,8 @@ def _has_no_room(pod: Pod, node: Node, nodes: Mapping[str, Node], placed: Placed
 
 def _is_about(term: PodAffinityTerm, owner: Pod, other: Pod) -> bool:
     """Of a namespace only the label of its name is known."""
-    space, wider = other.metadata.namespace, namespace_selector_of(term)
+    space, said = other.metadata.namespace, term.rest.get("namespaceSelector")
+    wider = None if said is None else decode(LabelSelector, thaw(said))
     spaces = term.namespaces or ((owner.metadata.namespace,) if wider is None else ())
     if space not in spaces and not selects(wider, {"kubernetes.io/metadata.name": space}):
         return False

@@ -31,6 +31,6 @@ DEFECT = Defect(
     layer="kube",
     breaks=("informers_catch_up",),
     faults="none: a node is removed",
-    config=in_zones("ab", web_with(2), wishes=2),
+    config=in_zones("ab", web_with(2), wishes=3, rare_wishes=True),
     replaces=(Replacement("wavetank.model.cluster.informers", "receive", receive),),
 )
