@@ -98,6 +98,9 @@ OF_ETCD = (
     "wavetank.invariants.etcd.answers",
     "wavetank.invariants.etcd.writes",
     "wavetank.invariants.etcd.watches",
+    "wavetank.invariants.etcd.refinement",
+    "wavetank.invariants.etcd.leases",
+    "wavetank.invariants.etcd.administration",
 )
 OF_KUBE = (
     "wavetank.invariants.kube.admission",
@@ -183,6 +186,7 @@ SHIPPED = (
         OF_ETCD,
         "wavetank.views.etcd",
         look=15_000,
+        variants="wavetank.hunts.etcd_variants:VARIANTS",
     ),
     World(
         "kube",
@@ -208,6 +212,7 @@ SHIPPED = (
         "wavetank.views.full",
         has_controllers=True,
         look=2_000,
+        variants="wavetank.hunts.full_variants:VARIANTS",
     ),
     World(
         "operations",

@@ -1,4 +1,4 @@
-"""What must hold of etcd's answers: linearizability, refinement, serializable reads, durability.
+"""What must hold of etcd's answers: linearizability, and serializable reads.
 
 Sources: etcd documentation, "KV API guarantees"; etcd ``tests/robustness/validate``; Jepsen's
 report on etcd 3.4.3.
@@ -6,20 +6,19 @@ report on etcd 3.4.3.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
+from collections.abc import Generator
 from typing import Any
 
 from attrs import frozen
 
 from wavetank.invariants.etcd.servers import describe
-from wavetank.invariants.etcd.specification import KeySpace, answer_to, state_of
+from wavetank.invariants.etcd.specification import SPECIFIED, KeySpace, answer_to, state_of
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.histories.along import Explanations, answered, forgotten, invoked
-from wavetank.invariants.invariant import history, transition
-from wavetank.model.etcd.auth_requests import AuthRequest
-from wavetank.model.etcd.call import Call
+from wavetank.invariants.invariant import history
+from wavetank.model.etcd.call import ITSELF, Call
 from wavetank.model.etcd.cluster import EtcdWorld
-from wavetank.model.etcd.lease_requests import LeaseRequest
+from wavetank.model.etcd.lease_requests import LeaseRequest, LeaseTimeToLiveReply
 from wavetank.model.etcd.observed import Executed, GaveUp, Invoked, Returned
 from wavetank.model.etcd.requests import (
     Compact,
@@ -31,7 +30,8 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.observed import Restarted
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Action
+
+_OF_ONE = Compact | LeaseRequest
 
 
 def _may_wait(state: Any, request: Any, result: Any) -> bool:
@@ -40,17 +40,17 @@ def _may_wait(state: Any, request: Any, result: Any) -> bool:
     Revisions only grow: where they have reached the answer's, the request is next or it is late.
     Compactions and leases come and go at one revision, and so does what is refused for them.
     """
-    is_of_one = isinstance(request, Compact | LeaseRequest) or isinstance(result, Refused)
+    is_of_one = isinstance(request, _OF_ONE) or isinstance(result, Refused)
     return bool(state.revision < result.revision or is_of_one)
 
 
-def _origin(world: EtcdWorld) -> KeySpace:
+def origin_of(world: EtcdWorld) -> KeySpace:
     """What all servers begin with, in the initial world."""
     store = world.backend(world.group.ids[0]).store
     return state_of(store)
 
 
-@ghost("etcd", start=_origin, sees=(Invoked,))
+@ghost("etcd", start=origin_of, sees=(Invoked,))
 def what_there_was_at_first(
     origin: KeySpace, before: EtcdWorld, seen: Invoked, after: EtcdWorld
 ) -> KeySpace:
@@ -64,11 +64,13 @@ class Asked:
 
     ``executed``: outcomes of requests that a server has applied and nobody was told yet.
     ``given_up``: requests that nobody waits for and no server has applied: they cannot be seen.
+    ``own_index``: of the last log entry with a request that a server has made of its own accord.
     """
 
     known: Explanations
     executed: FrozenMap[str, Reply] = FrozenMap()
     given_up: FrozenMap[str, Call] = FrozenMap()
+    own_index: int = 0
 
 
 _OF_REQUESTS = (Invoked, Executed, Returned, GaveUp)
@@ -92,17 +94,24 @@ def linearizable_reads_and_writes(
         if not isinstance(seen, Invoked):
             return None
         asked = Asked(Explanations.of(origin))
-    if seen.request.is_serializable or isinstance(seen.request.request, AuthRequest):
+    if seen.request.is_serializable or not isinstance(seen.request.request, SPECIFIED):
         return asked
     known, request_id = asked.known, seen.request.id
-    if isinstance(seen, Returned) and was_not_taken(seen.result):
-        return evolve(asked, known=forgotten(known, request_id))
+    if (
+        isinstance(seen, Executed)
+        and seen.request.client == ITSELF
+        and seen.index > asked.own_index
+    ):
+        unasked = asked.given_up.set(request_id, seen.request)
+        asked = evolve(asked, given_up=unasked, own_index=seen.index)
     if isinstance(seen, Invoked):
         return evolve(asked, known=invoked(known, request_id, seen.request.request))
     if isinstance(seen, Executed):
         if request_id in asked.given_up:
             left = asked.given_up.discard(request_id)
-            asked = Asked(invoked(known, request_id, seen.request.request), asked.executed, left)
+            asked = evolve(
+                asked, known=invoked(known, request_id, seen.request.request), given_up=left
+            )
             return (yield from _outcome(asked, seen, seen.result))
         if request_id in known.open and request_id not in asked.executed:
             return evolve(asked, executed=asked.executed.set(request_id, seen.result))
@@ -116,7 +125,7 @@ def linearizable_reads_and_writes(
             return None
         if seen.request.is_read:
             return evolve(asked, known=known)
-        return Asked(known, asked.executed, asked.given_up.set(request_id, seen.request))
+        return evolve(asked, known=known, given_up=asked.given_up.set(request_id, seen.request))
     return (yield from _outcome(asked, seen, seen.result))
 
 
@@ -130,78 +139,17 @@ def _outcome(
 ) -> Generator[str, None, Asked | None]:
     """A request is known to have taken effect by now, with this result."""
     known = asked.known
-    after = answered(known, seen.request.id, result, answer_to, _may_wait)
+    if isinstance(result, LeaseTimeToLiveReply) and 0 <= result.ttl <= result.granted_ttl + 1:
+        result = evolve(result, ttl=result.granted_ttl)  # the specification knows no time
+    if was_not_taken(result):
+        after = forgotten(known, seen.request.id)
+    else:
+        after = answered(known, seen.request.id, result, answer_to, _may_wait)
     if not after.configurations:
         states = sorted({describe(c.state) for c in known.configurations})
         yield f"{seen.sentence()}; possible were only: {'; '.join(states)}"
         return None
-    return Asked(after, asked.executed.discard(seen.request.id), asked.given_up)
-
-
-@frozen
-class AtomicStore:
-    """The atomic store as some server may still have to find it.
-
-    ``latest``: where it is; ``latest_index``: the last log entry that it has taken, 0 for none.
-    ``by_index``: what it was after each entry that some server may yet apply, and a few more.
-    """
-
-    latest: KeySpace
-    latest_index: int = 0
-    by_index: FrozenMap[int, KeySpace] = FrozenMap()
-
-
-def _applied_everywhere(world: EtcdWorld) -> int:
-    """The log index up to which every server has applied, also one that starts again."""
-    running = (server.applied for _, server in world.servers())
-    saved = (world.backend(server_id).consistent_index for server_id in world.group.ids)
-    return min((*running, *saved))
-
-
-@ghost("etcd", start=lambda world: AtomicStore(_origin(world)), sees=(Executed,))
-def atomic_store(
-    atomic: AtomicStore, before: EtcdWorld, seen: Executed, after: EtcdWorld
-) -> AtomicStore:
-    """The atomic store after each log index that some server may yet apply."""
-    if seen.index <= atomic.latest_index:
-        return atomic
-    latest = answer_to(atomic.latest, seen.request.request)[0]
-    by_index = atomic.by_index
-    if by_index:
-        past = _applied_everywhere(before)
-        for index in [index for index in by_index if index <= past]:
-            by_index = by_index.discard(index)
-    return AtomicStore(latest, seen.index, by_index.set(seen.index, latest))
-
-
-@transition(
-    "etcd",
-    source="design: each server's step is a step of the atomic store",
-    sees=(Executed,),
-    ghosts=(atomic_store,),
-)
-def refines_the_atomic_store(
-    before: EtcdWorld,
-    action: Action,
-    after: EtcdWorld,
-    observed: tuple[Executed, ...],
-    atomic: AtomicStore,
-) -> Iterator[str]:
-    """Every server applies, at each index, exactly what the atomic store does there."""
-    for seen in observed:
-        expected, store = atomic.by_index.get(seen.index), seen.store
-        if expected is None:
-            yield f"{seen.sentence()}, where the atomic store has no request"
-        elif store.revision != expected.revision or store.keys != expected.keys:
-            yield (
-                f"{seen.sentence()}: it has {describe(store, expected)}, "
-                f"the atomic store {describe(expected, store)}"
-            )
-        elif store.compact_revision != expected.compact_revision:
-            yield (
-                f"{seen.sentence()}: it is compacted at {store.compact_revision}, "
-                f"the atomic store at {expected.compact_revision}"
-            )
+    return Asked(after, asked.executed.discard(seen.request.id), asked.given_up, asked.own_index)
 
 
 Past = FrozenMap[int, FrozenMap[str, KeyValue]]
@@ -209,7 +157,7 @@ Past = FrozenMap[int, FrozenMap[str, KeyValue]]
 
 @ghost(
     "etcd",
-    start=lambda world: FrozenMap({_origin(world).revision: _origin(world).keys}),
+    start=lambda world: FrozenMap({origin_of(world).revision: origin_of(world).keys}),
     sees=(Executed,),
 )
 def past_states(past: Past, before: EtcdWorld, seen: Executed, after: EtcdWorld) -> Past:
@@ -228,7 +176,7 @@ def serializable_reads_see_a_past_state(
     nothing: None, seen: Returned, past: Past
 ) -> Generator[str, None, None]:
     """A serializable read may be stale, but finds all keys as they once were together."""
-    if seen.request.is_serializable:
+    if seen.request.is_serializable and not was_not_taken(seen.result):
         keys = past.get(seen.result.revision)
         if keys is None or seen.result != _read(seen, keys):
             yield f"{seen.sentence()}: the store was never like that"
@@ -252,7 +200,7 @@ def serializable_reads_never_go_back(
     """While a server runs, a serializable read shows no older state than one before it did."""
     if isinstance(seen, Restarted):
         return shown.discard(seen.member)
-    if seen.request.is_serializable:
+    if seen.request.is_serializable and not was_not_taken(seen.result):
         before = shown.get(seen.server, 0)
         if seen.result.revision < before:
             yield f"{seen.sentence()}, after server {seen.server} has shown revision {before}"
@@ -269,6 +217,6 @@ def serializable_reads_never_go_back(
 )
 def serializable_reads_are_fresh(answered_upto: int, seen: Returned) -> Generator[str, None, int]:
     """A serializable read shows all writes that were answered before. Not so in etcd."""
-    if seen.request.is_serializable and seen.result.revision < answered_upto:
+    if seen.request.is_serializable and 0 < seen.result.revision < answered_upto:
         yield f"{seen.sentence()}, after a client was told of revision {answered_upto}"
     return max(answered_upto, seen.result.revision)

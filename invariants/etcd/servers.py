@@ -10,27 +10,30 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.invariant import always, eventually, sometimes, transition
-from wavetank.invariants.raft.majorities import Members, changed, nodes_of
-from wavetank.model.etcd.cluster import EtcdWorld, server_of, servers_of
+from wavetank.invariants.raft.majorities import Members, changed
+from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.hosting import newest_configuration, server_of, servers_of
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
 
-def _members(world: EtcdWorld) -> Members:
+def members_of(world: EtcdWorld) -> Members:
+    """The members of the group, each with its server."""
     return world.group.members
 
 
-def _states(world: EtcdWorld) -> object:
-    """What the servers hold in memory, the keys above all."""
-    return tuple([server_of(member) for member in world.group.members.values()])
+def servers_and_disks(world: EtcdWorld) -> object:
+    """What the servers hold in memory, and their backends."""
+    members = world.group.members.values()
+    return tuple([part for m in members for part in (m.memory and m.memory.state, m.saved)])
 
 
 @always(
     "etcd",
     source="etcd KV API guarantees: replicated state machine",
-    reads=_members,
-    when=_states,
+    reads=members_of,
+    when=servers_and_disks,
 )
 def members_agree(members: Members) -> Iterator[str]:
     """Two servers that have applied the log up to the same index have the same store."""
@@ -40,9 +43,22 @@ def members_agree(members: Members) -> Iterator[str]:
         if store is not server.store and store != server.store:
             yield (
                 f"servers {other_id} and {server_id} have applied index {server.applied}, "
-                f"but their stores differ: {describe(store, server.store)} and "
-                f"{describe(server.store, store)}"
+                f"but their stores differ{_how(store, server.store)}"
             )
+
+
+def _how(one: Store, other: Store) -> str:
+    if (one.revision, one.keys) != (other.revision, other.keys):
+        return f": {describe(one, other)} and {describe(other, one)}"
+    return " in " + ", ".join(name for name, part in vars(one).items() if part != vars(other)[name])
+
+
+@always("etcd", source="etcd issue 18055", reads=members_of, when=servers_and_disks)
+def no_server_panics(members: Members) -> Iterator[str]:
+    """No server comes to where a real one would end its process."""
+    for server_id, member in members.items():
+        if member.memory is not None and member.memory.state.panic:
+            yield f"server {server_id} panics: {member.memory.state.panic}"
 
 
 def describe(store: Any, beside: Any = None) -> str:
@@ -68,7 +84,9 @@ def describe_change(before: FrozenMap[str, Any], after: FrozenMap[str, Any]) -> 
     return ", ".join(words)
 
 
-@transition("etcd", source="etcd KV API guarantees: revisions", reads=_members, when=_states)
+@transition(
+    "etcd", source="etcd KV API guarantees: revisions", reads=members_of, when=servers_and_disks
+)
 def applied_never_decreases(before: Members, action: Action, after: Members) -> Iterator[str]:
     """A running server's applied index and revision never go back."""
     for server_id, old, new in changed(before, after):
@@ -82,13 +100,13 @@ def applied_never_decreases(before: Members, action: Action, after: Members) -> 
             )
 
 
-@sometimes("etcd", source="etcd documentation: serializable reads may be stale", when=_members)
+@sometimes("etcd", source="etcd documentation: serializable reads may be stale", when=members_of)
 def a_server_lags_behind(world: EtcdWorld) -> bool:
     """Two running servers are at different revisions."""
     return len({server.store.revision for _, server in world.servers()}) > 1
 
 
-@sometimes("etcd", source="etcd server/storage: consistent index", when=_members)
+@sometimes("etcd", source="etcd server/storage: consistent index", when=members_of)
 def a_server_lags_behind_its_log(world: EtcdWorld) -> bool:
     """A server knows of committed entries that it has not applied, beside what its backend has."""
     return any(
@@ -133,9 +151,7 @@ def stores_to_converge(world: EtcdWorld) -> dict[int, Store]:
     """The members' stores by server; none while a link is broken for good, and never a spare's."""
     if world.group.broken:
         return {}
-    nodes = nodes_of(world.group.members)
-    furthest = max(nodes, key=lambda node: node.applied, default=None)
-    members = () if furthest is None else furthest.configuration.members()
+    members = newest_configuration(world.group).members()
     return {
         server_id: server.store for server_id, server in world.servers() if server_id in members
     }

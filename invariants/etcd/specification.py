@@ -14,7 +14,6 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.etcd.auth_requests import AuthReply, AuthRequest
 from wavetank.model.etcd.errors import (
     COMPACTED,
     FUTURE_REVISION,
@@ -29,11 +28,12 @@ from wavetank.model.etcd.lease_requests import (
     LeaseKeepAliveReply,
     LeaseLeases,
     LeaseLeasesReply,
-    LeaseRequest,
     LeaseRevoke,
     LeaseRevokeReply,
+    LeaseTimeToLive,
     LeaseTimeToLiveReply,
 )
+from wavetank.model.etcd.maintenance_requests import EmptyReply
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import (
     Compact,
@@ -62,6 +62,10 @@ _RELATIONS: Mapping[str, Callable[[Any, Any], bool]] = {
     "<": operator.lt,
     ">": operator.gt,
 }
+
+OfLease = LeaseGrant | LeaseRevoke | LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
+SPECIFIED = Operation | Compact | OfLease
+"""The requests about keys and leases; no other changes anything that is kept here."""
 
 Keys = FrozenMap[str, KeyValue]
 Change = tuple[str, KeyValue, KeyValue | None]
@@ -93,6 +97,7 @@ class KeySpace:
         return self.revision  # two states at one revision are rare, and keys are dear to hash
 
 
+@once
 def state_of(store: Store) -> KeySpace:
     """What a store has: what the world begins with."""
     leases = FrozenMap({number: lease.ttl for number, lease in store.leases.items()})
@@ -110,10 +115,10 @@ def outcome_of(state: KeySpace, request: Request) -> tuple[KeySpace, Reply, tupl
     """The state after the request, the answer to it, and what has changed, in order."""
     if isinstance(request, Compact):
         return *_compacted(state, request.revision), ()
-    if isinstance(request, AuthRequest):  # no key changes, and users are not kept here
-        return state, AuthReply(state.revision), ()
+    if not isinstance(request, SPECIFIED):
+        return state, EmptyReply(), ()
     keys, changes = dict(state.keys), list[Change]()
-    if isinstance(request, LeaseRequest):
+    if isinstance(request, OfLease):
         leases, reply = _of_lease(state, keys, changes, request)
         return _after(state, keys, changes, leases), reply, tuple(changes)
     for operation in _chosen(state, request):
@@ -252,7 +257,7 @@ def _holds(keys: Keys, compare: Compare) -> bool:
 
 
 def _of_lease(
-    state: KeySpace, keys: dict[str, KeyValue], changes: list[Change], request: LeaseRequest
+    state: KeySpace, keys: dict[str, KeyValue], changes: list[Change], request: OfLease
 ) -> tuple[FrozenMap[int, int], Reply]:
     """The leases after the request, and the answer; a lease takes its keys with it."""
     now, leases = state.revision, state.leases

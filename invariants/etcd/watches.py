@@ -8,11 +8,12 @@ next watch where it has seen everything, and the promises go on from there.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
-from operator import attrgetter
 
 from attrs import frozen
 
-from wavetank.invariants.etcd.specification import KeySpace, outcome_of, state_of
+from wavetank.invariants.etcd.answers import origin_of, was_not_taken
+from wavetank.invariants.etcd.servers import servers_and_disks
+from wavetank.invariants.etcd.specification import KeySpace, outcome_of
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history, sometimes
 from wavetank.model.etcd.cluster import EtcdWorld
@@ -24,6 +25,7 @@ from wavetank.model.etcd.observed import (
     Watched,
     WatchOpened,
 )
+from wavetank.model.etcd.requests import Request
 from wavetank.model.etcd.watch import Cancelled, has_lost_history
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -37,11 +39,19 @@ class Seen:
     """A client's watch: its prefix, and up to which revision it has shown everything.
 
     ``last_batch``: the revision of the events that it has shown last.
+    ``filters``: the kinds of event that it does not want.
     """
 
     prefix: str
     upto: int
     last_batch: int = 0
+    filters: tuple[str, ...] = ()
+
+    def wanted(self, events: tuple[Event, ...]) -> tuple[Event, ...]:
+        """Those of the events that it has asked for."""
+        return tuple(
+            [e for e in events if e.key.startswith(self.prefix) and e.kind not in self.filters]
+        )
 
 
 @frozen
@@ -61,21 +71,24 @@ class Watches:
         return tuple(
             revision
             for revision, events in self.written.items_between(watch.upto + 1, upto + 1)
-            if _of_prefix(events, watch.prefix)
+            if watch.wanted(events)
         )
 
     def after(self, seen: Observation) -> Watches:
         """The record with one more observation."""
         if isinstance(seen, Executed):
-            return self._executed(seen)
+            is_new = seen.index > self.index and not was_not_taken(seen.result)
+            return self.with_request(seen.index, seen.request.request) if is_new else self
         if isinstance(seen, WatchOpened):
-            return self._with(seen, Seen(seen.prefix, seen.after))
+            return self._with(seen, Seen(seen.prefix, seen.after, filters=seen.filters))
         if isinstance(seen, WatchCancelled):
             return evolve(self, watches=self.watches.discard((seen.client, seen.watch)))
         if isinstance(seen, Watched):
             watch = self.watches[seen.client, seen.watch]
             revision = seen.events[0].revision
-            return self._with(seen, Seen(watch.prefix, max(watch.upto, revision), revision))
+            return self._with(
+                seen, Seen(watch.prefix, max(watch.upto, revision), revision, watch.filters)
+            )
         if isinstance(seen, ProgressSeen):
             watch = self.watches[seen.client, seen.watch]
             return self._with(seen, evolve(watch, upto=max(watch.upto, seen.revision)))
@@ -84,25 +97,18 @@ class Watches:
     def _with(self, seen: WatchOpened | Watched | ProgressSeen, watch: Seen) -> Watches:
         return evolve(self, watches=self.watches.set((seen.client, seen.watch), watch))
 
-    def _executed(self, seen: Executed) -> Watches:
-        if seen.index <= self.index:
-            return self
-        state, _, changes = outcome_of(self.state, seen.request.request)
+    def with_request(self, index: int, request: Request) -> Watches:
+        """The record once the request at this index of the log has taken effect."""
+        state, _, changes = outcome_of(self.state, request)
         revision = state.revision
         events = tuple([Event(kind, revision, kv, before) for kind, kv, before in changes])
         written = self.written.set(revision, events) if events else self.written
-        return evolve(self, state=state, index=seen.index, written=written)
-
-
-def _of_prefix(events: tuple[Event, ...], prefix: str) -> tuple[Event, ...]:
-    if not prefix:
-        return events
-    return tuple(event for event in events if event.key.startswith(prefix))
+        return evolve(self, state=state, index=index, written=written)
 
 
 @ghost(
     "watch",
-    start=lambda world: Watches(state_of(world.backend(world.group.ids[0]).store)),
+    start=lambda world: Watches(origin_of(world)),
     sees=(Executed, WatchOpened, WatchCancelled, Watched, ProgressSeen),
 )
 def watches(so_far: Watches, before: EtcdWorld, seen: Observation, after: EtcdWorld) -> Watches:
@@ -139,12 +145,13 @@ def watch_unique(nothing: None, seen: Watched, had: Watches) -> Monitor:
 
 @history("watch", source=f"{GUARANTEES}: atomic", sees=(Watched,), ghosts=(watches,))
 def watch_atomic(nothing: None, seen: Watched, had: Watches) -> Monitor:
-    """A watch shows all changes of one revision together, and as they were made."""
+    """A watch shows all changes of one revision together, as they were made, and no others."""
     written = had.written.get(seen.events[0].revision, ())
-    expected = _of_prefix(written, had.watches[seen.client, seen.watch].prefix)
+    expected = had.watches[seen.client, seen.watch].wanted(written)
     if seen.events != expected:
         words = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in expected) or "nothing"
-        yield f"{seen.sentence()}, but what was written then is {words}"
+        other = " with other contents" if seen.sentence().endswith(words) else ""
+        yield f"{seen.sentence()}, but what was written then is {words}{other}"
 
 
 @history(
@@ -164,6 +171,8 @@ def watch_reliable(nothing: None, seen: Watched | WatchCancelled, had: Watches) 
             yield f"{seen.sentence()}, but never revision {missed[0]}"
     elif seen.compact_revision <= watch.upto + 1:
         yield f"{seen.sentence()}, but it has seen everything up to {watch.upto}"
+    elif seen.compact_revision > had.state.compact_revision:
+        yield f"{seen.sentence()}, but the last compaction was at {had.state.compact_revision}"
 
 
 @history(
@@ -185,7 +194,7 @@ def watch_bookmarkable(nothing: None, seen: ProgressSeen, had: Watches) -> Monit
 @always(
     "watch",
     source="etcd server/storage/mvcc: chanBufLen; a watch that is cancelled is gone",
-    when=attrgetter("group.members"),
+    when=servers_and_disks,
 )
 def streams_are_bounded_and_end(world: EtcdWorld) -> Iterator[str]:
     """A stream holds what it has room for and a notification, and nothing after its end."""
@@ -198,13 +207,17 @@ def streams_are_bounded_and_end(world: EtcdWorld) -> Iterator[str]:
                 yield f"{whose} goes on after it was cancelled"
 
 
-@sometimes("watch", source="etcd API: a watch delivers events")
+@sometimes("watch", source="etcd API: a watch delivers events", when=servers_and_disks)
 def a_watch_has_events_on_its_way(world: EtcdWorld) -> bool:
     """A watch has something on its stream that its client has not received."""
     return any(watch.stream for _, server in world.servers() for watch in server.watches.values())
 
 
-@sometimes("watch", source="etcd API: compaction; a watch is cancelled with compact_revision")
+@sometimes(
+    "watch",
+    source="etcd API: compaction; a watch is cancelled with compact_revision",
+    when=servers_and_disks,
+)
 def a_watch_needs_what_was_compacted(world: EtcdWorld) -> bool:
     """A watch is about to be cancelled, because it lags behind a compaction."""
     return any(

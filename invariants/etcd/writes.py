@@ -17,7 +17,8 @@ from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import Executed, Returned
 from wavetank.model.etcd.requests import Put, Refused, Reply, Txn, TxnReply
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.observed import Restarted, Restored
+from wavetank.model.raft.conf_change import Configuration
+from wavetank.model.raft.group.observed import Committed, Restarted, Restored
 from wavetank.model.sorts import Index, MemberId
 from wavetank.model.world import Action
 
@@ -93,11 +94,20 @@ def applied_at(
     return indexes if seen.request.id in indexes else indexes.set(seen.request.id, seen.index)
 
 
+@ghost("etcd", start=lambda world: (), sees=(Committed,))
+def configurations(
+    known: tuple[Configuration, ...], before: EtcdWorld, seen: Committed, after: EtcdWorld
+) -> tuple[Configuration, ...]:
+    """Those in which entries were committed, where the members change."""
+    node = after.group.node(seen.member) if after.group.config.changes else None
+    return known if node is None or node.configuration in known else (*known, node.configuration)
+
+
 @transition(
     "etcd",
     source="etcd KV API guarantees: durability; etcd issue 14370",
     sees=(Returned,),
-    ghosts=(applied_at,),
+    ghosts=(applied_at, configurations),
 )
 def acknowledged_write_is_durable(
     before: EtcdWorld,
@@ -105,8 +115,12 @@ def acknowledged_write_is_durable(
     after: EtcdWorld,
     observed: tuple[Returned, ...],
     indexes: FrozenMap[str, int],
+    formerly: tuple[Configuration, ...],
 ) -> Iterator[str]:
-    """A write is answered only once a majority of the voters has it on disk, synced."""
+    """A write is answered only once a majority of the voters has it on disk, synced.
+
+    Where the members change: of a configuration in which entries were committed.
+    """
     members = after.group.members
     for seen in observed:
         if seen.request.is_read or was_not_taken(seen.result):
@@ -119,7 +133,7 @@ def acknowledged_write_is_durable(
         if node is None or term is None:
             continue
         holders = [i for i, m in members.items() if has(m.disk.synced.log, index, term)]
-        if not is_quorum(node.configuration, holders):
+        if not any(is_quorum(each, holders) for each in (node.configuration, *formerly)):
             on = ", ".join(str(each) for each in holders) or "none"
             voters = node.configuration.sentence()
             yield f"{seen.sentence()}, but of {voters} only these have it on disk: {on}"

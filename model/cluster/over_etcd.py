@@ -21,7 +21,7 @@ from wavetank.model.cluster.commit import moved_on
 from wavetank.model.cluster.processes import with_process
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.observed import Executed
-from wavetank.model.etcd.requests import Range, RangeReply, Reply, Txn, prefixed
+from wavetank.model.etcd.requests import Range, RangeReply, Refused, Reply, Txn, prefixed
 from wavetank.model.etcd.watch import Cancelled, Progress
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Finished, Waiting, resume
@@ -152,6 +152,8 @@ def _heard(plane: ControlPlane, name: str, call: str, reply: Reply) -> Moved:
         return Transition(_listed(plane, server, reply))
     for (process, number), handling in server.handling.items():
         if handling.call == call:
+            if isinstance(reply, Refused) and not reply.revision:  # by a learner, under an alarm
+                return time_out(plane, process, number, Response(500, "InternalError", reply.error))
             handled = Handled(resume(handling.waiting, reply), plane.mint)
             return ask_etcd(plane, process, number, handled)
     return Transition(plane)
@@ -195,11 +197,13 @@ def receive_events(plane: ControlPlane, name: str) -> Moved:
     return Transition(plane.with_api_server(evolve(server, cache=cache)), moved.observed)
 
 
-def time_out(plane: ControlPlane, process: ProcessName, number: int) -> Moved:
-    """The API server stops waiting for etcd, and answers that it has timed out."""
+def time_out(
+    plane: ControlPlane, process: ProcessName, number: int, told: Response = TIMED_OUT
+) -> Moved:
+    """The API server stops waiting for etcd, and answers that it has timed out, or ``told``."""
     server = plane.server_of(process)
     server = evolve(server, handling=server.handling.discard((process, number)))
-    return hang_up(_answered(plane.with_api_server(server), process, number, TIMED_OUT), ())
+    return hang_up(_answered(plane.with_api_server(server), process, number, told), ())
 
 
 def _disconnected(plane: ControlPlane, server: ApiServer) -> ControlPlane:

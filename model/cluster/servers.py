@@ -222,7 +222,7 @@ def _why_not_reconnect(plane: ControlPlane, action: Reconnect) -> str | None:
 
 def _why_not_compact(plane: ControlPlane, action: Compact) -> str | None:
     if plane.etcd is not None:
-        return "compaction of a replicated etcd is left out"
+        return "a replicated etcd is compacted through its log"
     enough = len(plane.store.history) > KEPT_HISTORY
     return None if enough else "etcd keeps few changes"
 

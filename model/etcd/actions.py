@@ -2,12 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from attrs import frozen
 
+from wavetank.model.etcd.backend import after_batch
 from wavetank.model.etcd.client_actions import CLIENT_RULES
 from wavetank.model.etcd.cluster import EtcdWorld, cannot_commit_backend, commit_backend
+from wavetank.model.etcd.lease_actions import LEASE_RULES, PassSecond, RunLessor, counts_leases
+from wavetank.model.etcd.operator_actions import OPERATE
 from wavetank.model.etcd.quiet import REPLICATE
+from wavetank.model.etcd.snapshot_actions import (
+    HEAL_LATE,
+    OPEN_SNAPSHOT,
+    OpenSnapshot,
+    works_behind,
+)
 from wavetank.model.etcd.watch_actions import WATCH_RULES
+from wavetank.model.evolve import evolve
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action, Row, Rule, Transition
 
@@ -29,6 +41,41 @@ def _commit(world: EtcdWorld, action: CommitBackend) -> Transition[EtcdWorld]:
     return Transition(commit_backend(world, action.server))
 
 
+@frozen
+class RunCompaction(Action):
+    """The compaction that runs behind on ``server`` does its next batch, and commits it."""
+
+    server: MemberId
+
+    def sentence(self) -> str:
+        return f"server {self.server} commits the next batch of its compaction"
+
+
+def _cannot_run(world: EtcdWorld, action: RunCompaction) -> str | None:
+    server = world.server(action.server)
+    runs = server is not None and server.file.finished < server.store.compact_revision
+    return None if runs else f"no compaction runs on server {action.server}"
+
+
+def _run(world: EtcdWorld, action: RunCompaction) -> Transition[EtcdWorld]:
+    server = world.server(action.server)
+    assert server is not None
+    server = evolve(server, file=after_batch(server.store, server.file))
+    return Transition(commit_backend(world.with_server(server.id, server), server.id))
+
+
+def chores(world: EtcdWorld) -> Iterator[Action]:
+    """What servers do by themselves in a fair round."""
+    ids = world.group.ids
+    if works_behind(world):
+        yield from (kind(each) for kind in (OpenSnapshot, RunCompaction) for each in ids)
+    if counts_leases(world):
+        leases = max((len(server.store.leases) for _, server in world.servers()), default=0)
+        yield from (RunLessor(each) for each in ids for _ in range(leases))
+        yield PassSecond()
+    yield from map(CommitBackend, ids)
+
+
 SERVER_RULES: tuple[Rule[EtcdWorld], ...] = (
     Rule(
         CommitBackend,
@@ -37,13 +84,18 @@ SERVER_RULES: tuple[Rule[EtcdWorld], ...] = (
         lambda world, action: cannot_commit_backend(world, action.server),
         weight=2,
     ),
+    Rule(RunCompaction, _run, lambda world: (world.group.ids,), _cannot_run, allowed=works_behind),
+    OPEN_SNAPSHOT,
+    OPERATE,
 )
-"""What servers do by themselves."""
+"""What servers do by themselves, and for an operator."""
 
 RULES: tuple[Row[EtcdWorld], ...] = (
     *CLIENT_RULES,
     *WATCH_RULES,
     *SERVER_RULES,
     REPLICATE,
+    HEAL_LATE,
+    *LEASE_RULES,
 )
 """What etcd adds to the rules of its Raft group."""

@@ -1,16 +1,24 @@
 """Users, their roles, and what these may do (etcd ``server/auth/store.go``).
 
-Rules of this file: who may do what is written down here. That an etcd whose authentication is
-enabled also asks for it is left out.
+Rules of this file: who may do what is written down here. It is asked for in ``permissions.py``.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from collections.abc import Iterable
+from functools import reduce
+from operator import attrgetter
+
 from attrs import frozen
 
 from wavetank.model.etcd.auth_requests import (
+    AuthDisable,
+    AuthEnable,
+    Authenticate,
     AuthReply,
     AuthRequest,
+    AuthStatus,
     Permission,
     RoleAdd,
     RoleDelete,
@@ -19,6 +27,7 @@ from wavetank.model.etcd.auth_requests import (
     RoleList,
     RoleRevokePermission,
     UserAdd,
+    UserChangePassword,
     UserDelete,
     UserGet,
     UserGrantRole,
@@ -26,39 +35,70 @@ from wavetank.model.etcd.auth_requests import (
     UserRevokeRole,
 )
 from wavetank.model.etcd.errors import (
+    AUTH_FAILED,
+    AUTH_NOT_ENABLED,
     EMPTY_ROLE,
     EMPTY_USER,
+    NO_ROOT_ROLE,
+    NO_ROOT_USER,
     PERMISSION_NOT_GRANTED,
     ROLE_EXISTS,
     ROLE_NOT_FOUND,
     ROLE_NOT_GRANTED,
+    ROOT_IS_NEEDED,
     USER_EXISTS,
     USER_NOT_FOUND,
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import Ascending
 
 ROOT = "root"
 """The role that may do everything; users can have it before it is added."""
 
 EVERYTHING = Permission("readwrite", "", "\0")
 
+CLIENTS = "clients"
+"""The role of the users of :func:`secured`."""
+
+_AGAINST_ROOT = (UserDelete(ROOT), RoleDelete(ROOT), UserRevokeRole(ROOT, ROOT))
+
 
 @frozen
 class Auth:
-    """``users`` with their roles, ``roles`` with their permissions; both ascending, by name."""
+    """``users`` with their roles, ``roles`` with their permissions; both ascending, by name.
+
+    ``passwords``: by user. ``enabled``: whether it matters who asks. ``sessions``: the users whose
+    token counts. ``revision``: one more with every change.
+    """
 
     users: FrozenMap[str, tuple[str, ...]] = FrozenMap()
     roles: FrozenMap[str, tuple[Permission, ...]] = FrozenMap()
+    passwords: FrozenMap[str, str] = FrozenMap()
+    enabled: bool = False
+    sessions: Ascending[str] = ()
+    revision: int = 1
 
     def why_not(self, request: AuthRequest) -> str:
         """Why the request is refused; "" when it is not."""
+        if self.enabled and request in _AGAINST_ROOT:
+            return ROOT_IS_NEEDED
+        match request:
+            case AuthEnable() if ROOT not in self.users.get(ROOT, ()):
+                return NO_ROOT_ROLE if ROOT in self.users else NO_ROOT_USER
+            case Authenticate() if not self.enabled:
+                return AUTH_NOT_ENABLED
+            case Authenticate(name, password):
+                return "" if self.passwords.get(name) == password else AUTH_FAILED
+        return self._why_not_named(request)
+
+    def _why_not_named(self, request: AuthRequest) -> str:
         match request:
             case UserAdd(name):
                 return EMPTY_USER if not name else USER_EXISTS if name in self.users else ""
             case RoleAdd(name):
                 return EMPTY_ROLE if not name else ROLE_EXISTS if name in self.roles else ""
-            case UserDelete(name) | UserGet(name):
+            case UserDelete(name) | UserGet(name) | UserChangePassword(name):
                 return "" if name in self.users else USER_NOT_FOUND
             case UserGrantRole(name, role):
                 if name not in self.users:
@@ -79,13 +119,36 @@ class Auth:
 
     def after(self, request: AuthRequest) -> Auth:
         """The same after a request that is not refused."""
-        users, roles = self.users, self.roles
+        if isinstance(request, AuthEnable):
+            return evolve(self, enabled=True)
+        if isinstance(request, Authenticate):
+            return evolve(self, sessions=tuple(sorted({*self.sessions, request.name})))
+        changed = self._changed(request)
+        return self if changed is self else evolve(changed, revision=self.revision + 1)
+
+    def _changed(self, request: AuthRequest) -> Auth:
+        users, roles, passwords = self.users, self.roles, self.passwords
         match request:
-            case UserAdd(name):
-                return evolve(self, users=users.set(name, ()))
+            case AuthDisable() if self.enabled:
+                return evolve(self, enabled=False, sessions=())
+            case UserAdd(name, password):
+                return evolve(
+                    self, users=users.set(name, ()), passwords=passwords.set(name, password)
+                )
+            case UserChangePassword(name, password):
+                return evolve(
+                    self,
+                    passwords=passwords.set(name, password),
+                    sessions=_without(self.sessions, name),
+                )
             case UserDelete(name):
-                return evolve(self, users=users.discard(name))
-            case UserGrantRole(name, role):
+                return evolve(
+                    self,
+                    users=users.discard(name),
+                    passwords=passwords.discard(name),
+                    sessions=_without(self.sessions, name),
+                )
+            case UserGrantRole(name, role) if role not in users[name]:
                 return evolve(self, users=users.set(name, tuple(sorted({*users[name], role}))))
             case UserRevokeRole(name, role):
                 return evolve(self, users=users.set(name, _without(users[name], role)))
@@ -93,11 +156,9 @@ class Auth:
                 return evolve(self, roles=roles.set(name, ()))
             case RoleDelete(name):
                 left = {user: _without(held, name) for user, held in users.items()}
-                return Auth(FrozenMap(left), roles.discard(name))
+                return evolve(self, users=FrozenMap(left), roles=roles.discard(name))
             case RoleGrantPermission(name, permission):
-                others = tuple([each for each in roles[name] if not _is_about(each, permission)])
-                now = sorted((*others, permission), key=lambda each: (each.key, each.range_end))
-                return evolve(self, roles=roles.set(name, tuple(now)))
+                return evolve(self, roles=roles.set(name, _granted(roles[name], permission)))
             case RoleRevokePermission(name):
                 others = tuple([each for each in roles[name] if not _is_about(each, request)])
                 return evolve(self, roles=roles.set(name, others))
@@ -108,6 +169,8 @@ class Auth:
         match request:
             case UserGet(name):
                 return AuthReply(revision, self.users[name])
+            case AuthStatus():
+                return AuthReply(revision, enabled=self.enabled, auth_revision=self.revision)
             case UserList():
                 return AuthReply(revision, tuple(self.users))
             case RoleList():
@@ -120,6 +183,25 @@ class Auth:
 def told_of_role(name: str, held: tuple[Permission, ...]) -> tuple[Permission, ...]:
     """The permissions that are told of a role; ``held`` are those that it was given."""
     return (EVERYTHING,) if name == ROOT else held
+
+
+def secured(users: Iterable[str]) -> Auth:
+    """Authentication is enabled; root and these users have tokens, and leave for every key."""
+    roles = {ROOT: ROOT, **dict.fromkeys(users, CLIENTS)}
+    asked: list[AuthRequest] = [RoleAdd(CLIENTS)]
+    asked.append(RoleGrantPermission(CLIENTS, Permission("readwrite", "\0", "\0")))
+    for user, role in roles.items():
+        asked += (UserAdd(user), UserGrantRole(user, role))
+    asked += (AuthEnable(), *map(Authenticate, roles))
+    return reduce(Auth.after, asked, Auth())
+
+
+def _granted(held: tuple[Permission, ...], new: Permission) -> tuple[Permission, ...]:
+    """Etcd looks only at the first permission of that key for one to replace."""
+    first = bisect_left(held, new.key, key=attrgetter("key"))
+    if first < len(held) and _is_about(held[first], new):
+        return (*held[:first], new, *held[first + 1 :])
+    return tuple(sorted((*held, new), key=attrgetter("key")))
 
 
 def _without(names: tuple[str, ...], name: str) -> tuple[str, ...]:

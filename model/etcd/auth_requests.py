@@ -1,6 +1,6 @@
 """What etcd is asked about users and roles, and what it answers (``api/etcdserverpb/rpc.proto``).
 
-Rules of this file: passwords are left out, for the model asks nobody who he is.
+Rules of this file: a token is the name of its user; passwords are kept as they are given.
 """
 
 from __future__ import annotations
@@ -33,8 +33,27 @@ class OfUser:
         return f"{type(self).__name__} {self.name}"
 
 
-class UserAdd(OfUser):
+@frozen(cache_hash=True)
+class WithPassword(OfUser):
+    """A request about a user that brings a ``password``."""
+
+    password: str = "secret"
+
+    def sentence(self) -> str:
+        """``UserAdd alice 'secret'``."""
+        return f"{type(self).__name__} {self.name} {self.password!r}"
+
+
+class UserAdd(WithPassword):
     """Add a user, who has no role."""
+
+
+class UserChangePassword(WithPassword):
+    """Give a user another password; his token no longer counts."""
+
+
+class Authenticate(WithPassword):
+    """Get a token: from now on calls can be made as this user."""
 
 
 class UserDelete(OfUser):
@@ -131,8 +150,30 @@ class RoleList:
         return "list the roles"
 
 
+@frozen(cache_hash=True)
+class OfAuth:
+    """A request about authentication as a whole."""
+
+    def sentence(self) -> str:
+        """``AuthEnable``."""
+        return type(self).__name__
+
+
+class AuthEnable(OfAuth):
+    """From now on it matters who asks. There must be a user root with the role root."""
+
+
+class AuthDisable(OfAuth):
+    """From now on everybody may do everything, and no token counts."""
+
+
+class AuthStatus(OfAuth):
+    """Whether authentication is enabled."""
+
+
 AuthRequest = (
-    OfUser
+    OfAuth
+    | OfUser
     | OfRole
     | OfUserAndRole
     | RoleGrantPermission
@@ -148,9 +189,11 @@ class AuthReply:
     """It is done, or this is how it stands.
 
     ``revision``: the store's. ``names``: of users or roles, ascending. ``permissions``: of a role,
-    ascending by key.
+    ascending by key. ``enabled``, ``auth_revision``: what :class:`AuthStatus` tells.
     """
 
     revision: Revision
     names: tuple[str, ...] = ()
     permissions: tuple[Permission, ...] = ()
+    enabled: bool = False
+    auth_revision: int = 0

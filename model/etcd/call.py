@@ -17,6 +17,9 @@ from wavetank.model.etcd.requests import (
 )
 from wavetank.model.same import Same
 
+ITSELF = "etcd"
+"""As a client: a server, of its own accord. It needs no leave, and waits for no answer."""
+
 
 @frozen(cache_hash=True)
 class Call:
@@ -27,12 +30,14 @@ class Call:
     ``request``: what is asked.
     ``retry_of``: the id of the first of those calls that this one repeats, because their answers
     never came; "" for none.
+    ``user``: whose token it shows; "" for none.
     """
 
     id: str
     client: str
     request: Request
     retry_of: str = ""
+    user: str = ""
 
     @property
     def is_read(self) -> bool:

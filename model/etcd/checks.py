@@ -5,19 +5,24 @@ Rules of this file: a request alone is looked at, never a store.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 
 from wavetank.model.etcd.errors import (
+    BAD_URLS,
     DUPLICATE_KEY,
     EMPTY_KEY,
     LEASE_PROVIDED,
     TOO_MANY_OPERATIONS,
     VALUE_PROVIDED,
 )
+from wavetank.model.etcd.member_requests import MemberAdd, Peer
 from wavetank.model.etcd.requests import DeleteRange, Operation, Put, Range, Request, Txn
 
 OPERATIONS_MOST = 128
 """Operations and compares of a transaction, with those around it (``--max-txn-ops``)."""
+
+_PEER_URL = re.compile(r"(http|unix)s?://[^/]*:\d*")
 
 
 def why_ill_formed(request: Request, operations_most: int = OPERATIONS_MOST) -> str:
@@ -29,6 +34,8 @@ def why_ill_formed(request: Request, operations_most: int = OPERATIONS_MOST) -> 
             )
         case Range() | Put() | DeleteRange():
             return _why_not_operation(request, operations_most)
+        case MemberAdd(Peer(peer_urls=urls)):
+            return "" if urls and all(map(_PEER_URL.fullmatch, urls)) else BAD_URLS
     return ""
 
 

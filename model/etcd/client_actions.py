@@ -28,6 +28,9 @@ Moved = Transition[EtcdWorld]
 ALL = ""
 """The prefix of every key."""
 
+KEPT_CALL = "k"
+"""How the ids of calls begin whose answers their client keeps."""
+
 BEHIND = (0, 1, 2)
 EXPECTED = (0, 2, 3, 4)
 
@@ -192,22 +195,28 @@ def request_of(world: EtcdWorld, action: Ask, value: str) -> Request:
             return Range(*prefixed(ALL), serializable=isinstance(action, ReadLocally))
 
 
-def _send(world: EtcdWorld, action: Ask, request: Request, retry_of: str = "") -> Moved:
-    """A call with the next id; what its client was told before is of no interest to it now."""
-    client = evolve(world.clients[action.client], answers=FrozenMap())
-    call = Call(f"q{world.asked + 1}", action.client, request, retry_of)
+def send_next(
+    world: EtcdWorld, action: Ask, request: Request, retry_of: str = "", *, is_kept: bool = False
+) -> Moved:
+    """A call with the next id. Its client forgets what it was told before, but what ``is_kept``."""
+    client = world.clients[action.client]
+    kept = {each: reply for each, reply in client.answers.items() if each.startswith(KEPT_CALL)}
+    client = evolve(client, answers=FrozenMap(kept))
+    user = action.client if "auth" in world.config.operator.subjects else ""
+    call_id = f"{KEPT_CALL if is_kept else 'q'}{world.asked + 1}"
+    call = Call(call_id, action.client, request, retry_of, user)
     return send(world.with_client(action.client, client), call, action.server)
 
 
 def ask(world: EtcdWorld, action: Ask) -> Moved:
     """Send what the action says."""
-    return _send(world, action, request_of(world, action, f"v{world.asked + 1}"))
+    return send_next(world, action, request_of(world, action, f"v{world.asked + 1}"))
 
 
 def compact(world: EtcdWorld, action: Compact) -> Moved:
     server = world.server(action.server)
     assert server is not None
-    return _send(world, action, requests.Compact(server.store.revision - action.behind))
+    return send_next(world, action, requests.Compact(server.store.revision - action.behind))
 
 
 def ask_for(world: EtcdWorld, action: AskFor) -> Moved:
@@ -215,7 +224,7 @@ def ask_for(world: EtcdWorld, action: AskFor) -> Moved:
     server, keys = world.server(action.server), world.config.keys
     assert server is not None
     about = About(keys[0], keys[-1], f"v{world.asked + 1}", server.store.revision)
-    return _send(world, action, WISHES[action.wish](about))
+    return send_next(world, action, WISHES[action.wish](about))
 
 
 def retry(world: EtcdWorld, action: Retry) -> Moved:
@@ -224,7 +233,7 @@ def retry(world: EtcdWorld, action: Retry) -> Moved:
     first = client.gave_up
     assert first is not None
     world = world.with_client(action.client, evolve(client, gave_up=None))
-    return _send(world, action, first.request, first.retry_of or first.id)
+    return send_next(world, action, first.request, first.retry_of or first.id)
 
 
 def oldest_call(client: Client) -> Call | None:

@@ -13,9 +13,15 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.model.etcd.auth import secured
+from wavetank.model.etcd.backend import Backend, committed_index
 from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.checks import why_ill_formed
 from wavetank.model.etcd.client import Client, Subscription, answered, taken
+from wavetank.model.etcd.config import OperatorConfig, ServerConfig
+from wavetank.model.etcd.hosting import backend_of, founded, hosting, saving, server_of, servers_of
+from wavetank.model.etcd.lease_requests import LeaseGrant
+from wavetank.model.etcd.lessor import following
+from wavetank.model.etcd.maintenance import with_move_answered
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import (
     GaveUp,
@@ -26,27 +32,22 @@ from wavetank.model.etcd.observed import (
     Watched,
     WatchOpened,
 )
-from wavetank.model.etcd.requests import Refused, Reply, Request
-from wavetank.model.etcd.server import (
-    ETCD_SERVERS,
-    Backend,
-    Server,
-    committed_index,
-    read_locally,
-)
+from wavetank.model.etcd.requests import Reply, Request
+from wavetank.model.etcd.server import EtcdServers, Server
+from wavetank.model.etcd.serving import serve
 from wavetank.model.etcd.watch import Cancelled, Progress, Response, Watch, start_position
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.config import REPLICATION_ONLY, RaftConfig
-from wavetank.model.raft.group.group import RaftGroup, give, start_group
-from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.log import unplaced
-from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE
+from wavetank.model.raft.group.group import RaftGroup, start_group
+from wavetank.model.raft.node import NONE, Node
 from wavetank.model.sorts import MemberId, Revision
 from wavetank.model.world import Observation, Transition
 
 Moved = Transition["EtcdWorld"]
+
+CHOSEN_LEASES = 101
+"""The first id that servers choose for a lease."""
 
 
 @frozen
@@ -60,7 +61,10 @@ class EtcdConfig:
     ``watch_ids``: what clients call their watches; one of each is open at most.
     ``keys``: the keys that they write.
     ``stream_capacity``: responses that a watch's stream holds; a slow client's watch waits then.
-    ``raft``: the group below.
+    ``raft``: the group below. Its members can change where ``changes`` is not 0.
+    ``servers``: what they are started with. ``operator``: what he asks of them.
+    ``lease_ttl``: seconds that clients want their own leases for.
+    ``filters``: kinds of event, of which a watch may ask to be spared one.
     """
 
     clients: int = 2
@@ -71,6 +75,10 @@ class EtcdConfig:
     keys: tuple[str, ...] = ("a", "b")
     stream_capacity: int = 2
     raft: RaftConfig = evolve(REPLICATION_ONLY, terms=3, entries_max=4, snapshots=2)
+    servers: ServerConfig = ServerConfig()
+    operator: OperatorConfig = OperatorConfig()
+    lease_ttl: int = 2
+    filters: tuple[str, ...] = ()
 
 
 @frozen(slots=False)
@@ -106,13 +114,7 @@ class EtcdWorld:
 
     def with_server(self, server_id: MemberId, server: Server) -> EtcdWorld:
         """The same with another state of a server that runs."""
-        group = self.group
-        member: Member = group.members[server_id]
-        memory = member.memory
-        assert memory is not None
-        memory = evolve(memory, state=server)
-        member = Member(member.disk, memory, member.saved, member.application)
-        return evolve(self, group=group.with_member(server_id, member))
+        return evolve(self, group=hosting(self.group, server))
 
     def with_client(self, name: str, client: Client) -> EtcdWorld:
         """The same with another state of a client."""
@@ -136,19 +138,25 @@ class EtcdWorld:
         return self.with_client(name, client), reply
 
     def open_watch(
-        self, name: str, watch_id: str, prefix: str, after: Revision, server: MemberId
+        self,
+        name: str,
+        watch_id: str,
+        prefix: str,
+        after: Revision,
+        server: MemberId,
+        *filters: str,
     ) -> Moved:
         """The client watches ``prefix`` on a server for changes after the revision ``after``.
 
-        The server must be up.
+        The server must be up. ``filters``: the kinds of event that are not wanted.
         """
         world = self.close_watch(name, watch_id)
         there = world.server(server)
         assert there is not None
-        watch = Watch(prefix, start_position(after, there.store.revision))
+        watch = Watch(prefix, start_position(after, there.store.revision), filters=filters)
         world = world.with_watch(there, name, watch_id, watch)
         world = world._subscribed(name, watch_id, Subscription(prefix, server, after))
-        opened = WatchOpened(name, server, prefix, after, watch_id)
+        opened = WatchOpened(name, server, prefix, after, watch_id, filters)
         return Transition(evolve(world, watched=world.watched + 1), (opened,))
 
     def close_watch(self, name: str, watch_id: str) -> EtcdWorld:
@@ -220,41 +228,19 @@ class EtcdWorld:
 _NOBODY = Client()
 
 
-def server_of(member: Member) -> Server | None:
-    """The server of a member; None while it is down."""
-    if member.memory is None:
-        return None
-    server = member.memory.state
-    assert isinstance(server, Server)
-    return server
-
-
-def backend_of(member: Member) -> Backend:
-    """What a member's server has on disk of its own."""
-    saved = member.saved
-    assert isinstance(saved, Backend)
-    return saved
-
-
-def servers_of(members: FrozenMap[MemberId, Member]) -> Iterator[tuple[MemberId, Server]]:
-    """(id, server) of the members that run, ascending."""
-    for member_id, member in members.items():
-        server = server_of(member)
-        if server is not None:
-            yield member_id, server
-
-
 def start_etcd(config: EtcdConfig, store: Store | None = None) -> EtcdWorld:
     """All servers up, all clients idle; every server's disk has the same ``store``, empty if None.
 
     The store stands for a backup that all members were restored from.
     """
-    backend = Backend(Store() if store is None else store)
-    return EtcdWorld(
-        config=config,
-        group=start_group(config.raft, ETCD_SERVERS, backend),
-        clients=FrozenMap({f"client {i + 1}": Client() for i in range(config.clients)}),
-    )
+    store, raft = Store() if store is None else store, config.raft
+    clients = FrozenMap({f"client {i + 1}": Client() for i in range(config.clients)})
+    if (raft.changes or raft.learners) and not store.membership.peers:
+        store = evolve(store, membership=founded(raft.founders()))
+    if "auth" in config.operator.subjects and clients:
+        store = evolve(store, auth=secured(clients))
+    servers = EtcdServers(config.servers.works_behind)
+    return EtcdWorld(config, start_group(raft, servers, Backend(store)), clients)
 
 
 def react(world: EtcdWorld, moved: Transition[RaftGroup]) -> Moved:
@@ -264,16 +250,26 @@ def react(world: EtcdWorld, moved: Transition[RaftGroup]) -> Moved:
     seen: list[Observation] = [*moved.observed]
     for member_id, member in moved.world.members.items():
         if member is not before[member_id] and member.memory is not None:
-            world = _with_answers(world, member_id, member.memory.state, seen)
+            server = member.memory.state
+            if server.moving is not None or world.config.servers.counts_leases:
+                server = _knowing_who_leads(server, member.memory.node, world.config.servers)
+                world = world.with_server(member_id, server)
+            if server.answers:
+                world = _with_answers(world, member_id, server, seen)
     return Transition(world, tuple(seen))
+
+
+def _knowing_who_leads(server: Server, node: Node, config: ServerConfig) -> Server:
+    lessor = following(server.lessor, node, server.store.leases) if config.counts_leases else None
+    if lessor is not server.lessor:
+        server = evolve(server, lessor=lessor)
+    return with_move_answered(server, node)
 
 
 def _with_answers(
     world: EtcdWorld, server_id: MemberId, server: Any, seen: list[Observation]
 ) -> EtcdWorld:
     """The clients that still wait have the answers of a server."""
-    if not server.answers:
-        return world
     for call, reply in server.answers:
         client = world.client(call.client)
         if call.id in client.calls:
@@ -283,42 +279,14 @@ def _with_answers(
 
 
 def send(world: EtcdWorld, call: Call, server_id: MemberId) -> Moved:
-    """A client sends a call: it goes through the log, by ReadIndex, or to the local store.
-
-    A server that is down never answers, and neither does one that Raft makes drop the call.
-    """
+    """A client sends a call to a server; a lease that has no id gets one."""
+    if isinstance(call.request, LeaseGrant) and not call.request.id:
+        call = evolve(call, request=evolve(call.request, id=CHOSEN_LEASES + world.asked))
     client = world.client(call.client)
     client = evolve(client, calls=client.calls.set(call.id, call))
     world = evolve(world.with_client(call.client, client), asked=world.asked + 1)
-    moved = _handle(world, call, server_id)
+    moved = react(world, serve(world.group, world.config.servers, server_id, call))
     return Transition(moved.world, (Invoked(call, server_id), *moved.observed))
-
-
-def _handle(world: EtcdWorld, call: Call, server_id: MemberId) -> Moved:
-    server = world.server(server_id)
-    if server is None:
-        return Transition(world)
-    why = why_ill_formed(call.request)
-    if why:
-        server = evolve(server, answers=(*server.answers, (call, Refused(0, why))))
-        refused: list[Observation] = []
-        return Transition(_with_answers(world, server_id, server, refused), tuple(refused))
-    if call.is_serializable:
-        seen: list[Observation] = []
-        world = _with_answers(world, server_id, read_locally(server, call), seen)
-        return Transition(world, tuple(seen))
-    own = MemberId(server_id)
-    if call.is_read:
-        server = evolve(server, reads=server.reads.set(call.id, call))
-        asked = Message(MessageType.READ_INDEX, own, own, context=call.id)
-    else:
-        server = evolve(server, writes=server.writes.set(call.id, call))
-        asked = Message(MessageType.PROP, own, own, entries=(unplaced(call),))
-    waiting = world.with_server(server_id, server)
-    moved = give(waiting.group, server_id, asked)
-    if moved.world is waiting.group:
-        return Transition(world)  # Raft has dropped it
-    return react(waiting, moved)
 
 
 def give_up(world: EtcdWorld, name: str, call_id: str) -> Moved:
@@ -348,6 +316,5 @@ def commit_backend(world: EtcdWorld, server_id: MemberId) -> EtcdWorld:
     server, node = world.server(server_id), world.group.running(server_id)
     assert server is not None
     being_applied = server.applied + 1 if node.commit > server.applied else server.applied
-    backend = Backend(server.store, committed_index(server.applied, being_applied))
-    member = evolve(world.group.members[server_id], saved=backend)
-    return evolve(world, group=world.group.with_member(server_id, member))
+    index = committed_index(server.applied, being_applied)
+    return evolve(world, group=saving(world.group, server, index))

@@ -28,7 +28,33 @@ EMPTY_ROLE = "etcdserver: role name is empty"
 ROLE_NOT_GRANTED = "etcdserver: role is not granted to the user"
 PERMISSION_NOT_GRANTED = "etcdserver: permission is not granted to the role"
 
+TOO_LARGE = "etcdserver: request is too large"
+NO_SPACE = "etcdserver: mvcc: database space exceeded"
+CORRUPT_CLUSTER = "etcdserver: corrupt cluster"
+
+NO_ROOT_USER = "etcdserver: root user does not exist"
+NO_ROOT_ROLE = "etcdserver: root user does not have root role"
+AUTH_NOT_ENABLED = "etcdserver: authentication is not enabled"
+AUTH_FAILED = "etcdserver: authentication failed, invalid user ID or password"
+INVALID_TOKEN = "etcdserver: invalid auth token"
+PERMISSION_DENIED = "etcdserver: permission denied"
+ROOT_IS_NEEDED = "etcdserver: invalid auth management"
+
+MEMBER_EXISTS = "etcdserver: member ID already exist"
+MEMBER_NOT_FOUND = "etcdserver: member not found"
+PEER_URL_EXISTS = "etcdserver: Peer URLs already exists"
+BAD_URLS = "etcdserver: given member URLs are invalid"
+NOT_ENOUGH_MEMBERS = "etcdserver: re-configuration failed due to not enough started members"
+UNHEALTHY = "etcdserver: unhealthy cluster"
+NOT_A_LEARNER = "etcdserver: can only promote a learner member"
+LEARNER_NOT_READY = "etcdserver: can only promote a learner member which is in sync with leader"
+TOO_MANY_LEARNERS = "etcdserver: too many learner members in cluster"
+NOT_FOR_LEARNERS = "etcdserver: rpc not supported for learner"
+NOT_LEADER = "etcdserver: not leader"
+BAD_TRANSFEREE = "etcdserver: bad leader transferee"
+
 EMPTY_WATCH = "mvcc: watcher range is empty"
+WATCH_DENIED = f"rpc error: code = PermissionDenied desc = {PERMISSION_DENIED}"
 WATCH_EXISTS = "mvcc: duplicate watch ID provided on the WatchStream"
 """The reasons of a watch that cannot begin; they come without a code."""
 
@@ -52,5 +78,27 @@ GRPC_CODES: Mapping[str, str] = {
     EMPTY_ROLE: "INVALID_ARGUMENT",
     ROLE_NOT_GRANTED: "FAILED_PRECONDITION",
     PERMISSION_NOT_GRANTED: "FAILED_PRECONDITION",
+    TOO_LARGE: "INVALID_ARGUMENT",
+    NO_SPACE: "RESOURCE_EXHAUSTED",
+    CORRUPT_CLUSTER: "DATA_LOSS",
+    NO_ROOT_USER: "FAILED_PRECONDITION",
+    NO_ROOT_ROLE: "FAILED_PRECONDITION",
+    AUTH_NOT_ENABLED: "FAILED_PRECONDITION",
+    AUTH_FAILED: "INVALID_ARGUMENT",
+    INVALID_TOKEN: "UNAUTHENTICATED",
+    PERMISSION_DENIED: "PERMISSION_DENIED",
+    ROOT_IS_NEEDED: "INVALID_ARGUMENT",
+    MEMBER_EXISTS: "FAILED_PRECONDITION",
+    MEMBER_NOT_FOUND: "NOT_FOUND",
+    PEER_URL_EXISTS: "FAILED_PRECONDITION",
+    BAD_URLS: "INVALID_ARGUMENT",
+    NOT_ENOUGH_MEMBERS: "UNKNOWN",
+    UNHEALTHY: "UNAVAILABLE",
+    NOT_A_LEARNER: "FAILED_PRECONDITION",
+    LEARNER_NOT_READY: "FAILED_PRECONDITION",
+    TOO_MANY_LEARNERS: "FAILED_PRECONDITION",
+    NOT_FOR_LEARNERS: "UNAVAILABLE",
+    NOT_LEADER: "FAILED_PRECONDITION",
+    BAD_TRANSFEREE: "FAILED_PRECONDITION",
 }
 """The status code of gRPC that goes with each message."""

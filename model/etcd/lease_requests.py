@@ -1,6 +1,6 @@
 """What etcd is asked about leases, and what it answers (etcd ``api/etcdserverpb/rpc.proto``).
 
-Rules of this file: times are whole seconds, as in the API. Who counts them is in ``leases.py``.
+Rules of this file: times are whole seconds, as in the API. Who counts them is in ``lessor.py``.
 """
 
 from __future__ import annotations
@@ -69,8 +69,22 @@ class LeaseKeepAlive:
         return f"keep lease {self.id} alive"
 
 
-LeaseRequest = LeaseGrant | LeaseRevoke | LeaseTimeToLive | LeaseLeases | LeaseKeepAlive
-"""Everything that a client can ask about leases."""
+@frozen(cache_hash=True)
+class LeaseCheckpoint:
+    """The lease ``id`` has ``remaining_ttl`` seconds left; only a leader asks this."""
+
+    id: LeaseId
+    remaining_ttl: int
+
+    def sentence(self) -> str:
+        """``note that lease 7 has 3 s left``."""
+        return f"note that lease {self.id} has {self.remaining_ttl} s left"
+
+
+LeaseRequest = (
+    LeaseCheckpoint | LeaseGrant | LeaseRevoke | LeaseTimeToLive | LeaseLeases | LeaseKeepAlive
+)
+"""Everything that can be asked about leases."""
 
 
 @frozen

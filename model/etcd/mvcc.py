@@ -9,12 +9,14 @@ real store got wrong once is a small function of its own.
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import groupby
 from operator import attrgetter
 from typing import Any
 
 from attrs import frozen
 
+from wavetank.model.etcd.alarms import after_alarm
 from wavetank.model.etcd.auth import Auth
 from wavetank.model.etcd.auth_requests import AuthRequest
 from wavetank.model.etcd.errors import (
@@ -24,7 +26,10 @@ from wavetank.model.etcd.errors import (
     LEASE_NOT_FOUND,
 )
 from wavetank.model.etcd.lease_requests import LeaseRequest
-from wavetank.model.etcd.leases import Lease, answer_about_leases
+from wavetank.model.etcd.leases import Lease, answer_about_leases, reattached
+from wavetank.model.etcd.maintenance_requests import Alarm, AlarmReply, Alarms
+from wavetank.model.etcd.member_requests import MemberChange, MembersReply
+from wavetank.model.etcd.membership import Membership
 from wavetank.model.etcd.ranges import answer, as_they_were, within
 from wavetank.model.etcd.requests import (
     Compact,
@@ -85,7 +90,9 @@ class Store:
     ``history``: the events from ``compact_revision`` on, oldest first.
     ``compact_revision``: that of the last compaction, 0 for none.
     ``leases``: those that are granted and not over, by id.
-    ``auth``: users and roles.
+    ``auth``: users and roles. ``alarms``: those that are raised. ``membership``: of the cluster.
+    ``sub_revisions``: by key, where in its transaction the last write before the history stood,
+    if not first; only its hash tells.
     """
 
     revision: Revision = 1
@@ -94,6 +101,9 @@ class Store:
     compact_revision: Revision = 0
     leases: FrozenMap[LeaseId, Lease] = FrozenMap()
     auth: Auth = Auth()
+    alarms: Alarms = ()
+    membership: Membership = Membership()
+    sub_revisions: FrozenMap[str, int] = FrozenMap()
 
     def get(self, key: str) -> KeyValue | None:
         """The key as it is now; None when it is not there."""
@@ -119,6 +129,18 @@ class Store:
 
     def do(self, request: Request) -> tuple[Store, Reply]:
         """The store after the request, and the answer to it."""
+        if not isinstance(request, Operation):
+            return self._do_other(request)
+        why = self.why_not(request)
+        if why:
+            return self, Refused(self.revision, why)
+        writer = _Writer(self)
+        reply = writer.do(request)
+        if isinstance(reply, TxnReply):
+            reply = evolve(reply, revision=writer.now)
+        return writer.store(), reply
+
+    def _do_other(self, request: Request) -> tuple[Store, Reply]:
         if isinstance(request, Compact):
             why = self._why_not_compact(request.revision)
             if why:
@@ -133,14 +155,15 @@ class Store:
             after = self.auth.after(request)
             changed = self if after == self.auth else evolve(self, auth=after)
             return changed, self.auth.reply(request, self.revision)
-        why = self.why_not(request)
+        if isinstance(request, Alarm):
+            alarms, told = after_alarm(self.alarms, request)
+            return evolve(self, alarms=alarms), AlarmReply(self.revision, told)
+        assert isinstance(request, MemberChange), "a server does that, and no store"
+        why = self.membership.why_not(request)
         if why:
             return self, Refused(self.revision, why)
-        writer = _Writer(self)
-        reply = writer.do(request)
-        if isinstance(reply, TxnReply):
-            reply = evolve(reply, revision=writer.now)
-        return writer.store(), reply
+        members = self.membership.after(request)
+        return evolve(self, membership=members), MembersReply(tuple(members.peers.values()))
 
     def _do_lease(self, request: LeaseRequest) -> tuple[Store, Reply]:
         leases, gone, reply = answer_about_leases(request, self.revision, self.leases, self.keys)
@@ -225,7 +248,17 @@ class Store:
             left = history.drop(older)
         else:
             left = FrozenList((*kept, *history[newer:]))
-        return evolve(self, history=left, compact_revision=revision)
+        subs = self.sub_revisions
+        for sub, event in numbered(history[:older]):
+            is_told = sub and event.kind == "put"
+            subs = subs.set(event.key, sub) if is_told else subs.discard(event.key)
+        return evolve(self, history=left, compact_revision=revision, sub_revisions=subs)
+
+
+def numbered(events: Iterable[Event]) -> Iterator[tuple[int, Event]]:
+    """Each event with its sub revision: its place in its transaction, from 0."""
+    for _, together in groupby(events, _revision):
+        yield from enumerate(together)
 
 
 def first_refusal(refusals: tuple[str, ...], alone: bool) -> str:
@@ -322,7 +355,12 @@ class _Writer:
         before = self.before
         history = before.history.extend(tuple(self.events))
         revision = self.events[-1].revision
-        return evolve(before, revision=revision, keys=self.keys, history=history)
+        leases = before.leases
+        for event in self.events if leases else ():
+            old = 0 if event.previous is None else event.previous.lease
+            new = event.current.lease if event.kind == "put" else 0
+            leases = reattached(leases, event.key, old, new)
+        return evolve(before, revision=revision, keys=self.keys, history=history, leases=leases)
 
 
 def sub_revision(main: int, position: int) -> int:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from attrs import frozen
 
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.mvcc import Event, Store
-from wavetank.model.etcd.requests import Reply, reply_sentence
+from wavetank.model.etcd.requests import KeyValue, RangeReply, Refused, Reply, TxnReply, ranges_in
 from wavetank.model.sorts import Index, MemberId, Revision
 from wavetank.model.world import Observation
 
@@ -82,7 +84,7 @@ class WatchOpened(Observation):
     """A client watches a prefix on a server, from the change after ``after``.
 
     ``client``: its name; ``watch``: the client's id of it; ``server``: the member's id; ``prefix``:
-    that of the keys, "" for all.
+    that of the keys, "" for all; ``filters``: the kinds of event that are not wanted.
     """
 
     client: str
@@ -90,6 +92,7 @@ class WatchOpened(Observation):
     prefix: str
     after: Revision
     watch: str = "w1"
+    filters: tuple[str, ...] = ()
 
     def sentence(self) -> str:
         keys = f"keys {self.prefix}..." if self.prefix else "all keys"
@@ -143,3 +146,33 @@ class ProgressSeen(Observation):
 
     def sentence(self) -> str:
         return f"{self.client} is told that it has seen everything up to revision {self.revision}"
+
+
+@frozen
+class SecondPassed(Observation):
+    """A second has passed, on every clock."""
+
+    def sentence(self) -> str:
+        return "leases are a second older"
+
+
+def reply_sentence(reply: Reply) -> str:
+    """``done at revision 3``, ``condition failed at revision 3 a=v1@2``."""
+    match reply:
+        case Refused():
+            outcome = reply.error
+        case TxnReply(succeeded=False):
+            outcome = "condition failed"
+        case _:
+            outcome = "done"
+    words = f"{outcome} at revision {reply.revision}" if reply.revision else outcome
+    found = ", ".join(_found(each) for each in ranges_in(reply))
+    return f"{words} {found}" if found else words
+
+
+def _found(found: RangeReply) -> str:
+    return " ".join(f"{kv.key}={_value(kv)}@{kv.mod_revision}" for kv in found.kvs) or "nothing"
+
+
+def _value(kv: KeyValue) -> Any:
+    return kv.value if isinstance(kv.value, str | int) else type(kv.value).__name__

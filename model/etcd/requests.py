@@ -21,6 +21,8 @@ from wavetank.model.etcd.lease_requests import (
     LeaseRequest,
     LeaseTimeToLive,
 )
+from wavetank.model.etcd.maintenance_requests import Alarm, LocalRequest, MaintenanceReply
+from wavetank.model.etcd.member_requests import MemberChange, MembersReply
 from wavetank.model.sorts import LeaseId, Revision, Version
 
 TO_THE_END = "\0"
@@ -141,6 +143,8 @@ class Put:
         """``put a v1``, ``put a v1 with lease 7``."""
         value = self.value
         words = value if isinstance(value, str | int) else type(value).__name__
+        if isinstance(words, str) and len(words) > 1000:
+            words = f"({len(words):,} characters)"
         told = f"put {self.key} {'(its value)' if self.ignore_value else words}"
         if self.ignore_lease:
             told += " with its lease"
@@ -221,8 +225,8 @@ class Compact:
 Operation = Range | Put | DeleteRange | Txn
 """What can be part of a transaction."""
 
-Request = Operation | Compact | LeaseRequest | AuthRequest
-"""Everything that a client can ask of the store."""
+Request = Operation | Compact | LeaseRequest | AuthRequest | Alarm | MemberChange | LocalRequest
+"""Everything that a client can ask of a server."""
 
 
 class _OfKeys(Protocol):
@@ -260,7 +264,7 @@ def is_read(request: Request) -> bool:
             return all(is_read(operation) for operation in (*request.success, *request.failure))
         case LeaseTimeToLive() | LeaseLeases() | LeaseKeepAlive():
             return True
-    return False
+    return isinstance(request, LocalRequest)
 
 
 def is_serializable(request: Request) -> bool:
@@ -358,23 +362,11 @@ Reply = (
     | CompactReply
     | LeaseReply
     | AuthReply
+    | MaintenanceReply
+    | MembersReply
     | Refused
 )
 """The answer to a request."""
-
-
-def reply_sentence(reply: Reply) -> str:
-    """``done at revision 3``, ``condition failed at revision 3 a=v1@2``."""
-    match reply:
-        case Refused():
-            outcome = reply.error
-        case TxnReply(succeeded=False):
-            outcome = "condition failed"
-        case _:
-            outcome = "done"
-    words = f"{outcome} at revision {reply.revision}"
-    found = ", ".join(_found(each) for each in ranges_in(reply))
-    return f"{words} {found}" if found else words
 
 
 def ranges_in(reply: Reply) -> tuple[RangeReply, ...]:
@@ -385,11 +377,3 @@ def ranges_in(reply: Reply) -> tuple[RangeReply, ...]:
         case TxnReply():
             return tuple(found for each in reply.replies for found in ranges_in(each))
     return ()
-
-
-def _found(found: RangeReply) -> str:
-    return " ".join(f"{kv.key}={_value(kv)}@{kv.mod_revision}" for kv in found.kvs) or "nothing"
-
-
-def _value(kv: KeyValue) -> Any:
-    return kv.value if isinstance(kv.value, str | int) else type(kv.value).__name__

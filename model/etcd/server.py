@@ -16,10 +16,17 @@ from functools import lru_cache
 
 from attrs import frozen
 
-from wavetank.model.etcd.call import Call
+from wavetank.model.etcd.alarms import why_alarmed
+from wavetank.model.etcd.backend import Backend, DbFile, revision_at_start, scheduled
+from wavetank.model.etcd.call import ITSELF, Call
+from wavetank.model.etcd.lease_requests import LeaseTimeToLiveReply
+from wavetank.model.etcd.leases import attached
+from wavetank.model.etcd.lessor import Lessor
+from wavetank.model.etcd.member_requests import MemberChange
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import Executed
-from wavetank.model.etcd.requests import Reply, Request
+from wavetank.model.etcd.permissions import why_denied
+from wavetank.model.etcd.requests import Refused, Reply
 from wavetank.model.etcd.watch import Watch
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -28,17 +35,6 @@ from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.node import ReadState
 from wavetank.model.same import Same
 from wavetank.model.sorts import Index, MemberId
-
-
-@frozen
-class Backend:
-    """What survives a crash of a server: its keys as last committed, and up to which log index.
-
-    ``store``: the keys. ``consistent_index``: of the last log entry whose effect is among them.
-    """
-
-    store: Store = Store()
-    consistent_index: Index = Index(0)
 
 
 @frozen(slots=False)
@@ -53,6 +49,11 @@ class Server:
     ``ready``: by id, the index that must be applied before a confirmed read is answered.
     ``watches``: by client and the client's id of the watch.
     ``answers``: what it has to tell its clients now, in order; they are on their way at once.
+    ``file``: how far its compactions have come.
+    ``lessor``: the seconds of leases, while it is the one that counts them.
+    ``received``: snapshots that are on its disk and that it has not opened yet, oldest first.
+    ``moving``: the call that waits for another member to lead.
+    ``panic``: why a real server would have ended here; "" for no reason.
     """
 
     id: MemberId
@@ -63,23 +64,41 @@ class Server:
     ready: FrozenMap[str, Index] = FrozenMap()
     watches: FrozenMap[tuple[str, str], Watch] = FrozenMap()
     answers: tuple[tuple[Call, Reply], ...] = ()
+    file: DbFile = DbFile()
+    lessor: Lessor | None = None
+    received: tuple[Snapshot, ...] = ()
+    moving: Call | None = None
+    panic: str = ""
 
 
 @frozen
 class EtcdServers:
-    """What the members of etcd's Raft group replicate; a member's state is a :class:`Server`."""
+    """What the members of etcd's Raft group replicate; a member's state is a :class:`Server`.
+
+    ``works_behind``: to run a compaction and to open a snapshot are steps of their own.
+    """
+
+    works_behind: bool = False
 
     def boot(self, member: MemberId, saved: Hashable) -> Server:
         """A server that has just been started from what its backend has."""
         assert isinstance(saved, Backend)
-        return Server(member, saved.store, saved.consistent_index)
+        store = saved.store
+        if self.works_behind:
+            store = evolve(store, revision=revision_at_start(saved))
+        return Server(member, store, saved.consistent_index, file=saved.file)
 
     def apply(self, server: Server, entries: tuple[Entry, ...]) -> Done:
         """The entries that are not applied yet are, and what waited for them is answered."""
         seen: list[Executed] = []
+        if server.received:
+            server = with_snapshots_opened(server)
+        before = server.store
         for entry in entries:
             if should_apply(entry.index, server.applied):
                 server = _applied(server, entry, seen)
+        if self.works_behind and server.store.compact_revision != before.compact_revision:
+            server = evolve(server, file=scheduled(server.file, before, server.store))
         return with_reads_served(server), tuple(seen)
 
     def confirm(self, server: Server, reads: tuple[ReadState, ...]) -> Done:
@@ -89,18 +108,46 @@ class EtcdServers:
 
     def snapshot(self, server: Server) -> Store:
         """The whole store, with its history."""
-        return server.store
+        return with_snapshots_opened(server).store
 
     def restore(self, server: Server, snapshot: Snapshot) -> Server:
         """The store is that of the snapshot, if it is newer; watches go on where they stand."""
         if snapshot.index <= server.applied:
             return server
-        assert isinstance(snapshot.data, Store)
-        taken = evolve(server, store=snapshot.data, applied=snapshot.index)
-        return with_reads_served(taken)
+        server = evolve(server, received=(*kept_snapshots(server.received), snapshot))
+        return server if self.works_behind else with_snapshots_opened(server)
 
 
-ETCD_SERVERS = EtcdServers()
+def kept_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
+    """What stays on disk when a newer snapshot arrives: all that is yet to be opened.
+
+    The apply loop will ask for each (etcd issue 18055).
+    """
+    return received
+
+
+def with_snapshots_opened(server: Server) -> Server:
+    """The server with the store of the last snapshot that it has received."""
+    for snapshot in server.received:
+        if not isinstance(snapshot.data, Store):
+            server = evolve(server, panic=f"the file of snapshot {snapshot.index} is not there")
+            continue
+        store = recovered_store(server.store, snapshot.data)
+        watches = FrozenMap({n: recovered_watch(w, store) for n, w in server.watches.items()})
+        server = evolve(server, store=store, applied=snapshot.index, watches=watches, file=DbFile())
+    return with_reads_served(evolve(server, received=()))
+
+
+def recovered_store(own: Store, received: Store) -> Store:
+    """The store after a snapshot: nothing of its ``own`` stays in memory (etcd issue 14571)."""
+    if not received.leases:
+        return received
+    return evolve(received, leases=attached(received.leases, received.keys))
+
+
+def recovered_watch(watch: Watch, store: Store) -> Watch:
+    """A watch after a snapshot: it goes on where it stands (etcd issue 15271)."""
+    return watch
 
 
 def _applied(server: Server, entry: Entry, seen: list[Executed]) -> Server:
@@ -108,7 +155,7 @@ def _applied(server: Server, entry: Entry, seen: list[Executed]) -> Server:
     call = entry.data
     if not isinstance(call, Call):  # the empty entry of a new leader, a change of the group
         return evolve(server, applied=entry.index)
-    store, reply = execute(server.store, call)
+    store, reply = execute(server.store, call if call.id in server.writes else of_another(call))
     seen.append(Executed(server.id, entry.index, call, store, reply))
     if call.id not in server.writes:
         return evolve(server, store=store, applied=entry.index)
@@ -136,7 +183,9 @@ def with_reads_served(server: Server) -> Server:
 
 def read_locally(server: Server, call: Call) -> Server:
     """The server with a read answered from what its store has now."""
-    _, reply = server.store.do(call.request)
+    _, reply = apply_call(server.store, call)
+    if server.lessor and isinstance(reply, LeaseTimeToLiveReply) and reply.id in server.lessor:
+        reply = evolve(reply, ttl=server.lessor[reply.id].left)
     return evolve(server, answers=(*server.answers, (call, reply)))
 
 
@@ -145,13 +194,12 @@ def should_apply(index: Index, applied: Index) -> bool:
     return index > applied
 
 
-def committed_index(applied: Index, being_applied: Index) -> Index:
-    """The consistent index that a commit of the backend writes beside the keys.
+def of_another(call: Call) -> Call:
+    """What is applied of a call that another server answers: all of it.
 
-    ``applied`` is the last entry whose effect is among those keys; ``being_applied`` the one that
-    the apply loop is about to work on. (etcd issue 13766: the index must not run ahead.)
+    Its ranges too, for which it may be refused (etcd issue 18667).
     """
-    return applied
+    return call
 
 
 def is_read_ready(server: Server, index: Index) -> bool:
@@ -159,18 +207,22 @@ def is_read_ready(server: Server, index: Index) -> bool:
     return server.applied >= index
 
 
-def apply_request(store: Store, request: Request) -> tuple[Store, Reply]:
-    """What applying a committed request does to a store: the same on every server."""
-    return store.do(request)
+def apply_call(store: Store, call: Call) -> tuple[Store, Reply]:
+    """What a call does to a store, if alarms and permissions let it: the same on every server."""
+    request = call.request
+    why = why_alarmed(store.alarms, request) if store.alarms else ""
+    if store.auth.enabled and call.client != ITSELF and not isinstance(request, MemberChange):
+        why = why or why_denied(store, call.user, request)  # for members it was asked before
+    return (store, Refused(0, why)) if why else store.do(request)
 
 
 @lru_cache(maxsize=256)
 def _executed(store: Same[Store], call: Same[Call]) -> tuple[Store, Reply]:
-    return apply_request(store.it, call.it.request)
+    return apply_call(store.it, call.it)
 
 
 def execute(store: Store, call: Call) -> tuple[Store, Reply]:
-    """``apply_request``, remembered: servers that apply the same to the same share the outcome.
+    """``apply_call``, remembered: servers that apply the same to the same share the outcome.
 
     Equal stores are then one object, which makes comparing members free.
     """

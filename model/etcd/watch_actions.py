@@ -25,17 +25,20 @@ class OpenWatch(OfClient):
     For another prefix than before it begins after the last change that it has seen.
 
     ``server``: its member's id. ``ahead``: where it is not 0, the watch begins so many revisions
-    after the one that the server is at, which are still to come.
+    after the one that the server is at, which are still to come. ``without``: the kind of
+    event that it does not want; "" for none.
     """
 
     server: MemberId
     prefix: str = ""
     watch: str = "w1"
     ahead: int = 0
+    without: str = ""
 
     def sentence(self) -> str:
         keys = f"of {self.prefix} " if self.prefix else ""
         begins = f", {self.ahead} revisions ahead" if self.ahead else ""
+        begins += f", without {self.without}s" if self.without else ""
         return f"{self.client} opens a watch {keys}on server {self.server}{begins}"
 
 
@@ -88,7 +91,10 @@ def open_watch(world: EtcdWorld, action: OpenWatch) -> Moved:
         server = world.server(action.server)
         assert server is not None
         after = max(after, server.store.revision + action.ahead)
-    return world.open_watch(action.client, action.watch, action.prefix, after, action.server)
+    filters = (action.without,) if action.without else ()
+    return world.open_watch(
+        action.client, action.watch, action.prefix, after, action.server, *filters
+    )
 
 
 def cannot_fill(world: EtcdWorld, action: FillStream) -> str | None:
@@ -160,7 +166,14 @@ def _watches(world: EtcdWorld) -> tuple[Sequence[str], ...]:
 
 def _opening(world: EtcdWorld) -> tuple[Sequence[object], ...]:
     prefixes = ("", *world.config.keys)
-    return (tuple(world.clients), world.group.ids, prefixes, world.config.watch_ids, AHEAD)
+    return (
+        tuple(world.clients),
+        world.group.ids,
+        prefixes,
+        world.config.watch_ids,
+        AHEAD,
+        ("", *world.config.filters),
+    )
 
 
 FILL_RULE: Rule[EtcdWorld] = Rule(FillStream, fill, _watches, cannot_fill, weight=4)

@@ -9,13 +9,25 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from wavetank.model.etcd.errors import COMPACTED, EMPTY_WATCH, WATCH_EXISTS
+from wavetank.model.etcd.errors import COMPACTED, EMPTY_WATCH, WATCH_DENIED, WATCH_EXISTS
 from wavetank.model.etcd.mvcc import Event, Store
-from wavetank.model.etcd.requests import TO_THE_END, KeyValue
-from wavetank.model.etcd.watch import Cancelled, Progress, Response, Watch, fill_stream
+from wavetank.model.etcd.permissions import why_denied
+from wavetank.model.etcd.records import encoded_key
+from wavetank.model.etcd.requests import TO_THE_END, KeyValue, Range
+from wavetank.model.etcd.watch import (
+    Cancelled,
+    Progress,
+    Response,
+    Watch,
+    fill_stream,
+    notify_progress,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Revision
+
+FRAGMENT_BYTES = 2 * 1024 * 1024
+"""Bytes of a response from which on it is too large: a request's most, and gRPC's overhead."""
 
 NO_WATCH = -1
 """As ``watch_id``: none, or all of the stream (``InvalidWatchID``)."""
@@ -30,6 +42,8 @@ class WatchCreate:
     ``prev_kv``: the keys as they were before each change, too.
     ``filters``: kinds of events that are not wanted, ``put`` or ``delete``.
     ``watch_id``: its number; 0 for one that the server chooses.
+    ``progress_notify``: it is told from time to time how far it is, while nothing happens.
+    ``fragment``: a response that is too large comes in several.
     """
 
     key: str
@@ -38,6 +52,8 @@ class WatchCreate:
     prev_kv: bool = False
     filters: tuple[str, ...] = ()
     watch_id: int = 0
+    progress_notify: bool = False
+    fragment: bool = False
 
     def sentence(self) -> str:
         """``watch a from revision 3``."""
@@ -91,6 +107,7 @@ class WatchResponse:
     ``revision``: the store's, where it begins or is closed.
     ``compact_revision``: what it still needs was compacted away up to here.
     ``cancel_reason``: why it ends, in etcd's words.
+    ``fragment``: its events go on in the next response.
     """
 
     watch_id: int
@@ -100,22 +117,31 @@ class WatchResponse:
     revision: Revision = 0
     compact_revision: Revision = 0
     cancel_reason: str = ""
+    fragment: bool = False
 
 
 @frozen
 class Opened:
-    """A ``watch`` of the stream; ``prev_kv``: whether it tells the keys as they were."""
+    """A ``watch`` of the stream; ``asked``: how it was opened.
+
+    ``is_idle``: it has told no event since the last interval of progress notifications.
+    """
 
     watch: Watch
-    prev_kv: bool
+    asked: WatchCreate
+    is_idle: bool = True
 
 
 @frozen
 class WatchStream:
-    """The ``watches`` of the stream by number, and the ``next_id`` that the server would give."""
+    """The ``watches`` of the stream by number, and the ``next_id`` that the server would give.
+
+    ``user``: whose token it was opened with; "" for none.
+    """
 
     watches: FrozenMap[int, Opened] = FrozenMap()
     next_id: int = 0
+    user: str = ""
 
     def ask(self, request: WatchRequest, store: Store) -> tuple[WatchStream, WatchResponse | None]:
         """The stream after the request, and the response to it; None where there is none."""
@@ -138,6 +164,9 @@ class WatchStream:
         if refuses_to_start(request.start_revision):
             reason = COMPACTED
             return self, WatchResponse(NO_WATCH, (), True, True, store.revision, 0, reason)
+        if why_denied(store, self.user, watched_range(key, end)):
+            number = id_when_denied(request.watch_id)
+            return self, WatchResponse(number, (), True, True, store.revision, 0, WATCH_DENIED)
         why = EMPTY_WATCH if end and end != TO_THE_END and key >= end else ""
         number, next_id = request.watch_id, self.next_id
         if not number:
@@ -151,9 +180,9 @@ class WatchStream:
             return self, refused
         start = request.start_revision or store.revision + 1
         watch = Watch(key, start - 1, range_end=end, filters=request.filters)
-        watches = self.watches.set(number, Opened(watch, request.prev_kv))
+        watches = self.watches.set(number, Opened(watch, request))
         response = WatchResponse(number, created=True, revision=store.revision)
-        return WatchStream(watches, next_id), response
+        return WatchStream(watches, next_id, self.user), response
 
     def tell(self, store: Store) -> tuple[WatchStream, tuple[WatchResponse, ...]]:
         """The stream once it has told everything, and what that is; by number of the watch."""
@@ -163,10 +192,50 @@ class WatchStream:
                 continue
             filled = fill_stream(opened.watch, store, store.revision)
             for response in filled.stream:
-                told.append(_told(number, response, opened.prev_kv, store.compact_revision))
+                whole = _told(number, response, opened.asked.prev_kv, store.compact_revision)
+                told += fragments(whole) if opened.asked.fragment else [whole]
             stream = filled.stream if filled.is_cancelled else ()
-            watches = watches.set(number, evolve(opened, watch=evolve(filled, stream=stream)))
+            is_idle = opened.is_idle and not filled.stream
+            watches = watches.set(
+                number, Opened(evolve(filled, stream=stream), opened.asked, is_idle)
+            )
         return evolve(self, watches=watches), tuple(told)
+
+    def after_interval(self, store: Store) -> tuple[WatchStream, tuple[WatchResponse, ...]]:
+        """The stream once the interval of progress notifications has passed, and those."""
+        told = [
+            WatchResponse(number, revision=store.revision)
+            for number, each in self.watches.items()
+            if each.asked.progress_notify
+            and each.is_idle
+            and notify_progress(each.watch, store.revision)
+        ]
+        idle = {number: evolve(each, is_idle=True) for number, each in self.watches.items()}
+        return evolve(self, watches=FrozenMap(idle)), tuple(told)
+
+
+def fragments(whole: WatchResponse) -> list[WatchResponse]:
+    """The response in parts of less than ``FRAGMENT_BYTES``; one event is never split."""
+    parts: list[list[WatchedEvent]] = [[]]
+    room = FRAGMENT_BYTES
+    for event in whole.events:
+        size = sum(len(encoded_key(kv)) for kv in (event.kv, event.prev_kv) if kv is not None)
+        if parts[-1] and size >= room:
+            parts.append([])
+            room = FRAGMENT_BYTES
+        parts[-1].append(event)
+        room -= size
+    return [evolve(whole, events=tuple(part), fragment=part is not parts[-1]) for part in parts]
+
+
+def watched_range(key: str, range_end: str) -> Range:
+    """What somebody must have leave to read who opens this watch."""
+    return Range(key, range_end)
+
+
+def id_when_denied(asked_for: int) -> int:
+    """Under which number a watch is refused for want of leave."""
+    return NO_WATCH
 
 
 def is_told_of_progress(watches: tuple[Watch, ...], revision: Revision) -> bool:

@@ -12,6 +12,7 @@ from attrs import frozen
 
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
+    LeaseKeepAlive,
     LeaseLeases,
     LeaseRevoke,
     LeaseTimeToLive,
@@ -117,5 +118,12 @@ WISHES: Mapping[str, Callable[[About], Request]] = {
     "the end of the lease": lambda about: LeaseRevoke(LEASE),
     "what goes with the lease": lambda about: LeaseTimeToLive(LEASE, keys=True),
     "the leases": lambda about: LeaseLeases(),
+    "a write and a look at the first revision": lambda about: Txn(
+        success=(Put(about.one, about.value), _all(revision=1))
+    ),
+    "a write beside one with the lease": lambda about: Txn(
+        success=(Put(about.one, about.value), Put(f"{about.one}2", about.value, lease=LEASE))
+    ),
+    "more time for the lease": lambda about: LeaseKeepAlive(LEASE),
 }
 """What is asked for, by name. New ones go to the end."""

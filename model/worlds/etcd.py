@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 
-from wavetank.model.etcd.actions import RULES, CommitBackend
+from wavetank.model.etcd.actions import RULES, chores
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.client_actions import GiveUp, oldest_call
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld, react, start_etcd
+from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.raft.group.chores import COMPACT
 from wavetank.model.raft.group.form import form_of
@@ -55,7 +56,7 @@ def calm_etcd(world: EtcdWorld) -> tuple[Action, ...]:
     answer cannot come any more gives up.
     """
     actions: list[Action] = list(calm_raft(world.group))
-    actions.extend(CommitBackend(server_id) for server_id in world.group.ids)
+    actions.extend(chores(world))
     for name, client in world.clients.items():
         for watch_id, watch in client.watches.items():
             if watch.server and not world.is_open(name, watch_id):
@@ -72,7 +73,8 @@ def calm_etcd(world: EtcdWorld) -> tuple[Action, ...]:
 def _may_be_answered(world: EtcdWorld, call: Call) -> bool:
     """Whether an answer may still come: a server waits to give it, and Raft has not lost it."""
     group = world.group
-    servers = [server for _, server in world.servers()]
+    members = newest_configuration(group).members()
+    servers = [server for server_id, server in world.servers() if server_id in members]
     waiting = [server.applied for server in servers if call.id in server.writes]
     if waiting:  # a server that took a snapshot over does not apply what is in it
         return any(
@@ -89,7 +91,9 @@ def _may_be_answered(world: EtcdWorld, call: Call) -> bool:
 
 
 def _nodes(group: RaftGroup) -> list[Node]:
-    return [m.memory.node for m in group.members.values() if m.memory is not None]
+    """Those of the members that run; what one holds that was removed leads to nothing."""
+    nodes = map(group.node, newest_configuration(group).members())
+    return [node for node in nodes if node is not None]
 
 
 def _entries(group: RaftGroup) -> Iterator[Entry]:
@@ -119,6 +123,7 @@ ETCD: Layer[EtcdWorld] = Layer(
         Component("raft", _group),
         Component("etcd", lambda world: world),
         Component("watch", lambda world: world),
+        Component("lease", lambda world: world),
     ),
     calm=calm_etcd,
     shape=etcd_shape,

@@ -21,13 +21,17 @@ from wavetank.model.cluster.programs import OfProgram, Programs, name_of, reques
 from wavetank.model.cluster.rules import plane_rules
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.work import CatchUp
-from wavetank.model.etcd.actions import SERVER_RULES, CommitBackend
+from wavetank.model.etcd.actions import SERVER_RULES, chores
 from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.quiet import REPLICATE, Replicate, is_quiet
+from wavetank.model.etcd.snapshot_actions import HEAL_LATE
 from wavetank.model.etcd.watch_actions import FILL_RULE, PROGRESS_RULE
 from wavetank.model.raft.group import rules as raft
+from wavetank.model.raft.group.chores import COMPACT
 from wavetank.model.raft.group.clocks import TIME_OUT
 from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.group.transport import REPORT_SNAPSHOT
 from wavetank.model.sorts import MemberId, Moment, ProcessName
 from wavetank.model.world import Action, Component, Layer, Row, Rule, Schedule, Steps, Transition
 from wavetank.model.worlds.fair_round import fair_round
@@ -125,7 +129,7 @@ def _plane(world: FullWorld) -> ControlPlane:
 
 def etcd_rules() -> Iterator[Row[FullWorld]]:
     """The rules of the group, of the servers on it, and of their watches."""
-    for rule in raft.CONSENSUS_RULES:
+    for rule in (*raft.CONSENSUS_RULES, COMPACT, REPORT_SNAPSHOT):
         weight = RAFT_WEIGHTS.get(rule.action, 1)
         if isinstance(rule, Schedule):
             yield rule.lift(_group, weight=weight, prefix="raft")
@@ -134,6 +138,7 @@ def etcd_rules() -> Iterator[Row[FullWorld]]:
     for served in (*SERVER_RULES, FILL_RULE, PROGRESS_RULE):
         yield served.lift(_etcd, with_etcd)
     yield REPLICATE.lift(_etcd, weight=12)
+    yield HEAL_LATE.lift(_etcd)
 
 
 def _plane_moved(world: FullWorld, moved: Transition[ControlPlane]) -> Moved:
@@ -263,7 +268,7 @@ def own_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullWorld], ...]:
 def calm_full(world: FullWorld) -> tuple[Action, ...]:
     """One fair round: etcd's, lost writes time out, then the control plane's, write by write."""
     of_etcd: list[Action] = list(calm_raft(world.etcd.group))
-    of_etcd.extend(CommitBackend(server_id) for server_id in world.etcd.group.ids)
+    of_etcd.extend(chores(world.etcd))
     waiting = [
         TimeOutWrite(name, name_of(world.plane, name, number))
         for name in world.plane.processes
@@ -274,7 +279,11 @@ def calm_full(world: FullWorld) -> tuple[Action, ...]:
         WorkOff(action.process) if isinstance(action, CatchUp) else action
         for action in calm_round(world.plane)
     )
-    connecting = [ConnectApiServer(each.name, each.member) for each in world.plane.servers.values()]
+    voters = newest_configuration(world.etcd.group).voters
+    connecting = [
+        ConnectApiServer(each.name, each.member if each.member in voters else voters[0])
+        for each in world.plane.servers.values()
+    ]
     restarting = [RestartServer(name) for name in world.plane.servers]
     return (
         ElectFirst(MemberId(1)),

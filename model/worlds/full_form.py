@@ -13,8 +13,9 @@ from attrs import frozen
 from wavetank.model.canonical import Form, canonical, counted_from
 from wavetank.model.cluster import form as of_plane
 from wavetank.model.cluster.cluster import Sent
+from wavetank.model.etcd.backend import Backend
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.server import Backend, Server
+from wavetank.model.etcd.server import Server
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group import form as of_group

@@ -14,6 +14,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.over_etcd import WATCH, connect_all, etcd_moved, etcd_of
 from wavetank.model.cluster.start import start_plane
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld, react, start_etcd
+from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.group import REPLICATION_ONLY, RaftConfig, RaftGroup
@@ -33,7 +34,8 @@ class FullConfig:
     The bounds and fault budgets of both hold; the group's bounds on proposals and reads do not
     count here, because those come from the control plane.
 
-    ``kube``: of the control plane. ``raft``: of the group.
+    ``kube``: of the control plane. ``raft``: of the group. ``works_behind``: etcd's servers run
+    compactions and open snapshots in steps of their own. ``operator``: what he asks of etcd.
     """
 
     kube: KubeConfig = KubeConfig()
@@ -43,6 +45,8 @@ class FullConfig:
         entries_max=8,
         faults=FrozenMap({"crash": 1, "cut": 1, "drop": 2, "duplicate": 1, "reorder": 1}),
     )
+    works_behind: bool = False
+    operator: OperatorConfig = OperatorConfig()
 
 
 @frozen
@@ -75,6 +79,8 @@ def start_full(cast: Cast, config: FullConfig, begins: Moment = 0) -> FullWorld:
         watch_ids=(WATCH,),
         stream_capacity=STREAM_CAPACITY,
         raft=config.raft,
+        servers=ServerConfig(works_behind=config.works_behind),
+        operator=config.operator,
     )
     return FullWorld(config, connect_all(plane, start_etcd(of_etcd, plane.store)))
 

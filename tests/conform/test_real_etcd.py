@@ -8,42 +8,40 @@ from typing import Any
 import pytest
 
 from wavetank.bad_input import BadInput
-from wavetank.conform.etcd.real_server import find_binary, running
+from wavetank.conform.etcd.real_server import find_binary
 from wavetank.conform.etcd.releases import DIFFERENCES, model_as
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.model.etcd.requests import Put, Txn
 
 
 @pytest.fixture(scope="module")
-def client() -> Iterator[Any]:
+def real() -> Iterator[Any]:
     pytest.importorskip("aetcd", reason="no client of etcd: pip install 'wavetank[etcd]'")
-    from wavetank.conform.etcd.client import Client
+    from wavetank.conform.etcd.campaign import WITH_QUOTA, connected
 
     try:
         binary = find_binary()
     except BadInput as missing:
         pytest.skip(str(missing))
-    with running(binary, "--unsafe-no-fsync") as server, model_as(server.version):
-        connected = Client(server.address)
-        yield connected
-        connected.close()
+    with connected(binary, WITH_QUOTA) as (server, client), model_as(server.version):
+        yield server, client
 
 
-def test_the_model_answers_as_a_real_etcd(client: Any) -> None:
+def test_the_model_answers_as_a_real_etcd(real: Any) -> None:
     from wavetank.conform.etcd.campaign import compare
 
-    outcome = compare(client, requests=400, first_seed=0)
+    outcome = compare(*real, requests=400, first_seed=0)
     assert outcome.found is None
     assert outcome.asked.total() >= 400
 
 
-def test_a_wrong_model_is_found_out(client: Any) -> None:
+def test_a_wrong_model_is_found_out(real: Any) -> None:
     from wavetank.conform.etcd.side_by_side import SideBySide
 
     steps = [Put("a", "1"), Txn((), (Put("a", "2"), Put("b", "1")))]
-    assert SideBySide(client).run(steps) is None
+    assert SideBySide(*real).run(steps) is None
     with put_back(defect_named("E23")):  # a transaction takes a revision for each of its writes
-        difference = SideBySide(client).run(steps)
+        difference = SideBySide(*real).run(steps)
     assert difference is not None
     assert isinstance(difference.request, Txn)
 

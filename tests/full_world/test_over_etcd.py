@@ -30,9 +30,10 @@ from wavetank.model.cluster.work import (
     Restart,
     Send,
 )
+from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.quiet import Replicate
-from wavetank.model.etcd.requests import Reply, Request, TxnReply
+from wavetank.model.etcd.requests import Reply, TxnReply
 from wavetank.model.etcd.watch_actions import FillStream
 from wavetank.model.raft.group.rules import Crash as CrashMember
 from wavetank.model.raft.group.rules import Tick
@@ -120,7 +121,7 @@ def test_a_write_takes_effect_when_etcd_has_applied_it(port: Port) -> None:
 
 
 def test_what_etcd_does_not_apply_never_appears(port: Port) -> None:
-    def nothing(store: Store, request: Request) -> tuple[Store, Reply]:
+    def nothing(store: Store, call: Call) -> tuple[Store, Reply]:
         return store, TxnReply(store.revision, True)
 
     inert = Defect(
@@ -130,7 +131,7 @@ def test_what_etcd_does_not_apply_never_appears(port: Port) -> None:
         source="",
         layer="full",
         breaks=(),
-        replaces=(Replacement("wavetank.model.etcd.server", "apply_request", nothing),),
+        replaces=(Replacement("wavetank.model.etcd.server", "apply_call", nothing),),
     )
     before = port.world.plane.store
     with put_back(inert):

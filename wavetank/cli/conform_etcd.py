@@ -45,6 +45,11 @@ def add_to(suites: Any) -> None:
     )
     parser.add_argument("--seed", type=int, default=0, metavar="N", help="draw others")
     parser.add_argument("--etcd", metavar="PATH", help="the etcd to run")
+    parser.add_argument(
+        "--no-tours",
+        action="store_true",
+        help="leave out what takes 20 s: expiry, fragments, a second member",
+    )
     parser.add_argument("--json", action="store_true", help="print the outcome as JSON")
     parser.set_defaults(run=run)
 
@@ -54,25 +59,26 @@ def run(options: argparse.Namespace) -> int:
     if options.requests < 1:
         raise BadInput(f"--requests {options.requests}: expected a number of at least 1")
     try:
-        from wavetank.conform.etcd.campaign import compare
-        from wavetank.conform.etcd.client import Client
+        from wavetank.conform.etcd.campaign import WITH_QUOTA, compare, connected, toured
     except ImportError as error:
         raise BadInput(
             f"no client of etcd ({error}): `pip install 'wavetank[etcd]'` brings one"
         ) from None
-    from wavetank.conform.etcd.real_server import find_binary, running
+    from wavetank.conform.etcd.real_server import find_binary, version_of
     from wavetank.conform.etcd.releases import model_as
 
-    with running(find_binary(options.etcd), "--unsafe-no-fsync", "--bcrypt-cost=4") as server:
-        client = Client(server.address)
-        with model_as(server.version) as differences, status("asking") as tell:
+    binary = find_binary(options.etcd)
+    with model_as(version_of(binary)) as differences, status("asking") as tell:
+        with connected(binary, WITH_QUOTA) as (server, client):
             outcome = compare(
+                server,
                 client,
                 options.requests,
                 options.seed,
                 lambda asked: tell(f"{asked:,} of {options.requests:,} requests"),
             )
-        client.close()
+        if outcome.found is None and not options.no_tours:
+            outcome = toured(outcome, binary, tell)
     known = [each.what for each in differences]
     if options.json:
         say(json.dumps(_as_json(outcome, server.version, options.seed, known), indent=2))
@@ -95,6 +101,8 @@ def _as_json(outcome: Outcome, version: str, seed: int, known: list[str]) -> dic
         "seed": seed,
         "requests": outcome.asked.total(),
         "by_kind": dict(sorted(outcome.asked.items())),
+        "by_error": dict(sorted(outcome.refusals.items())),
+        "tours": list(outcome.tours),
         "seconds": round(outcome.seconds, 1),
         "differed_once": outcome.once,
         "known_differences": known,
@@ -105,6 +113,8 @@ def _as_json(outcome: Outcome, version: str, seed: int, known: list[str]) -> dic
 def _print(outcome: Outcome, version: str, seed: int, known: list[str]) -> None:
     for what in known:
         say(f"known of this release: {what}")
+    for tour in outcome.tours:
+        say(f"alike: {tour}")
     if outcome.found is not None:
         say("the model differs; the shortest sequence, on an empty store at revision 1:")
         for number, step in enumerate(outcome.found.steps, 1):
@@ -116,7 +126,9 @@ def _print(outcome: Outcome, version: str, seed: int, known: list[str]) -> None:
         say(f"differed once and not again, as where a clock is in play: {outcome.once} sequences")
     asked, seconds = outcome.asked.total(), outcome.seconds
     end = "1 difference" if outcome.found else "no difference"
-    say(f"{asked:,} requests to etcd {version}: {end}, {seconds:.0f} s, seed {seed}")
+    say(f"{len(outcome.asked)} kinds of request, {len(outcome.refusals)} kinds of error")
+    took = f"{seconds:.0f} s ({asked / seconds:,.0f} a second)"
+    say(f"{asked:,} requests to etcd {version}: {end}, {took}, seed {seed}")
 
 
 def _sides(outcome: Outcome) -> list[tuple[str, str]]:

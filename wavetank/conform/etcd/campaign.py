@@ -9,15 +9,25 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 from attrs import field, frozen
 from hypothesis import HealthCheck, Phase, given, seed, settings
 
+from wavetank.conform.etcd.admin_sequences import QUOTA
 from wavetank.conform.etcd.client import Client, ServerGone
+from wavetank.conform.etcd.real_server import RealEtcd, running
 from wavetank.conform.etcd.sequences import LENGTH, sequences
-from wavetank.conform.etcd.side_by_side import Difference, SideBySide, Step
+from wavetank.conform.etcd.side_by_side import Difference, SideBySide
+from wavetank.conform.etcd.steps import Step
+from wavetank.conform.etcd.tours import OPTIONS, TOURS
+from wavetank.model.evolve import evolve
+
+WITH_QUOTA = f"--quota-backend-bytes={QUOTA}"
+"""What the server of random sequences is started with."""
 
 ROUND = 250
 """Sequences that are drawn with one seed."""
@@ -39,13 +49,16 @@ class Outcome:
     """What came of it.
 
     ``asked``: requests by kind, without those of shrinking. ``once``: sequences that differed, and
-    then did not. ``found``: a difference, or None.
+    then did not. ``found``: a difference, or None. ``refusals``: how often each error was told.
+    ``tours``: those on which the two have agreed.
     """
 
     seconds: float
     asked: Counter[str] = field(factory=Counter)
     once: int = 0
     found: Found | None = None
+    refusals: Counter[str] = field(factory=Counter)
+    tours: tuple[str, ...] = ()
 
 
 class _Differs(Exception):
@@ -53,8 +66,9 @@ class _Differs(Exception):
 
 
 class _Campaign:
-    def __init__(self, client: Client, tell: Callable[[int], None]) -> None:
-        self.client = client
+    def __init__(self, server: RealEtcd, client: Client, tell: Callable[[int], None]) -> None:
+        self.server, self.client = server, client
+        self.refusals: Counter[str] = Counter()
         self.tell = tell
         self.asked: Counter[str] = Counter()
         self.once = 0
@@ -63,20 +77,21 @@ class _Campaign:
 
     def look(self, steps: Sequence[Step]) -> None:
         """Ask both the same; raise when they differ."""
-        if self.found is None:
-            self.asked.update(type(step).__name__ for step in steps)
-            self.tell(self.asked.total())
         if self.is_gone:
             return
         difference: Difference | None = None
         for tried in range(TRIES):
-            both = SideBySide(self.client)
+            both = SideBySide(self.server, self.client, QUOTA)
             try:
                 difference = both.run(steps)
             except ServerGone as gone:
                 self.is_gone = True
                 difference = Difference(both.asked, words=f"the server is gone: {gone}")
                 break
+            if self.found is None and not tried:
+                self.asked += both.compared
+                self.refusals += both.refusals
+                self.tell(self.asked.total())
             if difference is None:
                 self.once += bool(tried)
                 return
@@ -85,22 +100,61 @@ class _Campaign:
         raise _Differs
 
 
+@contextmanager
+def connected(binary: Path, *options: str) -> Iterator[tuple[RealEtcd, Client]]:
+    """A server that is quick rather than safe, and a client of it."""
+    with running(binary, "--unsafe-no-fsync", "--bcrypt-cost=4", *options) as server:
+        client = Client(server.address)
+        try:
+            yield server, client
+        finally:
+            client.close()
+
+
+def toured(outcome: Outcome, binary: Path, tell: Callable[[str], None]) -> Outcome:
+    """The outcome after all tours, each on a server of its own, or after the first that differs."""
+    for name, steps in TOURS.items():
+        tell(name)
+        for _ in range(TRIES):
+            with connected(binary, *OPTIONS) as (server, client):
+                both = SideBySide(server, client)
+                try:
+                    difference = both.run(steps)
+                except ServerGone as gone:
+                    difference = Difference(both.asked, words=f"the server is gone: {gone}")
+            if difference is None:
+                break
+        if difference is not None:
+            return evolve(outcome, found=Found(steps, difference))
+        outcome = evolve(
+            outcome,
+            asked=outcome.asked + both.compared,
+            refusals=outcome.refusals + both.refusals,
+            tours=(*outcome.tours, name),
+        )
+    return outcome
+
+
 def compare(
-    client: Client, requests: int, first_seed: int, tell: Callable[[int], None] = lambda _: None
+    server: RealEtcd,
+    client: Client,
+    requests: int,
+    first_seed: int,
+    tell: Callable[[int], None] = lambda _: None,
 ) -> Outcome:
     """Ask both at least so many requests, or until they differ.
 
-    ``tell`` hears how many it were so far.
+    The server was started ``WITH_QUOTA``. ``tell`` hears how many it were so far.
     """
     began = time.monotonic()
-    campaign = _Campaign(client, tell)
+    campaign = _Campaign(server, client, tell)
     number = first_seed
     while campaign.found is None and campaign.asked.total() < requests:
         left = requests - campaign.asked.total()
         _round(campaign, number, min(ROUND, left // LENGTH + 2))
         number += 1
     seconds = time.monotonic() - began
-    return Outcome(seconds, campaign.asked, campaign.once, campaign.found)
+    return Outcome(seconds, campaign.asked, campaign.once, campaign.found, campaign.refusals)
 
 
 def _round(campaign: _Campaign, number: int, examples: int) -> None:

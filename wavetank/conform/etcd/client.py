@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from queue import Empty, SimpleQueue
 from threading import Thread
 from typing import Any
@@ -18,53 +19,24 @@ from wavetank.conform.etcd.wire import (
     watch_response,
 )
 from wavetank.model.etcd.auth_requests import (
-    AuthRequest,
-    RoleAdd,
-    RoleDelete,
-    RoleGet,
-    RoleGrantPermission,
-    RoleList,
-    RoleRevokePermission,
-    UserAdd,
-    UserDelete,
-    UserGet,
-    UserGrantRole,
-    UserList,
-    UserRevokeRole,
+    Authenticate,
 )
+from wavetank.model.etcd.errors import GRPC_CODES
 from wavetank.model.etcd.lease_requests import (
-    LeaseGrant,
     LeaseKeepAlive,
-    LeaseLeases,
-    LeaseRevoke,
-    LeaseTimeToLive,
 )
 from wavetank.model.etcd.requests import (
-    Compact,
-    DeleteRange,
-    Put,
-    Range,
     Refused,
     Reply,
     Request,
-    Txn,
 )
 from wavetank.model.etcd.watch_stream import WatchRequest, WatchResponse
 
-ABOUT_AUTH: tuple[type[AuthRequest], ...] = (
-    UserAdd,
-    UserDelete,
-    UserGet,
-    UserList,
-    UserGrantRole,
-    UserRevokeRole,
-    RoleAdd,
-    RoleDelete,
-    RoleGet,
-    RoleList,
-    RoleGrantPermission,
-    RoleRevokePermission,
-)
+_OPTIONS = [
+    ("grpc.enable_http_proxy", 0),
+    ("grpc.initial_reconnect_backoff_ms", 100),
+    ("grpc.max_reconnect_backoff_ms", 300),
+]
 
 TIMEOUT = 10.0
 """Seconds that an answer may take, unless others are asked for."""
@@ -106,43 +78,48 @@ class Watches:
 
 
 class Client:
-    """One connection. Close it, or use it as a context."""
+    """One connection. ``token``: what it shows, from its last ``Authenticate``; "" for nothing."""
 
     def __init__(self, address: str, timeout: float = TIMEOUT) -> None:
         self.timeout = timeout
-        self.channel = grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0)])
-        kv, lease = stubs.KVStub(self.channel), stubs.LeaseStub(self.channel)
-        self._watch = stubs.WatchStub(self.channel).Watch
-        auth = stubs.AuthStub(self.channel)
-        self._calls: dict[type[Request], Callable[..., Any]] = {
-            Range: kv.Range,
-            Put: kv.Put,
-            DeleteRange: kv.DeleteRange,
-            Txn: kv.Txn,
-            Compact: kv.Compact,
-            LeaseGrant: lease.LeaseGrant,
-            LeaseRevoke: lease.LeaseRevoke,
-            LeaseTimeToLive: lease.LeaseTimeToLive,
-            LeaseLeases: lease.LeaseLeases,
-            **{kind: getattr(auth, kind.__name__) for kind in ABOUT_AUTH},
-            LeaseKeepAlive: lambda asked, timeout: next(
-                lease.LeaseKeepAlive(iter([asked]), timeout=timeout)
-            ),
+        self.channel = grpc.insecure_channel(address, options=_OPTIONS)
+        self.token = ""
+        services = (
+            stubs.KVStub,
+            stubs.LeaseStub,
+            stubs.WatchStub,
+            stubs.AuthStub,
+            stubs.ClusterStub,
+            stubs.MaintenanceStub,
+        )
+        self._calls: dict[str, Callable[..., Any]] = {
+            name: call for service in services for name, call in vars(service(self.channel)).items()
         }
 
+    def _method(self, name: str) -> Callable[..., Any]:
+        return partial(self._calls[name], metadata=[("token", self.token)] if self.token else None)
+
     def ask(self, request: Request) -> tuple[Reply, str]:
-        """The answer, and the status code of gRPC that comes with it."""
+        """The answer, and the status code of gRPC that comes with it. Raises ``ServerGone``."""
+        if isinstance(request, Authenticate):
+            self.token = ""
+        call = partial(self._method(type(request).__name__), timeout=self.timeout)
+        asked = request_message(request)
         try:
-            message = self._calls[type(request)](request_message(request), timeout=self.timeout)
+            message = (
+                next(call(iter([asked]))) if isinstance(request, LeaseKeepAlive) else call(asked)
+            )
         except grpc.RpcError as error:
-            if error.code() is grpc.StatusCode.UNAVAILABLE:
+            if error.code() is grpc.StatusCode.UNAVAILABLE and error.details() not in GRPC_CODES:
                 raise ServerGone(str(error.details())) from None
             return Refused(0, str(error.details())), error.code().name
+        if isinstance(request, Authenticate):
+            self.token = message.token
         return reply_of(message), "OK"
 
     def watches(self) -> Watches:
         """A new stream for watches."""
-        return Watches(self._watch)
+        return Watches(self._method("Watch"))
 
     def close(self) -> None:
         """Close the connection."""

@@ -15,6 +15,7 @@ from attrs import evolve
 from wavetank.conform.etcd.client import Client, Watches
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.watch_stream import (
+    NO_WATCH,
     WatchCreate,
     WatchedEvent,
     WatchProgress,
@@ -43,16 +44,37 @@ class Listening:
         self._expected: dict[int, list[Told]] = defaultdict(list)
         self._heard: dict[int, list[Told]] = defaultdict(list)
         self._synced_at = 0.0
+        self._token = ""
 
     @property
     def keys(self) -> tuple[str, ...]:
         """The first key of each watch that is open."""
         return tuple([opened.watch.key for opened in self._stream.watches.values()])
 
-    def say(self, request: WatchRequest, store: Store) -> str:
+    @property
+    def has_another_token(self) -> bool:
+        """Whether the stream was opened with a token that the client shows no longer."""
+        return self._real is not None and self._token != self._client.token
+
+    def waited(self, store: Store) -> str:
+        """Intervals of progress notifications have passed; how the two differ, as in ``say``."""
+        self.moved_on(store)
+        self._stream, told = self._stream.after_interval(store)
+        self._expect(told)
+        return self.settled()
+
+    def _note(self, response: WatchResponse) -> None:
+        """How often an idle watch is told the same depends on clocks; once counts."""
+        heard = self._heard[response.watch_id]
+        is_progress = response == WatchResponse(response.watch_id, revision=response.revision)
+        if not (is_progress and response.watch_id != NO_WATCH and heard[-1:] == [response]):
+            heard.extend(_parts(response))
+
+    def say(self, request: WatchRequest, store: Store, user: str) -> str:
         """Say something on both streams; how they differ, "" where they do not."""
         if self._real is None:
             self._real = self._client.watches()
+            self._stream, self._token = WatchStream(user=user), self._client.token
         if isinstance(request, WatchProgress):
             time.sleep(max(0.0, self._synced_at - time.monotonic()))
         if isinstance(request, WatchCreate) and request.start_revision:
@@ -84,9 +106,9 @@ class Listening:
             response = self._real.hear(LATE)
             if response is None:
                 break
-            self._heard[response.watch_id].extend(_parts(response))
+            self._note(response)
         while (response := self._real.hear(0)) is not None:
-            self._heard[response.watch_id].extend(_parts(response))
+            self._note(response)
         for number in sorted({*self._heard, *self._expected}):
             heard, expected = self._heard[number], self._expected[number]
             if heard != expected:
@@ -114,4 +136,5 @@ def _difference(number: int, heard: list[Told], expected: list[Told]) -> str:
     )
     said = heard[place] if place < len(heard) else "nothing more"
     wanted = expected[place] if place < len(expected) else "nothing more"
-    return f"watch {number}, number {place + 1} of what it says: {said}; the model: {wanted}"
+    where = f"watch {number}, number {place + 1} of what it says"
+    return f"{where}: {said!s:.400}; the model: {wanted!s:.400}"

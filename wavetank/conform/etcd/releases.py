@@ -14,13 +14,36 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.bad_input import BadInput
+from wavetank.conform.etcd.steps import Step
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.defects.etcd.e13_watch_at_compact_revision import DEFECT as E13
-from wavetank.model.etcd.auth import told_of_role
-from wavetank.model.etcd.errors import COMPACTED, FUTURE_REVISION, KEY_NOT_FOUND, LEASE_NOT_FOUND
-from wavetank.model.etcd.mvcc import first_refusal
-from wavetank.model.etcd.watch_stream import is_told_of_progress, refuses_to_start
+from wavetank.model.etcd.alarms import cost, cost_of_branch
+from wavetank.model.etcd.auth import ROOT, told_of_role
+from wavetank.model.etcd.auth_requests import AuthRequest, AuthStatus
+from wavetank.model.etcd.errors import (
+    COMPACTED,
+    EMPTY_USER,
+    FUTURE_REVISION,
+    GRPC_CODES,
+    INVALID_TOKEN,
+    KEY_NOT_FOUND,
+    LEASE_NOT_FOUND,
+    PERMISSION_DENIED,
+)
+from wavetank.model.etcd.maintenance_requests import Defragment, HashKV
+from wavetank.model.etcd.member_requests import Peer
+from wavetank.model.etcd.membership import updated
+from wavetank.model.etcd.mvcc import Store, first_refusal
+from wavetank.model.etcd.permissions import checked_operations
+from wavetank.model.etcd.records import is_too_old_to_hash
+from wavetank.model.etcd.requests import TO_THE_END, Operation, Put, Range, Request, Txn
+from wavetank.model.etcd.watch_stream import (
+    id_when_denied,
+    is_told_of_progress,
+    refuses_to_start,
+    watched_range,
+)
 
 Version = tuple[int, int, int]
 
@@ -58,6 +81,15 @@ def _puts_first(refusals: tuple[str, ...], alone: bool) -> str:
 
 def _place(why: str, order: tuple[str, ...]) -> tuple[int, ...]:
     return (order.index(why),) if why in order else ()
+
+
+def _with_bare_puts(txn: Txn) -> tuple[Operation, ...]:
+    inside = (*txn.success, *txn.failure)
+    return tuple(Put(each.key, "") if isinstance(each, Put) else each for each in inside)
+
+
+def _flat(operations: tuple[Operation, ...]) -> tuple[Operation, ...]:
+    return tuple(each for each in operations if not isinstance(each, Txn))
 
 
 DIFFERENCES = (
@@ -101,8 +133,78 @@ DIFFERENCES = (
         {(3, 6): 0},
         _replace(first_refusal, _puts_first),
     ),
+    Difference(
+        "There is no hash up to the very revision of the last compaction.",
+        "etcd server/storage/mvcc/kvstore.go (hashByRev) of 3.5 and of 3.6",
+        {(3, 6): 0},
+        _replace(is_too_old_to_hash, lambda revision, compacted: revision <= compacted),
+    ),
+    Difference(
+        "A put in a transaction needs no leave for its lease, nor to tell what was there.",
+        "etcd pull request 21677; CHANGELOG-3.5, v3.5.30",
+        {(3, 4): 44, (3, 5): 30, (3, 6): 11},
+        _replace(checked_operations, _with_bare_puts),
+    ),
+    Difference(
+        "A nested transaction needs no leave at all.",
+        "CVE-2026-33343; CHANGELOG-3.5, v3.5.28",
+        {(3, 4): 42, (3, 5): 28, (3, 6): 9},
+        _replace(checked_operations, lambda txn: _flat(_with_bare_puts(txn))),
+    ),
+    Difference(
+        "A nested transaction is not charged against the quota, and writes under NOSPACE.",
+        "etcd pull request 22167; CHANGELOG-3.5, v3.5.33",
+        {(3, 5): 33, (3, 6): 14},
+        _replace(cost_of_branch, lambda operations: sum(map(cost, _flat(operations)))),
+    ),
+    Difference(
+        "Who may read a key may watch all that follow it.",
+        "GHSA-xg4h-6gfc-h4m8; CHANGELOG-3.5, v3.5.33",
+        {(3, 5): 33, (3, 6): 14},
+        _replace(watched_range, lambda key, end: Range(key, "" if end == TO_THE_END else end)),
+    ),
+    Difference(
+        "A watch that is denied is told so under the number that it has asked for.",
+        "etcd server/etcdserver/api/v3rpc/watch.go (InvalidWatchID)",
+        {(3, 4): 22, (3, 5): 6},
+        _replace(id_when_denied, lambda asked_for: asked_for),
+    ),
+    Difference(
+        "A learner that is given other addresses is listed as a voter from then on.",
+        "etcd pull request 21737; CHANGELOG-3.5, v3.5.31",
+        {(3, 5): 31, (3, 6): 12},
+        _replace(updated, lambda peer, urls: Peer(peer.id, urls)),
+    ),
 )
 """All that is known."""
+
+NEWEST_RUN: Version = (3, 5, 1)
+"""The newest release that the model has been run beside; of later ones it knows what is written."""
+
+_UNTRANSLATED = {
+    PERMISSION_DENIED: "auth: permission denied",
+    EMPTY_USER: "auth: user name is empty",
+    INVALID_TOKEN: "auth: invalid auth token",
+}
+
+
+def as_worded(version: Version, request: Request, error: str) -> tuple[str, str]:
+    """The message and the code with which a release refuses.
+
+    Before 3.6 the maintenance service hands on what the auth store says, without a code.
+    """
+    if version < (3, 6, 0) and isinstance(request, HashKV | Defragment) and error in _UNTRANSLATED:
+        return _UNTRANSLATED[error], "UNKNOWN"
+    return error, GRPC_CODES[error]
+
+
+def is_left_out(version: Version, step: Step, store: Store, user: str) -> bool:
+    """Whether a release is not asked this by this user now; docs/conform.md tells why."""
+    auth = store.auth
+    if isinstance(step, AuthStatus) and version < (3, 5, 0):
+        return True
+    is_root = not auth.enabled or (user in auth.sessions and ROOT in auth.users[user])
+    return not is_root and version > NEWEST_RUN and not isinstance(step, Operation | AuthRequest)
 
 
 def version_from(text: str) -> Version:

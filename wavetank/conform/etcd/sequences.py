@@ -15,20 +15,13 @@ from typing import Any
 from attrs import evolve
 from hypothesis import strategies as st
 
-from wavetank.model.etcd.auth_requests import (
-    Permission,
-    RoleAdd,
-    RoleDelete,
-    RoleGet,
-    RoleGrantPermission,
-    RoleList,
-    RoleRevokePermission,
-    UserAdd,
-    UserDelete,
-    UserGet,
-    UserGrantRole,
-    UserList,
-    UserRevokeRole,
+from wavetank.conform.etcd.admin_sequences import (
+    ABOUT_AUTH,
+    ABOUT_MEMBERS,
+    ABOUT_THE_SERVER,
+    LOGINS,
+    SECURING,
+    about_alarms,
 )
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
@@ -38,6 +31,7 @@ from wavetank.model.etcd.lease_requests import (
     LeaseTimeToLive,
 )
 from wavetank.model.etcd.leases import TTL_MOST
+from wavetank.model.etcd.maintenance_requests import CORRUPT, NOSPACE
 from wavetank.model.etcd.requests import (
     ORDERS,
     RELATIONS,
@@ -174,31 +168,8 @@ _watch_requests = st.sampled_from(
     ]
 )
 
-_USERS, _ROLES = ("alice", "bob"), ("reader", "root", "writer")
-_RANGES = (("a", ""), ("a", "c"), ("b", "\0"))
-_auth_requests = st.sampled_from(
-    [
-        *(kind(name) for kind in (UserAdd, UserGet, UserDelete) for name in (*_USERS, "")),
-        *(kind(name) for kind in (RoleAdd, RoleGet, RoleAdd, RoleDelete) for name in (*_ROLES, "")),
-        *(
-            kind(name, role)
-            for kind in (UserGrantRole, UserGrantRole, UserRevokeRole)
-            for name in _USERS
-            for role in _ROLES
-        ),
-        *(
-            RoleGrantPermission(role, Permission(kind, *keys))
-            for role in _ROLES[:2]
-            for kind in ("read", "write", "readwrite")
-            for keys in _RANGES
-        ),
-        *(RoleRevokePermission(role, *keys) for role in _ROLES[:2] for keys in _RANGES),
-        *(UserList(), RoleList()) * 3,
-    ]
-)
-
 LENGTH = 40
-"""Requests of a sequence at most."""
+"""Requests of a sequence at most, beside those that enable authentication."""
 
 _KINDS: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
     "nothing": (1, st.none()),
@@ -213,17 +184,39 @@ _KINDS: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
     "compaction": (2, st.sampled_from([Compact(revision) for revision in REVISIONS])),
     "without a key": (1, _without_keys),
     "watch": (1, _watch_requests),
-    "auth": (2, _auth_requests),
+    "auth": (2, ABOUT_AUTH),
+    "server": (3, ABOUT_THE_SERVER),
+    "members": (0, ABOUT_MEMBERS),
+    "login": (0, LOGINS),
+    NOSPACE: (0, about_alarms(NOSPACE)),
+    CORRUPT: (0, about_alarms(CORRUPT)),
 }
 """What a sequence is made of, and how often of each."""
 
-_kinds = st.sampled_from([kind for kind, (weight, _) in _KINDS.items() for _ in range(weight)])
+_THEMES: tuple[Mapping[str, int], ...] = (
+    *({},) * 4,
+    *({"login": 6, "auth": 16, "members": 2, "watch": 2},) * 2,
+    {"members": 30},
+    {NOSPACE: 12},
+    {CORRUPT: 12},
+)
+"""What a sequence has more of. Before 3.6 an alarm makes etcd forget permissions and alarms of the
+other kind (etcd pull request 22386), so no theme has two of these."""
+
+_kinds = [
+    st.sampled_from(
+        [kind for kind, (often, _) in _KINDS.items() for _ in range(theme.get(kind, often))]
+    )
+    for theme in _THEMES
+]
 
 
 @st.composite
 def sequences(draw: st.DrawFn) -> list[Any]:
     """Requests that are sent one after the other: nearly ``LENGTH``, and fewer once it shrinks."""
-    drawn = [draw(_KINDS[draw(_kinds)][1]) for _ in range(LENGTH)]
+    theme = draw(st.sampled_from(range(len(_THEMES))))
+    drawn: list[Any] = draw(SECURING) if "login" in _THEMES[theme] else []
+    drawn += [draw(_KINDS[draw(_kinds[theme])][1]) for _ in range(LENGTH)]
     return [each for each in drawn if each is not None and not ends_the_server(each)]
 
 

@@ -1,46 +1,45 @@
-"""A real etcd and the model's store, asked the same.
+"""A real etcd and the modelled one, asked the same.
 
-Rules of this file: the real one goes on from sequence to sequence, and is emptied in between; the
-model begins each with a store like that. What the model cannot know it is told: the id that a
-server has chosen for a lease, the seconds that have passed.
+Rules of this file: what the model cannot know it is told: the id that a server has chosen for a
+lease or a member, the seconds that have passed, the length of its log and the pages of its file.
 """
 
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Iterable
-from typing import Any
 
-from attrs import evolve, frozen
+from attrs import frozen
 
 from wavetank.conform.etcd.client import Client
 from wavetank.conform.etcd.listening import Listening
+from wavetank.conform.etcd.modelled import SPARES, Modelled
+from wavetank.conform.etcd.real_cluster import NO_TOKEN, RealCluster
+from wavetank.conform.etcd.real_server import RealEtcd, free_ports
+from wavetank.conform.etcd.releases import as_worded, is_left_out, version_from
 from wavetank.conform.etcd.sequences import moved_on
+from wavetank.conform.etcd.steps import FREE_URL, OWN_URL, Step, TurnTo, Wait
 from wavetank.model.etcd.auth_requests import (
-    AuthReply,
-    RoleDelete,
-    RoleList,
-    UserDelete,
-    UserList,
+    Authenticate,
 )
-from wavetank.model.etcd.checks import why_ill_formed
-from wavetank.model.etcd.errors import GRPC_CODES
+from wavetank.model.etcd.config import ServerConfig
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseGrantReply,
     LeaseLeases,
-    LeaseLeasesReply,
-    LeaseRevoke,
     LeaseTimeToLiveReply,
 )
-from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.maintenance_requests import MoveLeader, StatusReply
+from wavetank.model.etcd.member_requests import MemberAdd, MemberChange, MemberUpdate, Peer
+from wavetank.model.etcd.observed import reply_sentence
 from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Refused, Reply, Request
-from wavetank.model.etcd.watch_stream import WatchProgress, WatchRequest
+from wavetank.model.etcd.watch_stream import WatchCreate, WatchProgress, WatchRequest
+from wavetank.model.evolve import evolve
+from wavetank.model.sorts import MemberId
 
-Step = Request | WatchRequest
-"""What a sequence is made of."""
-
-_EVERYTHING = DeleteRange("\0", "\0")
+MAX_REQUEST_BYTES = 3 * 512 * 1024
+"""What a real server takes at most unless it is told otherwise."""
 
 
 @frozen
@@ -64,37 +63,26 @@ class Difference:
     words: str = ""
 
 
-def emptied(client: Client) -> Store:
-    """Empty the server; the store that it has then, which is compacted at its revision."""
-    leases, _ = client.ask(LeaseLeases())
-    assert isinstance(leases, LeaseLeasesReply)
-    for lease in leases.leases:
-        client.ask(LeaseRevoke(lease))
-    for users_or_roles, delete in ((UserList(), UserDelete), (RoleList(), RoleDelete)):
-        told, _ = client.ask(users_or_roles)
-        for name in told.names if isinstance(told, AuthReply) else ():
-            client.ask(delete(name))
-    client.ask(_EVERYTHING)
-    client.ask(Put("a", ""))
-    gone, _ = client.ask(_EVERYTHING)
-    client.ask(Compact(gone.revision))
-    written = Store(gone.revision - 2).do(Put("a", ""))[0].do(_EVERYTHING)[0]
-    return written.compact(gone.revision)
-
-
 class SideBySide:
-    """One sequence of requests to both.
+    """One sequence of requests to both; ``quota``: that which the real server was started with.
 
-    ``client``: of the real one. ``store``: the model's. ``began``: the revision at the beginning.
-    ``listening``: to the watches of both. ``asked``: what was asked last.
+    ``began``: the revision at the beginning. ``listening``: to the watches of both. ``asked``: what
+    was asked last. ``user``: who asks. ``compared``: the requests so far by kind, ``refusals``
+    their errors.
     """
 
-    def __init__(self, client: Client) -> None:
-        self.client = client
-        self.store = emptied(client)
-        self.began = self.store.revision
+    def __init__(self, server: RealEtcd, client: Client, quota: int = 0) -> None:
+        self.real = RealCluster(server, client)
+        servers = ServerConfig(counts_leases=True, quota=quota, max_request_bytes=MAX_REQUEST_BYTES)
+        self.model = Modelled(self.real.emptied(), servers)
+        self.began = self.model.store.revision
         self.listening = Listening(client)
         self.asked: Step = LeaseLeases()
+        self.user = ""
+        self.compared: Counter[str] = Counter()
+        self.refusals: Counter[str] = Counter()
+        self._logins: Counter[str] = Counter()
+        self._version = version_from(server.version)
         self._started = time.monotonic()
 
     def run(self, steps: Iterable[Step]) -> Difference | None:
@@ -107,6 +95,7 @@ class SideBySide:
             return self._last_words()
         finally:
             self.listening.close()
+            self.real.close()
 
     def _last_words(self) -> Difference | None:
         """Each watch hears of one more change: by then it has said all that it had to say."""
@@ -122,37 +111,82 @@ class SideBySide:
         words = self.listening.settled(before_compaction=is_compaction)
         return Difference(step, words=words) if words else None
 
-    def ask(self, request: Step) -> Difference | None:
-        """Ask both one thing; None when they agree."""
-        self.asked = request
-        if isinstance(request, WatchRequest):
-            words = self.listening.say(request, self.store)
-            return Difference(request, words=words) if words else None
-        if isinstance(request, Compact):
-            difference = self._heard(request)
-            if difference is not None:
-                return difference
-        real = Answer(*self.client.ask(request))
+    def ask(self, step: Step) -> Difference | None:
+        """Do one thing with both; None when they agree."""
+        self.asked, words = step, ""
+        if isinstance(step, TurnTo):
+            self.real.turn_to(step.member, self.model.store.membership)
+            self.model.turn_to(step.member)
+        elif isinstance(step, Wait):
+            time.sleep(step.seconds)
+            self._started += step.seconds
+            self.model.wait(step.seconds)
+            words = self.listening.waited(self.model.store)
+        elif not self._is_passed_over(step):
+            self.compared[type(step).__name__] += 1
+            if not isinstance(step, WatchRequest):
+                late = self._heard(step) if isinstance(step, Compact) else None
+                return late or self._answers(self._addressed(step))
+            words = self.listening.say(step, self.model.store, self.user)
+        return Difference(step, words=words) if words else None
+
+    def _is_passed_over(self, step: Step) -> bool:
+        store = self.model.store
+        if isinstance(step, MemberAdd) and len(self.real.ids) > SPARES:
+            return True
+        if isinstance(step, MemberChange | MoveLeader) and not self.model.agrees_with_raft:
+            return True
+        if isinstance(step, WatchCreate) and self.listening.has_another_token:
+            return True
+        return is_left_out(self._version, step, store, self.user)
+
+    def _addressed(self, request: Request) -> Request:
+        """With real addresses; who is added is the next spare."""
+        if isinstance(request, MemberUpdate):
+            return evolve(request, peer_urls=self._urls(request.peer_urls))
+        if isinstance(request, MemberAdd):
+            spare, urls = MemberId(len(self.real.ids) + 1), self._urls(request.peer.peer_urls)
+            return MemberAdd(Peer(spare, urls, request.peer.is_learner))
+        return request
+
+    def _urls(self, urls: tuple[str, ...]) -> tuple[str, ...]:
+        real = {OWN_URL: self.real.first.peer_url, FREE_URL: f"http://127.0.0.1:{free_ports(1)[0]}"}
+        return tuple(sorted(real.get(url, url) for url in urls))
+
+    def _answers(self, request: Request) -> Difference | None:
+        real = Answer(*self.real.ask(request))
         if isinstance(request, LeaseGrant) and isinstance(real.reply, LeaseGrantReply):
-            request = evolve(request, id=real.reply.id) if not request.id else request
-        model = self._model(request)
-        self.listening.moved_on(self.store)
-        real = self._as_if_no_time_had_passed(real, model.reply)
+            request = evolve(request, id=request.id or real.reply.id)
+        reply = self.model.ask(request, self.user)
+        if reply is None:
+            return Difference(request, words=f"{reply_sentence(real.reply)}; the model is silent")
+        model = Answer(reply, "OK")
+        if isinstance(reply, Refused):
+            self.refusals[reply.error] += 1
+            error, code = as_worded(self._version, request, reply.error)
+            model = Answer(Refused(0, error), code)
+        self._follow_token(request, reply)
+        self.listening.moved_on(self.model.store)
+        real = evolve(real, reply=self._as_far_as_known(real.reply, reply))
         return None if real == model else Difference(request, real, model)
 
-    def _model(self, request: Request) -> Answer:
-        why = why_ill_formed(request)
-        if not why:
-            self.store, reply = self.store.do(request)
-            if not isinstance(reply, Refused):
-                return Answer(reply, "OK")
-            why = reply.error
-        return Answer(Refused(0, why), GRPC_CODES[why])
+    def _follow_token(self, request: Request, reply: Reply) -> None:
+        """Of several tokens of a user etcd ends just any, so then one is shown that never was."""
+        auth, client = self.model.store.auth, self.real.client
+        if isinstance(request, Authenticate):
+            self.user = "" if isinstance(reply, Refused) else request.name
+            self._logins[self.user] += 1
+        if not auth.enabled:
+            self.user = client.token = ""
+        elif self.user and self.user not in auth.sessions and self._logins[self.user] > 1:
+            client.token = NO_TOKEN
 
-    def _as_if_no_time_had_passed(self, real: Answer, model: Any) -> Answer:
-        reply = real.reply
-        if isinstance(reply, LeaseTimeToLiveReply) and isinstance(model, LeaseTimeToLiveReply):
+    def _as_far_as_known(self, real: Reply, model: Reply) -> Reply:
+        if isinstance(real, LeaseTimeToLiveReply) and isinstance(model, LeaseTimeToLiveReply):
             passed = time.monotonic() - self._started
-            if 0 <= model.ttl - reply.ttl <= passed + 1:
-                return evolve(real, reply=evolve(reply, ttl=model.ttl))
+            if 0 <= model.ttl - real.ttl <= passed + 1:
+                return evolve(real, ttl=model.ttl)
+        if isinstance(real, StatusReply) and isinstance(model, StatusReply):
+            own = ("raft_term", "raft_index", "raft_applied_index", "db_size", "db_size_in_use")
+            return evolve(real, **{name: getattr(model, name) for name in own})
         return real

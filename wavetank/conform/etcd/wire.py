@@ -9,25 +9,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from aetcd.rpc import auth_pb2 as auth_pb
 from aetcd.rpc import rpc_pb2 as pb
 
-from wavetank.model.etcd.auth_requests import (
-    AuthReply,
-    AuthRequest,
-    Permission,
-    RoleAdd,
-    RoleDelete,
-    RoleGet,
-    RoleGrantPermission,
-    RoleRevokePermission,
-    UserAdd,
-    UserDelete,
-    UserGet,
-    UserGrantRole,
-    UserList,
-    UserRevokeRole,
-)
+from wavetank.conform.etcd.admin_wire import admin_message, admin_reply
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseGrantReply,
@@ -124,7 +108,7 @@ def request_message(request: Request) -> Any:
             return pb.LeaseKeepAliveRequest(ID=request.id)
         case LeaseLeases():
             return pb.LeaseLeasesRequest()
-    return auth_message(request)
+    return admin_message(request)
 
 
 def _compare(compare: Compare) -> Any:
@@ -148,55 +132,6 @@ _OPERATIONS: Mapping[type[Operation], str] = {
 
 def _operation(operation: Operation) -> Any:
     return pb.RequestOp(**{_OPERATIONS[type(operation)]: request_message(operation)})
-
-
-_PERMISSIONS = ("read", "write", "readwrite")
-
-
-def auth_message(request: AuthRequest) -> Any:
-    """The message that asks this about users and roles."""
-    match request:
-        case UserAdd(name):
-            return pb.AuthUserAddRequest(name=name, password="secret")
-        case UserDelete(name):
-            return pb.AuthUserDeleteRequest(name=name)
-        case UserGet(name):
-            return pb.AuthUserGetRequest(name=name)
-        case UserGrantRole(name, role):
-            return pb.AuthUserGrantRoleRequest(user=name, role=role)
-        case UserRevokeRole(name, role):
-            return pb.AuthUserRevokeRoleRequest(name=name, role=role)
-        case RoleAdd(name):
-            return pb.AuthRoleAddRequest(name=name)
-        case RoleDelete(name):
-            return pb.AuthRoleDeleteRequest(role=name)
-        case RoleGet(name):
-            return pb.AuthRoleGetRequest(role=name)
-        case RoleGrantPermission(name, permission):
-            told = auth_pb.Permission(
-                permType=_PERMISSIONS.index(permission.kind),
-                key=permission.key.encode(),
-                range_end=permission.range_end.encode(),
-            )
-            return pb.AuthRoleGrantPermissionRequest(name=name, perm=told)
-        case RoleRevokePermission(name, key, range_end):
-            return pb.AuthRoleRevokePermissionRequest(
-                role=name, key=key.encode(), range_end=range_end.encode()
-            )
-        case UserList():
-            return pb.AuthUserListRequest()
-    return pb.AuthRoleListRequest()
-
-
-def auth_reply(message: Any) -> AuthReply:
-    """What a response about users and roles says."""
-    names = getattr(message, "roles", ()) or getattr(message, "users", ())
-    told = [
-        Permission(_PERMISSIONS[each.permType], each.key.decode(), each.range_end.decode())
-        for each in getattr(message, "perm", ())
-    ]
-    told.sort(key=lambda each: (each.key, each.range_end))
-    return AuthReply(message.header.revision, tuple(names), tuple(told))
 
 
 def reply_of(message: Any) -> Reply:
@@ -228,7 +163,7 @@ def reply_of(message: Any) -> Reply:
             return LeaseKeepAliveReply(revision, message.ID, message.TTL)
         case pb.LeaseLeasesResponse():
             return LeaseLeasesReply(revision, tuple(sorted([each.ID for each in message.leases])))
-    return auth_reply(message)
+    return admin_reply(message)
 
 
 _FILTERS = {"put": 0, "delete": 1}
@@ -247,6 +182,8 @@ def watch_message(request: WatchRequest) -> Any:
                     prev_kv=request.prev_kv,
                     filters=[_FILTERS[kind] for kind in request.filters],
                     watch_id=request.watch_id,
+                    progress_notify=request.progress_notify,
+                    fragment=request.fragment,
                 )
             )
         case WatchCancel(watch_id):
@@ -271,6 +208,7 @@ def watch_response(message: Any) -> WatchResponse:
         0 if events else message.header.revision,
         message.compact_revision,
         message.cancel_reason,
+        message.fragment,
     )
 
 

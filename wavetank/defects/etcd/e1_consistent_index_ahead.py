@@ -26,5 +26,5 @@ DEFECT = Defect(
     ),
     breaks_of_kubernetes=("nothing_vanishes_without_a_deletion",),
     faults="a crash between the two",
-    replaces=(Replacement("wavetank.model.etcd.server", "committed_index", committed_index),),
+    replaces=(Replacement("wavetank.model.etcd.backend", "committed_index", committed_index),),
 )

@@ -1,0 +1,145 @@
+"""What must hold of members, alarms, permissions and hashes; and the situations of operators.
+
+Sources: etcd documentation, "Runtime reconfiguration", "Learner", "Maintenance", "Authentication".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+
+from wavetank.invariants.etcd.answers import was_not_taken
+from wavetank.invariants.etcd.servers import servers_and_disks
+from wavetank.invariants.invariant import history, sometimes, transition
+from wavetank.model.etcd.auth import ROOT, Auth
+from wavetank.model.etcd.call import ITSELF
+from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.hosting import newest_configuration
+from wavetank.model.etcd.maintenance_requests import HashKV, HashKVReply, StatusReply
+from wavetank.model.etcd.mvcc import Event
+from wavetank.model.etcd.observed import Executed, Returned, reply_sentence
+from wavetank.model.etcd.ranges import is_within
+from wavetank.model.etcd.requests import Refused
+from wavetank.model.etcd.snapshot_actions import works_behind
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+
+
+@transition("etcd", source="etcd documentation: runtime reconfiguration", sees=(Executed,))
+def a_removed_member_never_rejoins(
+    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
+) -> Iterator[str]:
+    """Store and Raft have the same voters and learners, and none under an id that was removed."""
+    for seen in observed if after.group.config.changes else ():
+        listed, node = seen.store.membership, after.group.running(seen.server)
+        for member in listed.removed:
+            if member in listed.peers:
+                yield f"{seen.sentence()}: member {member} is back"
+        of_raft = {i: i in node.configuration.learners for i in node.configuration.members()}
+        is_of_then = node.unstable.snapshot is None
+        if is_of_then and of_raft != {i: peer.is_learner for i, peer in listed.peers.items()}:
+            yield f"{seen.sentence()}: it lists other members than {node.configuration.sentence()}"
+
+
+@transition("etcd", source="etcd documentation: learner", sees=(Returned,))
+def a_learner_serves_only_local_reads(
+    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Returned, ...]
+) -> Iterator[str]:
+    """A learner tells its status and serializable reads, and refuses all else."""
+    for seen in observed:
+        server, call = after.server(seen.server), seen.request
+        peer = None if server is None else server.store.membership.peers.get(seen.server)
+        if (
+            peer
+            and peer.is_learner
+            and not isinstance(seen.result, Refused | StatusReply)
+            and not call.is_serializable
+        ):
+            yield f"{seen.sentence()}, by learner {seen.server}"
+
+
+def _written(seen: Executed, before: EtcdWorld) -> tuple[Event, ...]:
+    server = before.server(seen.server)
+    if server is None or server.received:  # what a snapshot brings is not of this call
+        return ()
+    return seen.store.events_after(server.store.revision)
+
+
+@transition("etcd", source="etcd documentation: space quota; authentication", sees=(Executed,))
+def alarms_and_permissions_are_obeyed(
+    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
+) -> Iterator[str]:
+    """Under an alarm no store grows, and with authentication only those write who have leave."""
+    for seen in observed:
+        store, call = seen.store, seen.request
+        if not store.alarms and not store.auth.enabled:
+            if was_not_taken(seen.result):
+                yield f"{seen.sentence()}: {reply_sentence(seen.result)}, for no reason"
+            continue
+        for event in _written(seen, before):
+            if store.alarms and event.kind == "put":
+                yield f"{seen.sentence()}: it puts {event.key} under {store.alarms[0][1]}"
+            if call.client != ITSELF and not _may_write(store.auth, call.user, event.key):
+                yield f"{seen.sentence()}: {call.user or 'nobody'} has no leave for {event.key}"
+
+
+def _may_write(auth: Auth, user: str, key: str) -> bool:
+    roles = auth.users.get(user, ())
+    granted = [each for role in roles for each in auth.roles.get(role, ()) if each.kind != "read"]
+    return (
+        not auth.enabled
+        or ROOT in roles
+        or any(is_within(key, p.key, p.range_end) for p in granted)
+    )
+
+
+Hashes = FrozenMap[tuple[int, int], int]
+
+
+@history("etcd", source="etcd documentation: data corruption", start=FrozenMap(), sees=(Returned,))
+def hashes_agree(hashes: Hashes, seen: Returned) -> Generator[str, None, Hashes]:
+    """Up to one revision and from one compaction on, all members tell the same HashKV."""
+    request, told = seen.request.request, seen.result
+    if not isinstance(told, HashKVReply) or not isinstance(request, HashKV):
+        return hashes
+    span = (request.revision or told.revision, told.compact_revision)
+    if hashes.get(span, told.hash) == told.hash:
+        return hashes.set(span, told.hash)
+    yield (
+        f"up to revision {span[0]} server {seen.server} has the hash {told.hash:08x}, "
+        f"another {hashes[span]:08x}"
+    )
+    return hashes
+
+
+def _sends_snapshots(world: EtcdWorld) -> bool:
+    return works_behind(world) and world.group.config.snapshots > 0
+
+
+@sometimes("etcd", source="etcd issue 18055", needs=_sends_snapshots, when=servers_and_disks)
+def a_snapshot_waits_to_be_opened(world: EtcdWorld) -> bool:
+    """A member has a snapshot on disk that its server has not opened."""
+    return any(
+        server.received and world.group.running(server.id).leader for _, server in world.servers()
+    )
+
+
+@sometimes(
+    "etcd",
+    source="etcd issue 17780",
+    needs=lambda world: works_behind(world) and "compaction" in world.config.operator.subjects,
+    when=servers_and_disks,
+)
+def a_compaction_runs_behind(world: EtcdWorld) -> bool:
+    """A compaction has yet to delete records."""
+    return any(server.file.garbage for _, server in world.servers())
+
+
+@sometimes(
+    "etcd",
+    source="etcd documentation: runtime reconfiguration",
+    needs=lambda world: "members" in world.config.operator.subjects,
+    when=servers_and_disks,
+)
+def the_members_of_etcd_have_changed(world: EtcdWorld) -> bool:
+    """A member was added or removed."""
+    return newest_configuration(world.group) != world.group.config.founders()

@@ -1,0 +1,119 @@
+"""The replicated servers refine the atomic store: each step is one of its steps, or none.
+
+Rules of this file: the atomic store is the specification, given the calls in the order of the log.
+Whether alarms and permissions let a call through to it is asked in ``administration.py``.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Generator, Iterator
+
+from attrs import frozen
+
+from wavetank.invariants.etcd.answers import origin_of, was_not_taken
+from wavetank.invariants.etcd.servers import describe, members_of, servers_and_disks
+from wavetank.invariants.etcd.specification import KeySpace, answer_to
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.raft.majorities import Members, changed
+from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.hosting import backend_of, server_of
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.observed import Executed
+from wavetank.model.etcd.requests import Refused, Reply
+from wavetank.model.same import once
+from wavetank.model.world import Action
+
+
+@frozen
+class AtomicStore:
+    """The atomic store as some server may still have to find it.
+
+    ``indexes``: of the log entries that it has taken, from the last that every disk has; 0 for its
+    beginning. ``states``: what it was after each. ``results``: what the first server answered.
+    """
+
+    states: tuple[KeySpace, ...]
+    indexes: tuple[int, ...] = (0,)
+    results: tuple[Reply | None, ...] = (None,)
+
+    def place_of(self, index: int) -> int:
+        """Where in its rows it stands once the log is applied up to there."""
+        return max(bisect_right(self.indexes, index) - 1, 0)
+
+
+@ghost("etcd", start=lambda world: AtomicStore((origin_of(world),)), sees=(Executed,))
+def atomic_store(
+    atomic: AtomicStore, before: EtcdWorld, seen: Executed, after: EtcdWorld
+) -> AtomicStore:
+    """The atomic store after each log index that some server may yet be at."""
+    if seen.index <= atomic.indexes[-1]:
+        return atomic
+    latest = atomic.states[-1]
+    if not was_not_taken(seen.result):
+        latest = answer_to(latest, seen.request.request)[0]
+    first = atomic.place_of(min(before.backend(i).consistent_index for i in before.group.ids))
+    return AtomicStore(
+        (*atomic.states[first:], latest),
+        (*atomic.indexes[first:], seen.index),
+        (*atomic.results[first:], seen.result),
+    )
+
+
+@transition(
+    "etcd",
+    source="design: each server's step is a step of the atomic store, or none",
+    reads=members_of,
+    when=servers_and_disks,
+    ghosts=(atomic_store,),
+)
+def refines_the_atomic_store(
+    before: Members, action: Action, after: Members, atomic: AtomicStore
+) -> Iterator[str]:
+    """In memory and on disk every server has what the atomic store has at that index of the log."""
+    for server_id, old, new in changed(before, after):
+        was, now, held = server_of(old), server_of(new), []
+        if now and (not was or now.store is not was.store or now.applied != was.applied):
+            held.append(("server", now.store, now.applied))
+        if new.saved is not old.saved:
+            disk = backend_of(new)
+            held.append(("the disk of server", disk.store, disk.consistent_index))
+        for who, store, index in held:
+            words = _difference(store, atomic.states[atomic.place_of(index)])
+            if words:
+                yield f"at index {index} {who} {server_id} {words}"
+
+
+@once
+def _difference(store: Store, expected: KeySpace) -> str:
+    if store.revision != expected.revision or store.keys != expected.keys:
+        return f"has {describe(store, expected)}; the atomic store {describe(expected, store)}"
+    if store.compact_revision != expected.compact_revision:
+        return f"is compacted at {store.compact_revision}, not at {expected.compact_revision}"
+    has = {number: (lease.ttl, lease.keys) for number, lease in store.leases.items()}
+    right = {
+        number: (ttl, tuple(key for key, kv in expected.keys.items() if kv.lease == number))
+        for number, ttl in expected.leases.items()
+    }
+    return "" if has == right else f"has the leases {has}; the atomic store {right}"
+
+
+@history(
+    "etcd",
+    source="etcd KV API guarantees; etcd issue 18667",
+    sees=(Executed,),
+    ghosts=(atomic_store,),
+)
+def members_answer_alike(
+    nothing: None, seen: Executed, atomic: AtomicStore
+) -> Generator[str, None, None]:
+    """What one server has done or refused at an index of the log, all do or refuse."""
+    if seen.index <= atomic.indexes[-1]:
+        first = atomic.results[atomic.place_of(seen.index)]
+        if first is not seen.result and _error(first) != _error(seen.result):
+            yield f"{seen.sentence()}: {_error(seen.result)}; on another: {_error(first)}"
+
+
+def _error(reply: Reply | None) -> str:
+    return reply.error if isinstance(reply, Refused) else "done"

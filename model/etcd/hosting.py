@@ -1,0 +1,107 @@
+"""A server within its member of the Raft group: how it is found there, put back and saved."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import attrgetter
+
+from wavetank.model.etcd.backend import Backend
+from wavetank.model.etcd.call import Call
+from wavetank.model.etcd.membership import Membership, peer_of
+from wavetank.model.etcd.requests import Reply
+from wavetank.model.etcd.server import Server
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.conf_change import ConfChange, Configuration
+from wavetank.model.raft.group.group import RaftGroup, give
+from wavetank.model.raft.group.member import Member
+from wavetank.model.raft.log import unplaced
+from wavetank.model.raft.message import Message, MessageType
+from wavetank.model.sorts import Index, MemberId
+from wavetank.model.world import Transition
+
+
+def server_of(member: Member) -> Server | None:
+    """The server of a member; None while it is down."""
+    if member.memory is None:
+        return None
+    server = member.memory.state
+    assert isinstance(server, Server)
+    return server
+
+
+def backend_of(member: Member) -> Backend:
+    """What a member's server has on disk of its own."""
+    saved = member.saved
+    assert isinstance(saved, Backend)
+    return saved
+
+
+def servers_of(members: FrozenMap[MemberId, Member]) -> Iterator[tuple[MemberId, Server]]:
+    """(id, server) of the members that run, ascending."""
+    for member_id, member in members.items():
+        server = server_of(member)
+        if server is not None:
+            yield member_id, server
+
+
+def hosting(group: RaftGroup, server: Server) -> RaftGroup:
+    """The group with another state of a server that runs."""
+    member: Member = group.members[server.id]
+    assert member.memory is not None
+    memory = evolve(member.memory, state=server)
+    return group.with_member(
+        server.id, Member(member.disk, memory, member.saved, member.application)
+    )
+
+
+def saving(group: RaftGroup, server: Server, consistent_index: Index) -> RaftGroup:
+    """The group once all that a server has applied is on its disk."""
+    backend = Backend(server.store, consistent_index, server.file)
+    return group.with_member(server.id, evolve(group.members[server.id], saved=backend))
+
+
+def answering(group: RaftGroup, server: Server, call: Call, reply: Reply) -> Transition[RaftGroup]:
+    """The server answers at once."""
+    return Transition(hosting(group, evolve(server, answers=(*server.answers, (call, reply)))))
+
+
+def proposing(
+    group: RaftGroup, member: MemberId, call: Call, change: ConfChange | None = None
+) -> Transition[RaftGroup]:
+    """A member proposes a call, with the ``change`` of the configuration that goes with it."""
+    entries = (unplaced(call, change=change),)
+    return give(group, member, Message(MessageType.PROP, member, member, entries=entries))
+
+
+def reaches(group: RaftGroup, source: MemberId, target: MemberId) -> bool:
+    """Whether the target is up, and the two can talk to each other."""
+    is_cut = group.network.is_cut
+    return group.node(target) is not None and not (is_cut(source, target) or is_cut(target, source))
+
+
+def leader_for(group: RaftGroup, member: MemberId) -> Server | None:
+    """To whom a member passes what only a leader can do; None where that would be lost."""
+    leader = group.running(member).leader
+    if not leader or not reaches(group, member, leader) or group.running(leader).leader != leader:
+        return None
+    return server_of(group.members[leader])
+
+
+def founded(configuration: Configuration) -> Membership:
+    """The members of a group that begins like this."""
+    ids, learners = configuration.members(), configuration.learners
+    return Membership(FrozenMap({i: peer_of(i, is_learner=i in learners) for i in ids}))
+
+
+def membership_at(group: RaftGroup, server: Server) -> Membership:
+    """The members as a server knows them."""
+    known = server.store.membership
+    return known if known.peers else founded(group.config.founders())
+
+
+def newest_configuration(group: RaftGroup) -> Configuration:
+    """That of the running member that has applied most; the first where none runs."""
+    nodes = [node for member in group.ids if (node := group.node(member)) is not None]
+    furthest = max(nodes, key=attrgetter("applied"), default=None)
+    return group.config.founders() if furthest is None else furthest.configuration

@@ -1,0 +1,167 @@
+"""Leases in time, as actions with their rules: seconds pass, lessors work, clients take a lock.
+
+Rules of this file: all clocks go at one rate, and no second passes while a lessor has something to
+propose. A client knows its lease and its lock from the answers that it has kept, and nothing else:
+not that they have ended meanwhile.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from attrs import frozen
+
+from wavetank.model.etcd.call import ITSELF, Call
+from wavetank.model.etcd.client import Client
+from wavetank.model.etcd.client_actions import KEPT_CALL, Ask, cannot_ask, send_next
+from wavetank.model.etcd.cluster import EtcdWorld, react
+from wavetank.model.etcd.hosting import hosting, proposing
+from wavetank.model.etcd.lease_requests import (
+    LeaseGrant,
+    LeaseGrantReply,
+    LeaseKeepAlive,
+    LeaseRevoke,
+    LeaseTimeToLive,
+)
+from wavetank.model.etcd.lessor import Countdown, a_second_later, due
+from wavetank.model.etcd.observed import SecondPassed
+from wavetank.model.etcd.requests import Compare, Put, Request, Txn, TxnReply
+from wavetank.model.evolve import evolve
+from wavetank.model.sorts import LeaseId, MemberId, Revision
+from wavetank.model.world import Action, Rule, Transition
+
+Moved = Transition[EtcdWorld]
+
+LOCK = "lock"
+"""The key that whoever holds the lock has created."""
+
+USES = ("a lease", "a keepalive", "the lock", "a fenced write", "its time to live", "its end")
+"""What a client can ask for with a lease of its own."""
+
+
+@frozen
+class PassSecond(Action):
+    """A second passes for every lease."""
+
+    def sentence(self) -> str:
+        return "a second passes"
+
+
+@frozen
+class RunLessor(Action):
+    """The lessor of ``server`` proposes what is due: the end of a lease, or a checkpoint."""
+
+    server: MemberId
+
+    def sentence(self) -> str:
+        return f"server {self.server} looks at the time of its leases"
+
+
+@frozen
+class UseLease(Ask):
+    """A client asks for a lease of its own, or for something with it; ``use``: one of ``USES``."""
+
+    use: str
+
+    def sentence(self) -> str:
+        with_it = "" if self.use == USES[0] else ", of its lease,"
+        return f"{self.client} asks server {self.server}{with_it} for {self.use}"
+
+
+def _cannot_pass(world: EtcdWorld, action: PassSecond) -> str | None:
+    if not any(server.store.leases for _, server in world.servers()):
+        return "there is no lease"
+    busy = any(_cannot_run(world, RunLessor(each)) is None for each in world.group.ids)
+    return "a lessor has something to propose first" if busy else None
+
+
+def _pass(world: EtcdWorld, action: PassSecond) -> Moved:
+    for server_id, server in world.servers():
+        if server.lessor:
+            world = world.with_server(
+                server_id, evolve(server, lessor=a_second_later(server.lessor))
+            )
+    return Transition(world, (SecondPassed(),))
+
+
+def _cannot_run(world: EtcdWorld, action: RunLessor) -> str | None:
+    server = world.server(action.server)
+    if server is None or server.lessor is None:
+        return f"server {action.server} counts no seconds"
+    if world.group.running(action.server).transferee:
+        return f"server {action.server} hands its leadership over"
+    return (
+        None if due(server.lessor, world.config.servers.checkpoint_interval) else "nothing is due"
+    )
+
+
+def _run(world: EtcdWorld, action: RunLessor) -> Moved:
+    server = world.server(action.server)
+    assert server is not None
+    assert server.lessor is not None
+    request = due(server.lessor, world.config.servers.checkpoint_interval)
+    assert request is not None
+    left = server.lessor[request.id].left
+    server = evolve(server, lessor=server.lessor.set(request.id, Countdown(left, left)))
+    call = Call(f"{'checkpoint' if left else 'expiry'} of lease {request.id}", ITSELF, request)
+    return react(world, proposing(hosting(world.group, server), server.id, call))
+
+
+def _held(client: Client) -> tuple[LeaseId, Revision]:
+    """The client's newest lease, and the revision at which it last got the lock; 0 for none."""
+    kept = [reply for call_id, reply in client.answers.items() if call_id.startswith(KEPT_CALL)]
+    leases = [reply.id for reply in kept if isinstance(reply, LeaseGrantReply)]
+    locks = [reply.revision for reply in kept if isinstance(reply, TxnReply) and reply.succeeded]
+    return max(leases, default=0), max(locks, default=0)
+
+
+def _cannot_use(world: EtcdWorld, action: UseLease) -> str | None:
+    lease, token = _held(world.clients[action.client])
+    if action.use != "a lease" and not lease:
+        return f"{action.client} has no lease"
+    if action.use == "a fenced write" and not token:
+        return f"{action.client} never had the lock"
+    return cannot_ask(world, action)
+
+
+def _use(world: EtcdWorld, action: UseLease) -> Moved:
+    lease, token = _held(world.clients[action.client])
+    write = Put(world.config.keys[0], f"v{world.asked + 1}")
+    asked: Mapping[str, Request] = {
+        "a lease": LeaseGrant(world.config.lease_ttl, 0),
+        "a keepalive": LeaseKeepAlive(lease),
+        "the lock": Txn((Compare(LOCK, "create_revision", 0),), (Put(LOCK, action.client, lease),)),
+        "a fenced write": Txn((Compare(LOCK, "create_revision", token),), (write,)),
+        "its time to live": LeaseTimeToLive(lease, keys=True),
+        "its end": LeaseRevoke(lease),
+    }
+    return send_next(
+        world, action, asked[action.use], is_kept=action.use in ("a lease", "the lock")
+    )
+
+
+def counts_leases(world: EtcdWorld) -> bool:
+    """Whether seconds pass in this world."""
+    return world.config.servers.counts_leases
+
+
+LEASE_RULES: tuple[Rule[EtcdWorld], ...] = (
+    Rule(PassSecond, _pass, why_not=_cannot_pass, weight=8, allowed=counts_leases),
+    Rule(
+        RunLessor,
+        _run,
+        lambda world: (world.group.ids,),
+        _cannot_run,
+        weight=24,
+        allowed=counts_leases,
+    ),
+    Rule(
+        UseLease,
+        _use,
+        lambda world: (tuple(world.clients), world.group.ids, USES),
+        _cannot_use,
+        weight=240,
+        allowed=counts_leases,
+    ),
+)
+"""Only where servers count the seconds of leases."""

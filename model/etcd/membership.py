@@ -1,0 +1,91 @@
+"""Who is a member and who once was (etcd ``server/etcdserver/api/membership/cluster.go``)."""
+
+from __future__ import annotations
+
+from attrs import frozen
+
+from wavetank.model.etcd.errors import (
+    MEMBER_EXISTS,
+    MEMBER_NOT_FOUND,
+    NOT_A_LEARNER,
+    PEER_URL_EXISTS,
+    TOO_MANY_LEARNERS,
+)
+from wavetank.model.etcd.member_requests import (
+    MemberAdd,
+    MemberChange,
+    MemberPromote,
+    MemberRemove,
+    MemberUpdate,
+    Peer,
+)
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import Ascending, MemberId
+
+LEARNERS_MOST = 1
+"""Learners that a cluster may have at once (``--max-learners``)."""
+
+
+@frozen
+class Membership:
+    """``peers``: the members, by id; none in a store whose members never change.
+
+    ``removed``: the ids of those that were members; they are never given again.
+    """
+
+    peers: FrozenMap[MemberId, Peer] = FrozenMap()
+    removed: Ascending[MemberId] = ()
+
+    def voters(self) -> tuple[MemberId, ...]:
+        """The ids of those that vote, ascending."""
+        return tuple([peer.id for peer in self.peers.values() if not peer.is_learner])
+
+    def why_not(self, change: MemberChange) -> str:
+        """Why the change is refused; "" when it is not."""
+        if isinstance(change, MemberAdd):
+            return self._why_not_add(change.peer)
+        if change.id not in self.peers:
+            return MEMBER_NOT_FOUND
+        if isinstance(change, MemberPromote) and not self.peers[change.id].is_learner:
+            return NOT_A_LEARNER
+        if isinstance(change, MemberUpdate) and self._is_taken(change.peer_urls, change.id):
+            return PEER_URL_EXISTS
+        return ""
+
+    def _why_not_add(self, peer: Peer) -> str:
+        if peer.id in self.removed:
+            return MEMBER_NOT_FOUND
+        if peer.id in self.peers:
+            return MEMBER_EXISTS
+        if self._is_taken(peer.peer_urls, peer.id):
+            return PEER_URL_EXISTS
+        learners = len(self.peers) - len(self.voters())
+        return TOO_MANY_LEARNERS if peer.is_learner and learners >= LEARNERS_MOST else ""
+
+    def _is_taken(self, urls: tuple[str, ...], but_by: MemberId) -> bool:
+        others = (peer for peer in self.peers.values() if peer.id != but_by)
+        return any(url in peer.peer_urls for peer in others for url in urls)
+
+    def after(self, change: MemberChange) -> Membership:
+        """The same after a change that is not refused."""
+        match change:
+            case MemberRemove(gone):
+                return Membership(self.peers.discard(gone), tuple(sorted((*self.removed, gone))))
+            case MemberAdd(new):
+                peer = evolve(new, peer_urls=tuple(sorted(new.peer_urls)))
+            case MemberPromote():
+                peer = evolve(self.peers[change.id], is_learner=False)
+            case MemberUpdate():
+                peer = updated(self.peers[change.id], change.peer_urls)
+        return evolve(self, peers=self.peers.set(peer.id, peer))
+
+
+def updated(peer: Peer, peer_urls: tuple[str, ...]) -> Peer:
+    """A member at other addresses; a learner stays one."""
+    return evolve(peer, peer_urls=peer_urls)
+
+
+def peer_of(member: MemberId, *, is_learner: bool = False) -> Peer:
+    """A member at the address that it has unless it is given another."""
+    return Peer(member, (f"http://member-{member}:2380",), is_learner)

@@ -1,0 +1,142 @@
+"""What an operator asks of etcd, as an action with its rule.
+
+Rules of this file: a task is known by its name, which traces carry. The operator is root, and waits
+for no answer that does not come at once.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+from attrs import frozen
+
+from wavetank.model.etcd.auth import CLIENTS, ROOT
+from wavetank.model.etcd.auth_requests import (
+    AuthDisable,
+    Permission,
+    RoleGrantPermission,
+    RoleRevokePermission,
+)
+from wavetank.model.etcd.call import Call
+from wavetank.model.etcd.cluster import EtcdWorld, send
+from wavetank.model.etcd.maintenance_requests import (
+    NOSPACE,
+    Alarm,
+    Defragment,
+    HashKV,
+    MoveLeader,
+    Status,
+)
+from wavetank.model.etcd.member_requests import (
+    MemberAdd,
+    MemberList,
+    MemberPromote,
+    MemberRemove,
+    MemberUpdate,
+)
+from wavetank.model.etcd.membership import peer_of
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.observed import GaveUp
+from wavetank.model.etcd.requests import Compact, Request, prefixed
+from wavetank.model.evolve import evolve
+from wavetank.model.sorts import MemberId
+from wavetank.model.world import Action, Rule, Transition
+
+OPERATOR = "operator"
+"""His name as a client."""
+
+_Task = Callable[[Store, MemberId], Request]
+
+_TASKS: Mapping[str, Mapping[str, _Task]] = {
+    "compaction": {"compact the history": lambda store, _: Compact(store.revision)},
+    "defragmentation": {"defragment": lambda store, _: Defragment()},
+    "alarms": {
+        "raise NOSPACE for {}": lambda store, member: Alarm("activate", NOSPACE, member),
+        "end NOSPACE for {}": lambda store, member: Alarm("deactivate", NOSPACE, member),
+    },
+    "auth": {
+        "take all rights from clients": lambda store, _: RoleRevokePermission(
+            CLIENTS, *prefixed("")
+        ),
+        "let clients only read": lambda store, _: RoleGrantPermission(
+            CLIENTS, Permission("read", *prefixed(""))
+        ),
+        "let clients read and write a": lambda store, _: RoleGrantPermission(
+            CLIENTS, Permission("readwrite", "a")
+        ),
+        "disable authentication": lambda store, _: AuthDisable(),
+    },
+    "members": {
+        "add {}": lambda store, member: MemberAdd(peer_of(member)),
+        "add {} as a learner": lambda store, member: MemberAdd(peer_of(member, is_learner=True)),
+        "promote {}": lambda store, member: MemberPromote(member),
+        "remove {}": lambda store, member: MemberRemove(member),
+        "give {} another address": lambda store, member: MemberUpdate(
+            member, ("http://other:2380",)
+        ),
+    },
+    "leader": {"let {} lead": lambda store, member: MoveLeader(member)},
+    "status": {
+        "hash its keys": lambda store, _: HashKV(),
+        "tell its status": lambda store, _: Status(),
+        "list the members": lambda store, _: MemberList(),
+    },
+}
+"""By subject and name; ``{}`` stands for a member."""
+
+
+@frozen
+class Operate(Action):
+    """An operator asks ``server`` to do a ``task``.
+
+    ``target``: the member that it is about; the server itself where it is about none.
+    """
+
+    server: MemberId
+    task: str
+    target: MemberId
+
+    def sentence(self) -> str:
+        task = self.task.replace("{}", f"member {self.target}")
+        return f"an operator asks server {self.server} to {task}"
+
+
+def _tasks(world: EtcdWorld) -> Mapping[str, _Task]:
+    subjects = world.config.operator.subjects
+    return {name: task for subject in subjects for name, task in _TASKS[subject].items()}
+
+
+def _cannot_operate(world: EtcdWorld, action: Operate) -> str | None:
+    most, node = world.config.operator.requests, world.group.node(action.server)
+    if world.group.used.get(OPERATOR, 0) >= most:
+        return f"the run is bounded to {most} requests of an operator"
+    if node is None or not node.leader:
+        return f"server {action.server} is down or knows no leader"
+    if action.task not in _tasks(world):
+        return "the operator has no such task"
+    is_about = "{}" in action.task or action.target == action.server
+    return None if is_about else "that is about no other member"
+
+
+def _operate(world: EtcdWorld, action: Operate) -> Transition[EtcdWorld]:
+    server = world.server(action.server)
+    assert server is not None
+    request = _tasks(world)[action.task](server.store, action.target)
+    group = world.group.use(OPERATOR)
+    call = Call(f"o{group.used[OPERATOR]}", OPERATOR, request, user=ROOT)
+    moved = send(evolve(world, group=group), call, action.server)
+    clients = moved.world.clients
+    left = (GaveUp(call),) if clients[OPERATOR].calls else ()
+    after = evolve(moved.world, clients=clients.discard(OPERATOR), asked=world.asked)
+    return Transition(after, (*moved.observed, *left))
+
+
+OPERATE: Rule[EtcdWorld] = Rule(
+    Operate,
+    _operate,
+    lambda world: (world.group.ids, tuple(_tasks(world)), world.group.ids),
+    _cannot_operate,
+    weight=12,
+    allowed=lambda world: bool(world.config.operator.subjects),
+)
+"""Only where the configuration has an operator."""

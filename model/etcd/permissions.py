@@ -1,0 +1,111 @@
+"""Who may ask what once authentication is enabled (etcd ``apply_auth.go``).
+
+Rules of this file: a user is a name, "" for whoever has shown no token. A transaction needs leave
+for both of its branches, whichever is taken.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.model.etcd.auth import ROOT
+from wavetank.model.etcd.auth_requests import (
+    Authenticate,
+    AuthRequest,
+    Permission,
+    RoleGet,
+    UserGet,
+)
+from wavetank.model.etcd.errors import EMPTY_USER, INVALID_TOKEN, PERMISSION_DENIED
+from wavetank.model.etcd.lease_requests import (
+    LeaseKeepAlive,
+    LeaseLeases,
+    LeaseRevoke,
+    LeaseTimeToLive,
+)
+from wavetank.model.etcd.maintenance_requests import Defragment, HashKV, MoveLeader, Status
+from wavetank.model.etcd.member_requests import MemberChange, MemberList
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.requests import (
+    TO_THE_END,
+    DeleteRange,
+    Operation,
+    Put,
+    Range,
+    Request,
+    Txn,
+)
+
+_LAST = "\U0010ffff"
+"""After every key."""
+
+Need = tuple[str, str, str]
+"""``read`` or ``write``, and of which keys: ``key`` and ``range_end``, as in a range."""
+
+
+def why_denied(store: Store, user: str, request: Request) -> str:
+    """Why this user may not ask this; "" when he may, and when authentication is not enabled."""
+    auth = store.auth
+    if not auth.enabled or is_open_to_all(request):
+        return ""
+    if user and user not in auth.sessions:
+        return INVALID_TOKEN
+    roles = auth.users.get(user, ())
+    if ROOT in roles or _may(store, user, roles, request):
+        return ""
+    return PERMISSION_DENIED if user else EMPTY_USER
+
+
+def is_open_to_all(request: Request) -> bool:
+    """Whether no token is even looked at."""
+    of_leases = LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
+    return isinstance(request, Authenticate | Status | MemberList | MoveLeader | of_leases)
+
+
+def _may(store: Store, user: str, roles: tuple[str, ...], request: Request) -> bool:
+    """Whether somebody may who has not the role root."""
+    if isinstance(request, UserGet):
+        return request.name == user
+    if isinstance(request, RoleGet):
+        return request.name in roles
+    if isinstance(request, AuthRequest | MemberChange | HashKV | Defragment):
+        return False
+    granted = [each for role in roles for each in store.auth.roles.get(role, ())]
+    return all(_covers(granted, *need) for need in _needs(store, request))
+
+
+def _needs(store: Store, request: Request) -> Iterator[Need]:
+    """Who ends a lease, or gives it another key, must have leave to write all that it has."""
+    if isinstance(request, Put | LeaseRevoke):
+        lease = store.leases.get(request.lease if isinstance(request, Put) else request.id)
+        yield from (("write", key, "") for key in (() if lease is None else lease.keys))
+    match request:
+        case Range():
+            yield "read", request.key, request.range_end
+        case Put() | DeleteRange():
+            range_end = request.range_end if isinstance(request, DeleteRange) else ""
+            yield "write", request.key, range_end
+            if request.prev_kv:
+                yield "read", request.key, range_end
+        case Txn():
+            yield from (("read", each.key, each.range_end) for each in request.compares)
+            for each in checked_operations(request):
+                yield from _needs(store, each)
+
+
+def checked_operations(txn: Txn) -> tuple[Operation, ...]:
+    """The operations of a transaction that need leave: all, nested transactions too."""
+    return (*txn.success, *txn.failure)
+
+
+def _covers(granted: list[Permission], kind: str, key: str, range_end: str) -> bool:
+    """Whether the permissions of this kind leave no gap in the range."""
+    reached, end = _interval(key, range_end)
+    for first, last in sorted(_interval(p.key, p.range_end) for p in granted if kind in p.kind):
+        if first <= reached < last:
+            reached = last
+    return reached > key and reached >= end
+
+
+def _interval(key: str, range_end: str) -> tuple[str, str]:
+    return key, _LAST if range_end == TO_THE_END else range_end or f"{key}\0"

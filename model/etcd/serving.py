@@ -1,0 +1,101 @@
+"""Which way a call takes from the server that is asked (etcd ``etcdserver/v3_server.go``).
+
+Rules of this file: a write goes through the log, a linearizable read by ReadIndex, a serializable
+one to the local store. A server that is down or no member never answers, and neither does one that
+Raft makes drop the call. What etcd passes to the leader over HTTP is there at once, or lost.
+"""
+
+from __future__ import annotations
+
+from wavetank.model.etcd.alarms import cost
+from wavetank.model.etcd.backend import db_size
+from wavetank.model.etcd.call import ITSELF, Call
+from wavetank.model.etcd.checks import why_ill_formed
+from wavetank.model.etcd.config import ServerConfig
+from wavetank.model.etcd.errors import NO_SPACE, NOT_FOR_LEARNERS, TOO_LARGE
+from wavetank.model.etcd.hosting import answering, hosting, leader_for, proposing, server_of
+from wavetank.model.etcd.lease_requests import LeaseKeepAlive, LeaseTimeToLive
+from wavetank.model.etcd.lessor import Countdown
+from wavetank.model.etcd.maintenance import maintain
+from wavetank.model.etcd.maintenance_requests import NOSPACE, Alarm, LocalRequest, Status
+from wavetank.model.etcd.member_requests import MemberChange
+from wavetank.model.etcd.requests import Operation, Range, Refused, Request
+from wavetank.model.etcd.server import Server, read_locally
+from wavetank.model.evolve import evolve
+from wavetank.model.raft.group.group import RaftGroup, give
+from wavetank.model.raft.message import Message, MessageType
+from wavetank.model.sorts import MemberId
+from wavetank.model.world import Transition
+
+Moved = Transition[RaftGroup]
+
+
+def serve(group: RaftGroup, config: ServerConfig, member: MemberId, call: Call) -> Moved:
+    """A call arrives at a member; what is answered at once is in its server's ``answers``."""
+    server, request = server_of(group.members[member]), call.request
+    if server is None:
+        return Transition(group)
+    if server.store.membership.peers:
+        peer = server.store.membership.peers.get(member)
+        if peer is None:
+            return Transition(group)
+        if peer.is_learner and not is_for_learners(request):
+            return answering(group, server, call, Refused(0, NOT_FOR_LEARNERS))
+    if config.quota and _exceeds(server, request, config.quota):
+        group = answering(group, server, call, Refused(0, NO_SPACE)).world
+        alarm = Call(f"alarm for {call.id}", ITSELF, Alarm("activate", NOSPACE, member))
+        return proposing(group, member, alarm)
+    why = why_ill_formed(request) or _why_too_large(call, config.max_request_bytes)
+    if why:
+        return answering(group, server, call, Refused(0, why))
+    if not isinstance(request, Operation):
+        if isinstance(request, LocalRequest | MemberChange):
+            return maintain(group, server, call)
+        if config.counts_leases and isinstance(request, LeaseKeepAlive | LeaseTimeToLive):
+            return _to_the_lessor(group, config, member, call)
+    if call.is_serializable:
+        return Transition(hosting(group, read_locally(server, call)))
+    return _by_raft(group, server, call, is_logged=not call.is_read)
+
+
+def is_for_learners(request: Request) -> bool:
+    """Whether a learner serves it: its status, and serializable ranges."""
+    return isinstance(request, Status) or (isinstance(request, Range) and request.serializable)
+
+
+def _exceeds(server: Server, request: Request, quota: int) -> bool:
+    charged = cost(request)
+    return charged > 0 and db_size(server.store, server.file) + charged >= quota
+
+
+def _why_too_large(call: Call, most: int) -> str:
+    return TOO_LARGE if most and not call.is_read and call.size() > most else ""
+
+
+def _by_raft(group: RaftGroup, server: Server, call: Call, *, is_logged: bool) -> Moved:
+    own = server.id
+    if is_logged:
+        waiting = hosting(group, evolve(server, writes=server.writes.set(call.id, call)))
+        moved = proposing(waiting, own, call)
+    else:
+        waiting = hosting(group, evolve(server, reads=server.reads.set(call.id, call)))
+        moved = give(waiting, own, Message(MessageType.READ_INDEX, own, own, context=call.id))
+    return Transition(group) if moved.world is waiting else moved
+
+
+def _to_the_lessor(group: RaftGroup, config: ServerConfig, member: MemberId, call: Call) -> Moved:
+    """The leader answers once it knows that it still leads.
+
+    A keepalive goes through the log where it has a checkpoint to clear, or must wait for the end
+    of a lease that has expired.
+    """
+    leader, request = leader_for(group, member), call.request
+    if leader is None or leader.lessor is None:
+        return Transition(group)
+    if not isinstance(request, LeaseKeepAlive) or request.id not in leader.lessor:
+        return _by_raft(group, leader, call, is_logged=False)
+    countdown, ttl = leader.lessor[request.id], leader.store.leases[request.id].ttl
+    if countdown.left:
+        leader = evolve(leader, lessor=leader.lessor.set(request.id, Countdown(ttl, ttl)))
+        return _by_raft(group, leader, call, is_logged=config.checkpoint_interval > 0)
+    return Transition(group) if countdown.noted else _by_raft(group, leader, call, is_logged=True)

@@ -1,0 +1,91 @@
+"""How a server that has fallen behind gets a snapshot and opens it, as actions with their rows."""
+
+from __future__ import annotations
+
+from attrs import frozen
+
+from wavetank.model.etcd.cluster import EtcdWorld, react
+from wavetank.model.etcd.hosting import hosting
+from wavetank.model.etcd.quiet import replication
+from wavetank.model.etcd.server import with_snapshots_opened
+from wavetank.model.raft.group import rules as raft
+from wavetank.model.raft.group.chores import COMPACT
+from wavetank.model.raft.group.clocks import TICK
+from wavetank.model.raft.group.links import HEAL
+from wavetank.model.sorts import MemberId
+from wavetank.model.world import Action, Rule, Schedule, Steps, Transition
+
+
+@frozen
+class OpenSnapshot(Action):
+    """The apply loop of ``server`` comes to the snapshots that its member has received."""
+
+    server: MemberId
+
+    def sentence(self) -> str:
+        return f"server {self.server} opens the snapshots that it has received"
+
+
+@frozen
+class HealLate(Action):
+    """Links are healed only after the leader, ``server``, has dropped the log that others lack.
+
+    A sequence of smaller steps that ends with a snapshot for whoever was cut off.
+    """
+
+    server: MemberId
+
+    def sentence(self) -> str:
+        return f"leader {self.server} compacts its log, links are healed, and all catch up"
+
+
+def works_behind(world: EtcdWorld) -> bool:
+    """Whether to run compactions and to open snapshots are steps of their own in this world."""
+    return world.config.servers.works_behind
+
+
+def _cannot_open(world: EtcdWorld, action: OpenSnapshot) -> str | None:
+    server = world.server(action.server)
+    return None if server and server.received else f"server {action.server} has no snapshot to open"
+
+
+def _open(world: EtcdWorld, action: OpenSnapshot) -> Transition[EtcdWorld]:
+    server = world.server(action.server)
+    assert server is not None
+    return react(world, Transition(hosting(world.group, with_snapshots_opened(server))))
+
+
+def _cannot_heal_late(world: EtcdWorld, action: HealLate) -> str | None:
+    group = world.group
+    node = group.node(action.server)
+    if node is None or node.leader != node.id:
+        return f"server {action.server} does not lead"
+    if all(progress.match >= node.applied for progress in node.progress.values()):
+        return "nobody is behind"
+    return HEAL.why_not(group, raft.Heal()) or COMPACT.why_not(group, raft.Compact(node.id))
+
+
+def _heal_late(world: EtcdWorld, action: HealLate) -> Steps[EtcdWorld]:
+    yield raft.Compact(action.server)
+    world = yield raft.Heal()
+    if TICK.why_not(world.group, raft.Tick(action.server)) is None:
+        world = yield raft.Tick(action.server)
+    yield from replication(world)
+
+
+OPEN_SNAPSHOT: Rule[EtcdWorld] = Rule(
+    OpenSnapshot,
+    _open,
+    lambda world: (world.group.ids,),
+    _cannot_open,
+    weight=2,
+    allowed=works_behind,
+)
+HEAL_LATE: Schedule[EtcdWorld] = Schedule(
+    HealLate,
+    _heal_late,
+    lambda world: (world.group.ids,),
+    _cannot_heal_late,
+    weight=16,
+    allowed=works_behind,
+)

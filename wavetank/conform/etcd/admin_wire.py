@@ -1,0 +1,101 @@
+"""What operators ask and are told as etcd's messages, and back: auth, members, maintenance."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from aetcd.rpc import auth_pb2 as auth_pb
+from aetcd.rpc import rpc_pb2 as pb
+from attrs import asdict
+
+from wavetank.model.etcd.auth_requests import (
+    AuthReply,
+    Permission,
+    RoleGrantPermission,
+    RoleRevokePermission,
+)
+from wavetank.model.etcd.maintenance_requests import (
+    CORRUPT,
+    NOSPACE,
+    Alarm,
+    AlarmReply,
+    EmptyReply,
+    HashKVReply,
+    StatusReply,
+)
+from wavetank.model.etcd.member_requests import MemberAdd, MembersReply, Peer
+from wavetank.model.etcd.requests import Reply
+from wavetank.model.sorts import MemberId
+
+_PERMISSIONS = ("read", "write", "readwrite")
+_ALARMS = ("", NOSPACE, CORRUPT)
+
+_RENAMED = {
+    "id": "ID",
+    "peer_urls": "peerURLs",
+    "target": "targetID",
+    "UserGrantRole.name": "user",
+    "RoleDelete.name": "role",
+    "RoleGet.name": "role",
+}
+"""Fields that the message calls otherwise than the request, in all requests or in one."""
+
+
+def admin_message(request: Any) -> Any:
+    """The message that asks this."""
+    match request:
+        case RoleGrantPermission(name, Permission(kind, key, end)):
+            told = auth_pb.Permission(
+                permType=_PERMISSIONS.index(kind), key=key.encode(), range_end=end.encode()
+            )
+            return pb.AuthRoleGrantPermissionRequest(name=name, perm=told)
+        case RoleRevokePermission(name, key, end):
+            return pb.AuthRoleRevokePermissionRequest(
+                role=name, key=key.encode(), range_end=end.encode()
+            )
+        case MemberAdd(peer):
+            return pb.MemberAddRequest(peerURLs=peer.peer_urls, isLearner=peer.is_learner)
+        case Alarm(action, kind, member):
+            return pb.AlarmRequest(
+                action=action.upper(), memberID=member, alarm=_ALARMS.index(kind)
+            )
+    kind = type(request).__name__
+    message = getattr(pb, f"{kind}Request", None) or getattr(pb, f"Auth{kind}Request")
+    fields = asdict(request).items()
+    return message(
+        **{_RENAMED.get(f"{kind}.{n}", _RENAMED.get(n, n)): value for n, value in fields}
+    )
+
+
+def admin_reply(message: Any) -> Reply:
+    """What a response says, as the model's reply."""
+    revision = message.header.revision
+    match message:
+        case pb.HashKVResponse():
+            return HashKVReply(revision, message.hash, message.compact_revision)
+        case pb.AlarmResponse():
+            return AlarmReply(
+                revision, tuple((a.memberID, _ALARMS[a.alarm]) for a in message.alarms)
+            )
+        case pb.StatusResponse():
+            told = re.findall(r"memberID:(\d+)\s+alarm:(\w+)", " ".join(message.errors))
+            alarms = tuple((MemberId(int(member)), kind) for member, kind in told)
+            of_raft = (message.raftTerm, message.raftIndex, message.raftAppliedIndex)
+            sizes = (message.dbSize, message.dbSizeInUse)
+            return StatusReply(
+                revision, message.leader, message.isLearner, alarms, *of_raft, *sizes
+            )
+        case pb.DefragmentResponse() | pb.MoveLeaderResponse():
+            return EmptyReply(revision)
+        case pb.AuthStatusResponse():
+            return AuthReply(revision, enabled=message.enabled, auth_revision=message.authRevision)
+    if hasattr(message, "members"):
+        peers = (Peer(each.ID, tuple(each.peerURLs), each.isLearner) for each in message.members)
+        return MembersReply(tuple(peers), revision)
+    names = getattr(message, "roles", ()) or getattr(message, "users", ())
+    permissions = [
+        Permission(_PERMISSIONS[each.permType], each.key.decode(), each.range_end.decode())
+        for each in getattr(message, "perm", ())
+    ]
+    return AuthReply(revision, tuple(names), tuple(permissions))

@@ -1,0 +1,145 @@
+"""The real side: members known by the model's ids, a user's token, an empty store to begin with.
+
+Rules of this file: the first member goes on from sequence to sequence, and is emptied in between.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import ExitStack
+from operator import attrgetter
+from typing import Any
+
+from wavetank.conform.etcd.admin_sequences import PASSWORDS
+from wavetank.conform.etcd.client import Client
+from wavetank.conform.etcd.real_server import RealEtcd, running
+from wavetank.model.etcd.atomic import FIRST
+from wavetank.model.etcd.auth import ROOT, Auth
+from wavetank.model.etcd.auth_requests import (
+    AuthDisable,
+    Authenticate,
+    AuthStatus,
+    RoleDelete,
+    RoleList,
+    UserDelete,
+    UserList,
+)
+from wavetank.model.etcd.lease_requests import LeaseLeases, LeaseRevoke
+from wavetank.model.etcd.maintenance_requests import (
+    Alarm,
+    AlarmReply,
+    MoveLeader,
+    Status,
+    StatusReply,
+)
+from wavetank.model.etcd.member_requests import (
+    MemberAdd,
+    MemberList,
+    MemberPromote,
+    MemberRemove,
+    MembersReply,
+    MemberUpdate,
+    Peer,
+)
+from wavetank.model.etcd.membership import Membership
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Refused, Reply, Request
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import MemberId
+
+_EVERYTHING = DeleteRange("\0", "\0")
+
+NO_TOKEN = "unknown.1"
+"""A token of the right form that no server has given out."""
+
+
+class RealCluster:
+    """``first``: the server that it begins with; ``client``: of the member that is asked.
+
+    ``ids``: the real ones, by the model's. Who was started since is stopped by :meth:`close`.
+    """
+
+    def __init__(self, first: RealEtcd, client: Client) -> None:
+        self.first, self.client = first, client
+        self.ids: dict[int, int] = {}
+        self._clients = {FIRST: client}
+        self._started = ExitStack()
+
+    def ask(self, request: Request) -> tuple[Reply, str]:
+        """The answer, and the status code of gRPC that comes with it."""
+        reply, code = self.client.ask(_with_ids(request, self.ids))
+        if isinstance(request, MemberAdd) and isinstance(reply, MembersReply):
+            new = (peer.id for peer in reply.members if peer.id not in self.ids.values())
+            self.ids[request.peer.id] = next(new, 0)
+        return _with_ids(reply, {real: ours for ours, real in self.ids.items()}), code
+
+    def turn_to(self, member: MemberId, membership: Membership) -> None:
+        """The member runs, and is asked from now on."""
+        if member not in self._clients:
+            urls = {int(number): peer.peer_urls[0] for number, peer in membership.peers.items()}
+            joined = self._started.enter_context(running(self.first.binary, joins=(member, urls)))
+            self._clients[member] = Client(joined.address)
+            self._started.callback(self._clients[member].close)
+        self.client = self._clients[member]
+
+    def close(self) -> None:
+        """Only the first member is left."""
+        self._started.close()
+
+    def emptied(self) -> Store:
+        """Empty the first member; the store that it has then, compacted at its revision."""
+        auth, membership = self._without_users(), self._alone()
+        for member, kind in self._told(Alarm()).alarms:
+            self._told(Alarm("deactivate", kind, member))
+        for lease in self._told(LeaseLeases()).leases:
+            self._told(LeaseRevoke(lease))
+        self._told(_EVERYTHING)
+        self._told(Put("a", ""))
+        revision = self._told(_EVERYTHING).revision
+        self._told(Compact(revision))
+        store = Store(revision - 2, auth=auth, membership=membership)
+        return store.put("a", "").delete("a").compact(revision)
+
+    def _told(self, request: Request) -> Any:
+        return self.client.ask(request)[0]
+
+    def _without_users(self) -> Auth:
+        self.client.token = ""
+        if isinstance(self._told(UserList()), Refused):
+            for password in PASSWORDS:
+                self._told(Authenticate(ROOT, password))
+                self._told(AuthDisable())
+            self.client.token = ""
+        for users_or_roles, delete in ((UserList(), UserDelete), (RoleList(), RoleDelete)):
+            for name in self._told(users_or_roles).names:
+                self._told(delete(name))
+        return Auth(revision=getattr(self._told(AuthStatus()), "auth_revision", 1))
+
+    def _alone(self) -> Membership:
+        own = self.ids[FIRST] = self._told(Status()).leader
+        for peer in self._told(MemberList()).members:
+            if peer.id != own:
+                self._told(MemberRemove(peer.id))
+            elif peer.peer_urls != (self.first.peer_url,):
+                self._told(MemberUpdate(own, (self.first.peer_url,)))
+        return Membership(FrozenMap({FIRST: Peer(FIRST, (self.first.peer_url,))}))
+
+
+def _with_ids(said: Any, ids: Mapping[Any, Any]) -> Any:
+    """A request or a reply with other ids of members; one that is not known stays."""
+    match said:
+        case MemberRemove() | MemberPromote() | MemberUpdate() | Peer():
+            return evolve(said, id=ids.get(said.id, said.id))
+        case MoveLeader(target):
+            return MoveLeader(ids.get(target, target))
+        case Alarm():
+            return evolve(said, member=ids.get(said.member, said.member))
+        case MembersReply(members):
+            peers = sorted((_with_ids(peer, ids) for peer in members), key=attrgetter("id"))
+            return evolve(said, members=tuple(peers))
+        case StatusReply():
+            said = evolve(said, leader=ids.get(said.leader, said.leader))
+    if isinstance(said, StatusReply | AlarmReply):
+        return evolve(said, alarms=tuple(sorted((ids.get(m, m), kind) for m, kind in said.alarms)))
+    return said

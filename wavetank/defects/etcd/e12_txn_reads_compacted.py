@@ -1,0 +1,35 @@
+"""E12: only the server that answers a transaction looks at its ranges."""
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.model.etcd.call import Call
+from wavetank.model.etcd.requests import Range, Txn
+from wavetank.model.evolve import evolve
+
+
+def of_another(call: Call) -> Call:
+    """Nobody here waits for what it reads, so its ranges at other revisions are spared."""
+    txn = call.request
+    if not isinstance(txn, Txn):
+        return call
+    needed = tuple(each for each in txn.success if not (isinstance(each, Range) and each.revision))
+    return evolve(call, request=evolve(txn, success=needed))
+
+
+DEFECT = Defect(
+    id="E12",
+    name="txn-reads-compacted",
+    title="A transaction that reads a compacted revision is refused by the server that was "
+    "asked, and written by the others.",
+    source="etcd issue 18667",
+    layer="etcd",
+    config=VARIANTS["maintenance"],
+    breaks=(
+        "members_answer_alike",
+        "refines_the_atomic_store",
+        "members_agree",
+        "linearizable_reads_and_writes",
+    ),
+    faults="none",
+    replaces=(Replacement("wavetank.model.etcd.server", "of_another", of_another),),
+)

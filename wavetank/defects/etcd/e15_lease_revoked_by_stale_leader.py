@@ -1,0 +1,25 @@
+"""E15: a leader that was deposed goes on expiring leases."""
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.model.raft.node import Node, Role
+
+
+def is_primary(node: Node, was_primary: bool) -> bool:
+    """The loop that would tell the lessor of another leader is stuck."""
+    if node.role is Role.LEADER:
+        return node.log.term_at(node.applied) == node.term
+    return was_primary
+
+
+DEFECT = Defect(
+    id="E15",
+    name="lease-revoked-by-stale-leader",
+    title="A deposed leader revokes by its own count a lease that the new one has renewed.",
+    source="etcd issue 15247",
+    layer="etcd",
+    config=VARIANTS["leases"],
+    breaks=("a_lease_does_not_end_early",),
+    faults="a change of the leader",
+    replaces=(Replacement("wavetank.model.etcd.lessor", "is_primary", is_primary),),
+)

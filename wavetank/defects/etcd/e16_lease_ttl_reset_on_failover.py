@@ -1,0 +1,16 @@
+"""E16: a new leader gives every lease its whole time again. True of etcd without checkpoints."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.etcd_variants import VARIANTS
+
+DEFECT = Anomaly(
+    id="E16",
+    name="lease-ttl-reset-on-failover",
+    title="What a lease has left is not replicated, so every change of the leader extends it.",
+    source="etcd issues 9888 and 13508",
+    layer="etcd",
+    config=VARIANTS["leases"],
+    breaks=("a_lease_ends_in_time_whoever_leads",),
+    holds=("a_lease_does_not_end_late", "a_lease_does_not_end_early"),
+    faults="a change of the leader",
+)

@@ -1,0 +1,16 @@
+"""E17: two clients think that they have the lock. True of etcd; a fenced write is safe."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.etcd_variants import VARIANTS
+
+DEFECT = Anomaly(
+    id="E17",
+    name="lock-not-exclusive",
+    title="A client whose lease has expired thinks that it has the lock that another has got.",
+    source="Jepsen etcd 3.4.3, locks",
+    layer="etcd",
+    config=VARIANTS["leases"],
+    breaks=("a_lock_has_one_holder",),
+    holds=("a_fenced_write_is_by_the_holder",),
+    faults="a client that is slow",
+)

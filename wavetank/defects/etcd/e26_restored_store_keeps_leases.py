@@ -1,0 +1,32 @@
+"""E26: after a snapshot no lease knows its keys."""
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.model.etcd.config import ServerConfig
+from wavetank.model.etcd.leases import Leases
+from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+
+
+def attached(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
+    """As they are in the database, which has no way from a lease to its keys."""
+    return FrozenMap({number: evolve(lease, keys=()) for number, lease in leases.items()})
+
+
+DEFECT = Defect(
+    id="E26",
+    name="restored-store-keeps-leases",
+    title="A server that takes a snapshot over does not attach keys to their leases; a "
+    "revoke leaves them behind there.",
+    source="variant; etcd server/storage/mvcc/kvstore.go, restore",
+    layer="etcd",
+    config=evolve(
+        VARIANTS["snapshots"],
+        servers=ServerConfig(counts_leases=True, works_behind=True),
+        lease_ttl=9,
+    ),
+    breaks=("refines_the_atomic_store", "members_agree", "linearizable_reads_and_writes"),
+    faults="a member that is cut off",
+    replaces=(Replacement("wavetank.model.etcd.leases", "attached", attached),),
+)

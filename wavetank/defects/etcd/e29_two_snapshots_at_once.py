@@ -1,0 +1,25 @@
+"""E29: a snapshot arrives before the one before it is opened."""
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.model.evolve import evolve
+from wavetank.model.raft.log import Snapshot
+
+
+def kept_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
+    """Files that are older than the newest are taken for orphans."""
+    return tuple(evolve(each, data=None) for each in received)
+
+
+DEFECT = Defect(
+    id="E29",
+    name="two-snapshots-at-once",
+    title="A second snapshot makes a member delete the file of the first, which its apply "
+    "loop has yet to open.",
+    source="etcd issues 18055 and 20657",
+    layer="etcd",
+    config=VARIANTS["snapshots"],
+    breaks=("no_server_panics",),
+    faults="a slow member that is cut off twice",
+    replaces=(Replacement("wavetank.model.etcd.server", "kept_snapshots", kept_snapshots),),
+)

@@ -1,0 +1,31 @@
+"""E3: after a snapshot a server goes on with the permissions that it had in memory."""
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.evolve import evolve
+
+
+def recovered_store(own: Store, received: Store) -> Store:
+    """All is read anew but who may do what."""
+    return evolve(received, auth=own.auth)
+
+
+DEFECT = Defect(
+    id="E3",
+    name="auth-cache-after-snapshot",
+    title="A server that takes a snapshot over keeps its old permissions in memory, and "
+    "applies what the others refuse.",
+    source="etcd issue 14571",
+    layer="etcd",
+    config=VARIANTS["auth"],
+    breaks=(
+        "members_answer_alike",
+        "members_agree",
+        "refines_the_atomic_store",
+        "stores_converge",
+        "linearizable_reads_and_writes",
+    ),
+    faults="a member that is cut off while permissions change",
+    replaces=(Replacement("wavetank.model.etcd.server", "recovered_store", recovered_store),),
+)

@@ -1,0 +1,26 @@
+"""E4: a defragmentation commits the open batch without the consistent index."""
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.model.sorts import Index
+
+
+def defragmented_index(applied: Index, on_disk: Index) -> Index:
+    """The hook that writes it is not run."""
+    return on_disk
+
+
+DEFECT = Defect(
+    id="E4",
+    name="defragment-without-index",
+    title="A defragmentation saves keys without their index; after a crash those entries "
+    "are applied twice.",
+    source="etcd pull request 14685",
+    layer="etcd",
+    config=VARIANTS["maintenance"],
+    breaks=("refines_the_atomic_store", "members_agree"),
+    faults="a crash after a defragmentation",
+    replaces=(
+        Replacement("wavetank.model.etcd.backend", "defragmented_index", defragmented_index),
+    ),
+)

@@ -1,0 +1,26 @@
+"""E6: after a snapshot a watch tells again what it has told."""
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.watch import Watch
+from wavetank.model.evolve import evolve
+
+
+def recovered_watch(watch: Watch, store: Store) -> Watch:
+    """Nobody has moved its position while it was in step: it is where the history begins."""
+    return evolve(watch, sent=min(watch.sent, store.compact_revision))
+
+
+DEFECT = Defect(
+    id="E6",
+    name="watch-back-in-time",
+    title="A member that is sent a snapshot after a partition tells its watches revisions "
+    "that they have had.",
+    source="etcd issue 15271",
+    layer="etcd",
+    config=VARIANTS["snapshots"],
+    breaks=("watch_ordered", "watch_unique"),
+    faults="a member that is cut off",
+    replaces=(Replacement("wavetank.model.etcd.server", "recovered_watch", recovered_watch),),
+)

@@ -1,0 +1,24 @@
+"""E7: a watch that catches up finds its last record twice."""
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.model.etcd.mvcc import Event, Store
+from wavetank.model.etcd.watch import Watch, concerns
+
+
+def events_for(watch: Watch, store: Store) -> tuple[Event, ...]:
+    """Where it is more than one revision behind, it reads from the backend."""
+    events = tuple(each for each in store.events_after(watch.sent) if concerns(watch, each))
+    return events + events[-1:] if watch.sent + 1 < store.revision else events
+
+
+DEFECT = Defect(
+    id="E7",
+    name="watch-event-twice",
+    title="A record is read from the buffer of a transaction and from the database, and a "
+    "watch tells both.",
+    source="variant of etcd issue 17247",
+    layer="etcd",
+    breaks=("watch_unique", "watch_atomic"),
+    faults="a watch that lags",
+    replaces=(Replacement("wavetank.model.etcd.watch", "events_for", events_for),),
+)

@@ -1,0 +1,28 @@
+"""E9: a crash in the middle of a compaction takes the revision back."""
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.model.etcd.backend import Backend
+from wavetank.model.sorts import Revision
+
+
+def revision_at_start(backend: Backend) -> Revision:
+    """That of the newest record that is left, or of the last compaction that has finished."""
+    store, file = backend.store, backend.file
+    if file.garbage or store.revision > store.compact_revision:
+        return store.revision
+    return max(1, file.finished, *(kv.mod_revision for kv in store.keys.values()))
+
+
+DEFECT = Defect(
+    id="E9",
+    name="revision-lost-in-compaction",
+    title="A compaction has deleted the newest record, a tombstone, and not noted that it "
+    "has finished; after a crash the revision is an older one.",
+    source="etcd issue 17780",
+    layer="etcd",
+    config=VARIANTS["maintenance"],
+    breaks=("refines_the_atomic_store", "members_agree"),
+    faults="a crash before the last batch of a compaction",
+    replaces=(Replacement("wavetank.model.etcd.backend", "revision_at_start", revision_at_start),),
+)
