@@ -143,3 +143,15 @@ def a_compaction_runs_behind(world: EtcdWorld) -> bool:
 def the_members_of_etcd_have_changed(world: EtcdWorld) -> bool:
     """A member was added or removed."""
     return newest_configuration(world.group) != world.group.config.founders()
+
+
+@sometimes("etcd", source="etcd issue 15271", needs=_sends_snapshots, when=servers_and_disks)
+def a_watch_is_cut_off_with_its_member(world: EtcdWorld) -> bool:
+    """A member that has told a watch of changes lacks newer ones, and cannot hear who has them."""
+    return any(
+        1 < watch.sent <= server.store.revision < other.store.revision
+        and world.group.network.is_cut(other.id, server.id)
+        for _, server in world.servers()
+        for watch in server.watches.values()
+        for _, other in world.servers()
+    )

@@ -65,14 +65,17 @@ def _run(world: EtcdWorld, action: RunCompaction) -> Transition[EtcdWorld]:
 
 
 def chores(world: EtcdWorld) -> Iterator[Action]:
-    """What servers do by themselves in a fair round."""
+    """What servers do by themselves in a fair round; seconds pass while clients have leases."""
     ids = world.group.ids
     if works_behind(world):
         yield from (kind(each) for kind in (OpenSnapshot, RunCompaction) for each in ids)
     if counts_leases(world):
-        leases = max((len(server.store.leases) for _, server in world.servers()), default=0)
-        yield from (RunLessor(each) for each in ids for _ in range(leases))
-        yield PassSecond()
+        ttls = {
+            n: each.ttl for _, there in world.servers() for n, each in there.store.leases.items()
+        }
+        yield from (RunLessor(each) for each in ids for _ in ttls)
+        if any(ttl <= world.config.lease_ttl for ttl in ttls.values()):
+            yield PassSecond()
     yield from map(CommitBackend, ids)
 
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from wavetank.model.etcd.errors import CORRUPT_CLUSTER, NO_SPACE
 from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseRevoke
-from wavetank.model.etcd.maintenance_requests import CORRUPT, NOSPACE, Alarm, Alarms
+from wavetank.model.etcd.maintenance_requests import CORRUPT, NOSPACE, Alarm, AlarmReply, Alarms
 from wavetank.model.etcd.requests import Compact, DeleteRange, Operation, Put, Range, Request, Txn
+from wavetank.model.sorts import Revision
 
 KEY_OVERHEAD, LEASE_OVERHEAD = 256, 64
 """Bytes that a key is taken to need beside its name and value, and that a lease is."""
@@ -19,6 +20,11 @@ def after_alarm(raised: Alarms, request: Alarm) -> tuple[Alarms, Alarms]:
     if request.action == "activate":
         return (tuple(sorted({*raised, one})), (one,)) if request.kind else (raised, ())
     return tuple([each for each in raised if each != one]), (one,) if one in raised else ()
+
+
+def alarm_reply(revision: Revision, told: Alarms) -> AlarmReply:
+    """The answer of a store at this revision."""
+    return AlarmReply(revision, told)
 
 
 def cost(request: Request) -> int:

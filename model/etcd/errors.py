@@ -54,7 +54,6 @@ NOT_LEADER = "etcdserver: not leader"
 BAD_TRANSFEREE = "etcdserver: bad leader transferee"
 
 EMPTY_WATCH = "mvcc: watcher range is empty"
-WATCH_DENIED = f"rpc error: code = PermissionDenied desc = {PERMISSION_DENIED}"
 WATCH_EXISTS = "mvcc: duplicate watch ID provided on the WatchStream"
 """The reasons of a watch that cannot begin; they come without a code."""
 

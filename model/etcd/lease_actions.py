@@ -146,7 +146,7 @@ def counts_leases(world: EtcdWorld) -> bool:
 
 
 LEASE_RULES: tuple[Rule[EtcdWorld], ...] = (
-    Rule(PassSecond, _pass, why_not=_cannot_pass, weight=8, allowed=counts_leases),
+    Rule(PassSecond, _pass, why_not=_cannot_pass, weight=5, allowed=counts_leases),
     Rule(
         RunLessor,
         _run,

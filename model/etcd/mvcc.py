@@ -16,7 +16,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.etcd.alarms import after_alarm
+from wavetank.model.etcd.alarms import after_alarm, alarm_reply
 from wavetank.model.etcd.auth import Auth
 from wavetank.model.etcd.auth_requests import AuthRequest
 from wavetank.model.etcd.errors import (
@@ -27,7 +27,7 @@ from wavetank.model.etcd.errors import (
 )
 from wavetank.model.etcd.lease_requests import LeaseRequest
 from wavetank.model.etcd.leases import Lease, answer_about_leases, reattached
-from wavetank.model.etcd.maintenance_requests import Alarm, AlarmReply, Alarms
+from wavetank.model.etcd.maintenance_requests import Alarm, Alarms
 from wavetank.model.etcd.member_requests import MemberChange, MembersReply
 from wavetank.model.etcd.membership import Membership
 from wavetank.model.etcd.ranges import answer, as_they_were, within
@@ -157,7 +157,7 @@ class Store:
             return changed, self.auth.reply(request, self.revision)
         if isinstance(request, Alarm):
             alarms, told = after_alarm(self.alarms, request)
-            return evolve(self, alarms=alarms), AlarmReply(self.revision, told)
+            return evolve(self, alarms=alarms), alarm_reply(self.revision, told)
         assert isinstance(request, MemberChange), "a server does that, and no store"
         why = self.membership.why_not(request)
         if why:

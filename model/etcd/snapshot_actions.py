@@ -86,6 +86,6 @@ HEAL_LATE: Schedule[EtcdWorld] = Schedule(
     _heal_late,
     lambda world: (world.group.ids,),
     _cannot_heal_late,
-    weight=16,
+    weight=48,
     allowed=works_behind,
 )

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from wavetank.model.etcd.errors import COMPACTED, EMPTY_WATCH, WATCH_DENIED, WATCH_EXISTS
+from wavetank.model.etcd.errors import COMPACTED, EMPTY_WATCH, GRPC_CODES, WATCH_EXISTS
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.permissions import why_denied
 from wavetank.model.etcd.records import encoded_key
@@ -164,9 +164,10 @@ class WatchStream:
         if refuses_to_start(request.start_revision):
             reason = COMPACTED
             return self, WatchResponse(NO_WATCH, (), True, True, store.revision, 0, reason)
-        if why_denied(store, self.user, watched_range(key, end)):
-            number = id_when_denied(request.watch_id)
-            return self, WatchResponse(number, (), True, True, store.revision, 0, WATCH_DENIED)
+        denied = why_denied(store, self.user, watched_range(key, end))
+        if denied:
+            number, reason = id_when_denied(request.watch_id), reason_when_denied(denied)
+            return self, WatchResponse(number, (), True, True, store.revision, 0, reason)
         why = EMPTY_WATCH if end and end != TO_THE_END and key >= end else ""
         number, next_id = request.watch_id, self.next_id
         if not number:
@@ -231,6 +232,11 @@ def fragments(whole: WatchResponse) -> list[WatchResponse]:
 def watched_range(key: str, range_end: str) -> Range:
     """What somebody must have leave to read who opens this watch."""
     return Range(key, range_end)
+
+
+def reason_when_denied(error: str) -> str:
+    """The error with its code, as gRPC prints it."""
+    return f"rpc error: code = {GRPC_CODES[error].title().replace('_', '')} desc = {error}"
 
 
 def id_when_denied(asked_for: int) -> int:

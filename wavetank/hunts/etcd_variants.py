@@ -37,7 +37,7 @@ VARIANTS: Mapping[str, EtcdConfig] = {
         operator=OperatorConfig(("compaction", "defragmentation", "status")),
         filters=("put", "delete"),
     ),
-    "snapshots": EtcdConfig(requests=24, servers=_BEHIND, raft=CUT_OFF),
+    "snapshots": EtcdConfig(requests=24, keys=("a",), servers=_BEHIND, raft=CUT_OFF),
     "members": EtcdConfig(raft=CHANGING, operator=OperatorConfig(("members", "leader"), 12)),
     "auth": EtcdConfig(servers=_BEHIND, raft=CUT_OFF, operator=OperatorConfig(("auth",))),
     "quota": EtcdConfig(

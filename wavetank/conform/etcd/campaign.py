@@ -1,6 +1,6 @@
 """Random sequences of requests to a real etcd and to the model, until so many were asked.
 
-Rules of this file: Hypothesis draws the sequences and shrinks the first that makes a difference. A
+Rules of this file: Hypothesis draws the sequences; the first that makes a difference is shrunk. A
 sequence counts as different when it is so each time: a real server has a clock, and on a busy
 machine a lease may end, or a watch be late.
 """
@@ -10,17 +10,18 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
+from random import Random
 from typing import Any
 
 from attrs import field, frozen
-from hypothesis import HealthCheck, Phase, given, seed, settings
+from hypothesis import given, settings
 
 from wavetank.conform.etcd.admin_sequences import QUOTA
 from wavetank.conform.etcd.client import Client, ServerGone
 from wavetank.conform.etcd.real_server import RealEtcd, running
-from wavetank.conform.etcd.sequences import LENGTH, sequences
+from wavetank.conform.etcd.sequences import sequences, smaller
 from wavetank.conform.etcd.side_by_side import Difference, SideBySide
 from wavetank.conform.etcd.steps import Step
 from wavetank.conform.etcd.tours import OPTIONS, TOURS
@@ -29,8 +30,8 @@ from wavetank.model.evolve import evolve
 WITH_QUOTA = f"--quota-backend-bytes={QUOTA}"
 """What the server of random sequences is started with."""
 
-ROUND = 250
-"""Sequences that are drawn with one seed."""
+DRAWN_BYTES = 8192
+"""Random bytes that one sequence is drawn from."""
 
 TRIES = 3
 """How often a sequence must differ to count."""
@@ -99,6 +100,14 @@ class _Campaign:
         self.found = Found(tuple(steps), difference)
         raise _Differs
 
+    def shrink(self) -> None:
+        """Make what was found smaller until nothing of it can be left out."""
+        while self.found is not None and not self.is_gone:
+            with suppress(_Differs):
+                for steps in smaller(self.found.steps):
+                    self.look(steps)
+                return
+
 
 @contextmanager
 def connected(binary: Path, *options: str) -> Iterator[tuple[RealEtcd, Client]]:
@@ -148,27 +157,11 @@ def compare(
     """
     began = time.monotonic()
     campaign = _Campaign(server, client, tell)
-    number = first_seed
-    while campaign.found is None and campaign.asked.total() < requests:
-        left = requests - campaign.asked.total()
-        _round(campaign, number, min(ROUND, left // LENGTH + 2))
-        number += 1
+    drawn: Any = settings(database=None, deadline=None)(given(sequences())(campaign.look))
+    random = Random(first_seed)
+    with suppress(_Differs):  # from plain random bytes, for Hypothesis's own repeat themselves
+        while campaign.asked.total() < requests:
+            drawn.hypothesis.fuzz_one_input(random.randbytes(DRAWN_BYTES))
+    campaign.shrink()
     seconds = time.monotonic() - began
     return Outcome(seconds, campaign.asked, campaign.once, campaign.found, campaign.refusals)
-
-
-def _round(campaign: _Campaign, number: int, examples: int) -> None:
-    drawn: Any = given(sequences())(campaign.look)
-    quietly = settings(
-        max_examples=examples,
-        database=None,
-        deadline=None,
-        phases=(Phase.generate, Phase.shrink),
-        report_multiple_bugs=False,
-        suppress_health_check=tuple(HealthCheck),
-    )
-    try:
-        seed(number)(quietly(drawn))()
-    except Exception:
-        if campaign.found is None:
-            raise

@@ -18,7 +18,7 @@ from wavetank.conform.etcd.steps import Step
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.defects.etcd.e13_watch_at_compact_revision import DEFECT as E13
-from wavetank.model.etcd.alarms import cost, cost_of_branch
+from wavetank.model.etcd.alarms import alarm_reply, cost, cost_of_branch
 from wavetank.model.etcd.auth import ROOT, told_of_role
 from wavetank.model.etcd.auth_requests import AuthRequest, AuthStatus
 from wavetank.model.etcd.errors import (
@@ -31,7 +31,7 @@ from wavetank.model.etcd.errors import (
     LEASE_NOT_FOUND,
     PERMISSION_DENIED,
 )
-from wavetank.model.etcd.maintenance_requests import Defragment, HashKV
+from wavetank.model.etcd.maintenance_requests import AlarmReply, Defragment, HashKV
 from wavetank.model.etcd.member_requests import Peer
 from wavetank.model.etcd.membership import updated
 from wavetank.model.etcd.mvcc import Store, first_refusal
@@ -41,6 +41,7 @@ from wavetank.model.etcd.requests import TO_THE_END, Operation, Put, Range, Requ
 from wavetank.model.etcd.watch_stream import (
     id_when_denied,
     is_told_of_progress,
+    reason_when_denied,
     refuses_to_start,
     watched_range,
 )
@@ -164,16 +165,24 @@ DIFFERENCES = (
         _replace(watched_range, lambda key, end: Range(key, "" if end == TO_THE_END else end)),
     ),
     Difference(
-        "A watch that is denied is told so under the number that it has asked for.",
+        "A watch that is denied is told so under the number that it has asked for, and never "
+        "that its token is to blame.",
         "etcd server/etcdserver/api/v3rpc/watch.go (InvalidWatchID)",
         {(3, 4): 22, (3, 5): 6},
-        _replace(id_when_denied, lambda asked_for: asked_for),
+        _replace(id_when_denied, lambda asked_for: asked_for)
+        + _replace(reason_when_denied, lambda error: reason_when_denied(PERMISSION_DENIED)),
     ),
     Difference(
         "A learner that is given other addresses is listed as a voter from then on.",
         "etcd pull request 21737; CHANGELOG-3.5, v3.5.31",
         {(3, 5): 31, (3, 6): 12},
         _replace(updated, lambda peer, urls: Peer(peer.id, urls)),
+    ),
+    Difference(
+        "An answer about alarms tells no revision.",
+        "etcd server/etcdserver/api/v3rpc/maintenance.go (Alarm) of 3.4 and of 3.5",
+        {(3, 5): 0},
+        _replace(alarm_reply, lambda revision, told: AlarmReply(0, told)),
     ),
 )
 """All that is known."""
@@ -204,7 +213,15 @@ def is_left_out(version: Version, step: Step, store: Store, user: str) -> bool:
     if isinstance(step, AuthStatus) and version < (3, 5, 0):
         return True
     is_root = not auth.enabled or (user in auth.sessions and ROOT in auth.users[user])
-    return not is_root and version > NEWEST_RUN and not isinstance(step, Operation | AuthRequest)
+    is_unknown = version > NEWEST_RUN and not isinstance(step, Operation | AuthRequest)
+    return not is_root and (is_unknown or _ends_before_it_begins(step))
+
+
+def _ends_before_it_begins(step: Any) -> bool:
+    """Whether such a range is permitted depends on the shape of etcd's tree of intervals."""
+    if isinstance(step, Txn):
+        return any(map(_ends_before_it_begins, (*step.compares, *step.success, *step.failure)))
+    return getattr(step, "range_end", "") not in ("", TO_THE_END) and step.range_end <= step.key
 
 
 def version_from(text: str) -> Version:

@@ -2,8 +2,7 @@
 
 Rules of this file: few keys and few revisions, so that requests meet. Revisions are counted from
 the beginning of the sequence, where the store is at revision 1; ``moved_on`` puts them to where a
-real one is. Each kind of request is one row of all that there are, the plainest first, for that is
-what a failure is shrunk to.
+real one is.
 """
 
 from __future__ import annotations
@@ -12,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, product
 from typing import Any
 
-from attrs import evolve
+from attrs import NOTHING, evolve, fields
 from hypothesis import strategies as st
 
 from wavetank.conform.etcd.admin_sequences import (
@@ -172,7 +171,6 @@ LENGTH = 40
 """Requests of a sequence at most, beside those that enable authentication."""
 
 _KINDS: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
-    "nothing": (1, st.none()),
     "put": (5, _plain_puts),
     "any put": (7, _any_puts),
     "delete": (4, _deletes),
@@ -213,11 +211,33 @@ _kinds = [
 
 @st.composite
 def sequences(draw: st.DrawFn) -> list[Any]:
-    """Requests that are sent one after the other: nearly ``LENGTH``, and fewer once it shrinks."""
+    """Requests that are sent one after the other: nearly ``LENGTH``."""
     theme = draw(st.sampled_from(range(len(_THEMES))))
     drawn: list[Any] = draw(SECURING) if "login" in _THEMES[theme] else []
     drawn += [draw(_KINDS[draw(_kinds[theme])][1]) for _ in range(LENGTH)]
-    return [each for each in drawn if each is not None and not ends_the_server(each)]
+    return [each for each in drawn if not ends_the_server(each)]
+
+
+def smaller(steps: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
+    """The same without some steps, many first; then with one step made plainer."""
+    size = len(steps)
+    while size:
+        yield from ((*steps[:at], *steps[at + size :]) for at in range(0, len(steps), size))
+        size //= 2
+    for at, step in enumerate(steps):
+        yield from ((*steps[:at], plain, *steps[at + 1 :]) for plain in _plainer(step))
+
+
+def _plainer(step: Any) -> Iterator[Any]:
+    """An operation in the place of its transaction; fewer operations; an option less."""
+    if isinstance(step, Txn):
+        yield from (*step.success, *step.failure)
+    for each in fields(type(step)):
+        held = getattr(step, each.name)
+        if isinstance(step, Txn):
+            yield from (evolve(step, **{each.name: fewer}) for fewer in smaller(held))
+        elif each.default not in (NOTHING, held):
+            yield evolve(step, **{each.name: each.default})
 
 
 def ends_the_server(request: Any) -> bool:
