@@ -16,15 +16,13 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.bad_input import BadInput, shortened
-from wavetank.invariants.histories.models import REGISTER, TEXTS
+from wavetank.edn import forms, written
+from wavetank.invariants.histories.models import REGISTER, STORE, TEXTS
 from wavetank.invariants.histories.recorded import Operation, Specification
 
-LOG_LINE = re.compile(r"INFO\s+jepsen\.util - (\S+)\s+:(\w+)\s+:(\w+)\s+(.*)")
-EDN_MAP = re.compile(r"(?:#[\w.]+)?\{(.*)\}")
-EDN_FIELD = re.compile(
-    r"""[\s,]*:([\w-]+)\s+("(?:[^"\\]|\\.)*"|\[[^\[\]]*\]|[^\s,{}\[\]"]+)[\s,]*"""
-)
-WORD = re.compile(r"""\"(?:[^"\\]|\\.)*"|[^\s\[\],"]+""")
+LOG_LINE = re.compile(r"(?:.*?jepsen\.util\b[\s:-]*?\s)?(:?\w+)\s+:(\w+)\s+:([\w-]+)\s+(.*)")
+OTHER_LOG_LINE = re.compile(r"(?!.*jepsen\.util)(?:\S+ \S+\s+)?(?:INFO|WARN|DEBUG|ERROR)\s")
+EDN_MAP = re.compile(r"[\[(]?\s*(?:#[\w.]+)?(\{\s*:.*\})[\s,\])]*")
 TYPES = ("invoke", "ok", "fail", "info")
 
 
@@ -38,14 +36,15 @@ class History:
 
 @frozen
 class _Line:
-    """One line of either format."""
+    """One line of any format. ``value``: as ``edn.py`` has it. ``error``: it tells one."""
 
     number: int
     process: str
     type: str
     f: str
     key: str
-    value: str
+    value: Any
+    error: bool = False
 
 
 def read_history(path: Path) -> History:
@@ -64,74 +63,110 @@ def history_of(text: str, where: str) -> History:
         raise BadInput(
             f"{where}: no operations; expected Jepsen log lines, EDN maps or JSON objects"
         )
-    is_register = not {line.f for line in lines} & {"get", "put", "append"}
-    operations = _paired(lines, where, _register if is_register else _text)
-    return History(tuple(operations), REGISTER if is_register else TEXTS)
+    calls = [line for line in lines if line.type == "invoke"]
+    kinds = {line.f for line in calls}
+    if "txn" in kinds:
+        return History(tuple(_paired(lines, where, _transaction)), STORE)
+    if any(map(_must_be_keyed, calls)):
+        lines = [_keyed(line, where) for line in lines]
+    if kinds & {"get", "put", "append"}:
+        return History(tuple(_paired(lines, where, _text)), TEXTS)
+    return History(tuple(_paired(lines, where, _register)), REGISTER)
+
+
+def _is_row(value: Any, length: int) -> bool:
+    return isinstance(value, tuple) and len(value) == length
+
+
+def _must_be_keyed(call: _Line) -> bool:
+    """Whether a call is one of ``jepsen.independent``: ``read [k nil]``, ``cas [k [old new]]``."""
+    if call.key or not _is_row(call.value, 2):
+        return False
+    key, value = call.value
+    return call.f in ("read", "get") or (
+        call.f == "cas" and _is_row(value, 2) and isinstance(key, str)
+    )
+
+
+def _keyed(line: _Line, where: str) -> _Line:
+    if line.type in ("info", "fail"):
+        return line
+    if not _is_row(line.value, 2):
+        raise BadInput(
+            f"{where}: line {line.number}: {line.f} {shortened(written(line.value))}: "
+            "expected [key value], as in other lines"
+        )
+    return evolve(line, key=written(line.value[0]), value=line.value[1])
 
 
 def _lines(text: str, where: str) -> Iterator[_Line]:
-    for number, line in enumerate(text.splitlines(), 1):
-        if not line.strip():
+    for number, line in enumerate(map(str.strip, text.splitlines()), 1):
+        if line in ("", *"[]()") or ":process :nemesis" in line or OTHER_LOG_LINE.match(line):
             continue
-        found = LOG_LINE.match(line)
-        if found is not None:
-            process, kind, f, value = found.groups()
-            yield _Line(number, process, kind, f, "", value.strip())
-            continue
-        found = EDN_MAP.fullmatch(line.strip())
-        fields = None if found is None else _edn_fields(found[1])
-        if fields is not None:
-            yield _from_edn(fields, number, where)
-        elif found is not None and ":process :nemesis" in line:
-            continue  # What it has done to the system may be said in any form.
-        elif line.lstrip().startswith('{"'):
-            yield _from_json(line, number, where)
-        else:
-            raise BadInput(
-                f"{where}: line {number}: expected a Jepsen log line "
-                f"(INFO jepsen.util - 0 :invoke :read nil), an EDN map or a JSON object"
-            )
+        try:
+            read = _line(line, number)
+        except (ValueError, RecursionError) as error:
+            raise BadInput(f"{where}: line {number}: {error}") from None
+        if read is not None:
+            yield read
 
 
-def _edn_fields(text: str) -> dict[str, str] | None:
-    """The fields of a flat map, in any order; None where it is not flat, or no map."""
-    fields: dict[str, str] = {}
-    position = 0
-    while found := EDN_FIELD.match(text, position):
-        fields[found[1]] = found[2]
-        position = found.end()
-    return fields if fields and position == len(text) else None
+def _line(line: str, number: int) -> _Line | None:
+    if line.startswith('{"'):
+        return _from_json(line, number)
+    if found := EDN_MAP.fullmatch(line):
+        return _from_edn(found[1], number)
+    if found := LOG_LINE.match(line):
+        process, kind, f, rest = found.groups()
+        if process == ":nemesis":  # what it has done to the system may be said in any form
+            return None
+        value, _, error = rest.partition("\t")
+        return _Line(number, process, kind, f, "", next(forms(value), None), bool(error))
+    raise ValueError(
+        "expected a Jepsen log line (INFO jepsen.util - 0 :invoke :read nil), "
+        "an EDN map or a JSON object"
+    )
 
 
-def _from_edn(fields: dict[str, str], number: int, where: str) -> _Line:
+def _from_edn(text: str, number: int) -> _Line:
     """``{:type :invoke, :f :write, :value 3, :process 0, :time 12}``; other fields are not read."""
-    for name in ("process", "type", "f"):
+    row, *more = forms(text)
+    if more or len(row) % 2:
+        raise ValueError("expected one EDN map a line, with a value for each field")
+    fields = dict(zip(row[::2], row[1::2], strict=True))
+    for name in (":process", ":type", ":f"):
         if name not in fields:
-            raise BadInput(f"{where}: line {number}: the field :{name} is missing")
-    kind, f = (fields[name].removeprefix(":") for name in ("type", "f"))
-    value = fields.get("value", "nil")
-    if f in ("read", "write") and value.startswith("["):
-        raise BadInput(
-            f"{where}: line {number}: :value {shortened(value)}: expected one value; "
-            f"which of several registers it is about goes into :key"
-        )
-    return _Line(number, fields["process"], kind, f, fields.get("key", ""), value)
+            raise ValueError(f"the field {name} is missing")
+    process, kind, f = (written(fields[n]).removeprefix(":") for n in (":process", ":type", ":f"))
+    key = written(fields.get(":key", ""))
+    return _Line(number, process, kind, f, key, fields.get(":value"), bool(fields.get(":error")))
 
 
-def _from_json(line: str, number: int, where: str) -> _Line:
+def _as_edn(value: Any) -> Any:
+    if isinstance(value, list):
+        return tuple(map(_as_edn, value))
+    return None if value is None else json.dumps(value)
+
+
+def _from_json(line: str, number: int) -> _Line:
     """``{"process": 0, "type": "invoke", "f": "cas", "value": [1, 2]}``, with a key or without."""
     try:
         said = json.loads(line)
     except (ValueError, RecursionError) as error:
-        raise BadInput(f"{where}: line {number}: no JSON: {error}") from None
+        raise ValueError(f"no JSON: {error}") from None
     for name in ("process", "type", "f"):
         if not isinstance(said.get(name), str | int):
-            raise BadInput(f"{where}: line {number}: {name}: expected a text or a number")
-    value = said.get("value")
-    words = [json.dumps(each) for each in value] if isinstance(value, list) else []
-    text = "nil" if value is None else f"[{' '.join(words)}]" if words else json.dumps(value)
+            raise ValueError(f"{name}: expected a text or a number")
     process, kind, f = (str(said[name]) for name in ("process", "type", "f"))
-    return _Line(number, process, kind, f, str(said.get("key", "")), text)
+    return _Line(
+        number,
+        process,
+        kind,
+        f,
+        str(said.get("key", "")),
+        _as_edn(said.get("value")),
+        bool(said.get("error")),
+    )
 
 
 def _paired(lines: list[_Line], where: str, read: Any) -> list[Operation]:
@@ -168,22 +203,22 @@ def _paired(lines: list[_Line], where: str, read: Any) -> list[Operation]:
             operations[position] = evolve(asked, returned=line.number, result=result)
         elif line.type == "fail":
             refused = evolve(asked, returned=line.number, result=False)
-            operations[position] = refused if line.f == "cas" else None
+            operations[position] = refused if line.f == "cas" and not line.error else None
     return [operation for operation in operations if operation is not None]
 
 
 def _register(line: _Line, where: str) -> tuple[Any, Any]:
     """(request, result) of a line about a register."""
     if line.f == "read":
-        return ("read",), _value(line.value)
+        return ("read",), line.value
     if line.f == "write":
-        return ("write", _value(line.value)), True
+        return ("write", line.value), True
     if line.f == "cas":
-        words = [_value(word) for word in WORD.findall(line.value)]
+        words = line.value if isinstance(line.value, tuple) else ()
         if line.type == "invoke" and len(words) != 2:
             raise BadInput(
-                f"{where}: line {line.number}: cas {shortened(line.value)}: expected two values, "
-                f"the old and the new"
+                f"{where}: line {line.number}: cas {shortened(written(line.value))}: "
+                f"expected two values, the old and the new"
             )
         return ("cas", *words), True
     raise BadInput(
@@ -192,9 +227,19 @@ def _register(line: _Line, where: str) -> tuple[Any, Any]:
     )
 
 
-def _value(text: str) -> str | None:
-    """A value as it is written; none is what a register holds at first."""
-    return None if text in ("nil", "null") else text
+def _transaction(line: _Line, where: str) -> tuple[Any, Any]:
+    """(request, what it has read) of ``txn [[:r x nil] [:w y 1] [:append z 2]]``."""
+    rows = line.value if line.f == "txn" and isinstance(line.value, tuple) else (None,)
+    parts = [
+        (written(row[0]).strip(':"'), written(row[1]), row[2]) for row in rows if _is_row(row, 3)
+    ]
+    if len(parts) < len(rows) or any(kind not in ("r", "w", "append") for kind, _, _ in parts):
+        raise BadInput(
+            f"{where}: line {line.number}: {line.f} {shortened(written(line.value))}: "
+            "expected txn [[:r key nil] [:w key value] [:append key value]]"
+        )
+    found = tuple(value or None for kind, _, value in parts if kind == "r")
+    return ("txn", *(part[:2] if part[0] == "r" else part for part in parts)), found or True
 
 
 def _text(line: _Line, where: str) -> tuple[Any, Any]:
@@ -202,9 +247,10 @@ def _text(line: _Line, where: str) -> tuple[Any, Any]:
     at = f"{where}: line {line.number}"
     if line.f not in ("get", "put", "append"):
         raise BadInput(f"{at}: a text has no operation :{line.f}; there are: get, put, append")
-    if line.value != "nil" and not line.value.startswith('"'):
-        raise BadInput(f"{at}: {line.f} {shortened(line.value)}: expected a text in quotes")
-    value = "" if line.value == "nil" else line.value[1:-1]
+    text = '""' if line.value is None else written(line.value)
+    if not text.startswith('"'):
+        raise BadInput(f"{at}: {line.f} {shortened(text)}: expected a text in quotes")
+    value = text[1:-1]
     return (("get",), value) if line.f == "get" else ((line.f, value), True)
 
 
@@ -213,10 +259,10 @@ def _text(line: _Line, where: str) -> tuple[Any, Any]:
 
 def sentence(operation: Operation) -> str:
     """``process 3: cas 1 4 -> False``."""
-    words = " ".join("nil" if word is None else str(word) for word in operation.request)
+    words = " ".join(map(written, operation.request))
     about = f" of {operation.key}" if operation.key else ""
     result = "no answer" if operation.returned is None else operation.result
-    told = "" if result is True else f" -> {'nothing' if result in (None, '') else result}"
+    told = "" if result is True else f" -> {'nothing' if result in (None, '') else written(result)}"
     return f"process {operation.client}: {words}{about}{told}"
 
 

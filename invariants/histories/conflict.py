@@ -18,6 +18,9 @@ from wavetank.invariants.histories.recorded import (
 )
 from wavetank.model.evolve import evolve
 
+TRY_LEAST = 20_000
+"""Steps to see whether an answer can be left out, beside twice the verdict's; else it stays."""
+
 
 def conflict(
     operations: Sequence[Operation], specification: Specification, *, steps: int | None = None
@@ -25,13 +28,32 @@ def conflict(
     """Operations whose answers contradict each other, in the order of their calls; without any of
     them the others can be explained.
 
-    Empty when the history is linearizable, or that was not decided within ``steps`` a try.
+    Empty when the history is linearizable, or that was not decided within ``steps``.
     """
-    wrong = first_unexplained(operations, specification, steps=steps)
-    if wrong is None or wrong.returned is None:
+    verdict = check(operations, specification, steps=steps)
+    if verdict.linearizable is not False:
         return ()
-    part = [each for each in operations if each.key == wrong.key]
-    history = list(known_until(part, wrong.returned))
+    steps = TRY_LEAST + 2 * verdict.steps
+    history = list(verdict.refuted)
+    wrong = first_unexplained(history, specification, steps=steps)
+    until = max(each.returned or 0 for each in ([wrong] if wrong else history))
+    found = _needed(list(known_until(history, until)), specification, steps)
+    if set(history) <= set(operations):
+        return found
+    needed = {(each.client, each.called) for each in found}  # of a coarser history
+    part = known_until((each for each in operations if each.key == verdict.key), until)
+    history = [each if (each.client, each.called) in needed else _unanswered(each) for each in part]
+    return _needed(history, specification, steps)
+
+
+def _unanswered(operation: Operation) -> Operation:
+    return evolve(operation, returned=None, result=None)
+
+
+def _needed(
+    history: list[Operation], specification: Specification, steps: int
+) -> tuple[Operation, ...]:
+    """Of a history that is not linearizable the answers that cannot be left out."""
     answered = [number for number, each in enumerate(history) if each.returned is not None]
     size = max(1, len(answered) // 2)
     while True:
@@ -40,7 +62,7 @@ def conflict(
             chunk = answered[first : first + size]
             fewer = list(history)
             for number in chunk:
-                fewer[number] = evolve(history[number], returned=None, result=None)
+                fewer[number] = _unanswered(history[number])
             if check(fewer, specification, steps=steps).linearizable is False:
                 history = fewer
             else:

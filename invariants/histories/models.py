@@ -1,14 +1,15 @@
-"""Specifications that recorded histories are checked against: a register, a key-value store.
+"""Specifications that recorded histories are checked against: registers, texts, a whole store.
 
 Rules of this file: requests are tuples ``(kind, argument...)``, results what the client was told.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from typing import Any
 
-from wavetank.invariants.histories.recorded import Operation, Specification
+from wavetank.invariants.histories.recorded import Hints, Operation, Specification
+from wavetank.model.frozen_map import FrozenMap
 
 
 def _register(state: Any, request: Any) -> tuple[Any, Any]:
@@ -48,8 +49,73 @@ def _writes(request: Any) -> bool:
     return request[0] not in ("read", "get")
 
 
-REGISTER = Specification(None, _register, _writes, _never_written)
+def _finds(operation: Operation) -> tuple[Hashable, ...]:
+    if not _writes(operation.request):
+        return (operation.result,)
+    return (operation.request[1],) if operation.request[0] == "cas" and operation.result else ()
+
+
+def _sets(operation: Operation) -> tuple[Hashable, ...]:
+    is_set = operation.request[0] in ("write", "put", "cas") and operation.result is not False
+    return (operation.request[-1],) if is_set else ()
+
+
+_ANOTHER = ("any other value",)
+
+
+def _with_fewer_values(part: Sequence[Operation], stuck: int) -> Iterator[list[Operation]]:
+    """The history with all values taken for one, but a few that were found near ``stuck``.
+
+    Where each value is written once, two are enough to show what contradicts itself (Gibbons and
+    Korach, "Testing shared memories", 1997).
+    """
+    answered = (each for each in part if each.returned is not None)
+    near = sorted(answered, key=lambda each: abs((each.returned or 0) - stuck))
+    values = list(dict.fromkeys(value for each in near for value in _finds(each)))
+    for count, value in enumerate(values, 1):
+        for kept in (*([value, other] for other in values[:count]), values[:count]):
+            yield list(_telling_apart({None, *kept}, part))
+
+
+def _telling_apart(kept: set[Hashable], part: Sequence[Operation]) -> Iterator[Operation]:
+    for each in part:
+        kind, *values = each.request
+        if each.result is False and values and values[0] not in kept:
+            continue  # it has found something else, which may be any other value too
+        request = (kind, *(value if value in kept else _ANOTHER for value in values))
+        result = _ANOTHER if kind == "read" and each.result not in kept else each.result
+        yield Operation(each.client, each.called, each.returned, request, result, each.key)
+
+
+def _store(state: FrozenMap[str, Any], request: Any) -> tuple[Any, Any]:
+    """``("txn", ("r", k), ("w", k, v), ("append", k, v), ...)``: what it has read, else True."""
+    found = []
+    for kind, key, *value in request[1:]:
+        if kind == "r":
+            found.append(state.get(key))
+        else:
+            state = state.set(key, value[0] if kind == "w" else (*(state.get(key) or ()), *value))
+    return state, tuple(found) or True
+
+
+REGISTER = Specification(
+    None,
+    _register,
+    _writes,
+    _never_written,
+    Hints(lambda each: each.result is False, _finds, _sets, coarser=_with_fewer_values),
+)
 """One register, absent (None) at first: read, write, compare-and-set."""
 
-TEXTS = Specification("", _text, _writes)
+TEXTS = Specification(
+    "",
+    _text,
+    _writes,
+    hints=Hints(finds=_finds, sets=_sets, grows_to=lambda text, later: later.startswith(text)),
+)
 """Texts by key, all empty at first: get, put, append. Every key is a part of its own."""
+
+STORE = Specification(
+    FrozenMap(), _store, lambda request: any(part[0] != "r" for part in request[1:])
+)
+"""All keys together, none there at first: transactions that read, write and append."""

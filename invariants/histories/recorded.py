@@ -6,6 +6,8 @@ Operations without an answer (crashed, timed out) make that explode when they ar
 others. Here they are lazy: the search ends when all answered operations are explained; one without
 an answer is taken only where it changes the state; of several that ask the same, the one asked
 first; and a configuration is passed over when another with the same state has used up fewer.
+Of the answered ones, what only looks and fits is taken at once, and of several that are alike the
+one that ends first. A search that turns out hard uses the specification's :class:`Hints`.
 
 Rules of this file: it knows no system. A specification is a pure function ``apply(state, request)
 -> (state, result)``; parts of a history with different keys are independent. Where a bound on the
@@ -39,6 +41,24 @@ class Operation:
     key: Hashable = ""
 
 
+@frozen(eq=False)
+class Hints:
+    """What spares a search most orders of operations that overlap. None changes a verdict.
+
+    ``failed(operation)``: by its answer it has changed nothing. ``finds(operation)``: the state
+    that it must have found, if its answer tells; ``sets(operation)``: the one that it leaves
+    whatever was before; each a row of one or none. ``grows_to(state, later)``: operations that set
+    nothing may lead there. ``coarser(part, time)``: simpler histories that are linearizable if
+    this is, first those about what happened near that time.
+    """
+
+    failed: Callable[[Operation], bool] = lambda operation: False
+    finds: Callable[[Operation], tuple[Hashable, ...]] = lambda operation: ()
+    sets: Callable[[Operation], tuple[Hashable, ...]] = lambda operation: ()
+    grows_to: Callable[[Any, Any], bool] = lambda state, later: state == later
+    coarser: Callable[[Sequence[Operation], int], Iterable[list[Operation]]] = lambda part, time: ()
+
+
 @frozen
 class Specification:
     """What the system should do: its state at the start, and one operation at a time.
@@ -52,6 +72,7 @@ class Specification:
     apply: Callable[[Any, Any], tuple[Hashable, Any]] = field(eq=False)
     changes: Callable[[Any], bool] = field(eq=False, default=lambda request: True)
     invents: Callable[[Sequence[Operation]], bool] = field(eq=False, default=lambda part: False)
+    hints: Hints = Hints()
 
 
 @frozen
@@ -59,17 +80,25 @@ class Verdict:
     """Whether a history is linearizable; None: not decided within ``steps``.
 
     ``witness``: when it is, an order in which the operations can have taken effect (those without
-    an answer that are not in it need not have). ``key``: when it is not, the part that is to blame.
+    an answer that are not in it need not have). ``key``: when it is not, the part that is to blame;
+    ``refuted``: its operations, or the coarser ones of which that was shown.
     """
 
     linearizable: bool | None
     steps: int
     witness: tuple[Operation, ...] = ()
     key: Hashable = None
+    refuted: tuple[Operation, ...] = ()
 
 
 FIRST_TURN = 2_000
 """Steps of the first turn of each part; every further turn takes twice as many."""
+
+HARD = 20
+"""Steps for each of its operations after which the search of a part counts as hard."""
+
+LOOK_AHEAD = 256
+"""Operations that a hard search asks whether they can still find what they have found."""
 
 
 def check(
@@ -93,8 +122,10 @@ def check(
         for key, search in open_searches:
             left = turn if steps is None else min(turn, steps - spent)
             spent += search.go(left)
+            if search.verdict is None and search.is_hard:
+                spent += search.try_coarser(left)
             if search.verdict is False:
-                return Verdict(False, spent, key=key)
+                return Verdict(False, spent, key=key, refuted=tuple(search.part))
             if search.verdict is None:
                 undecided.append((key, search))
         open_searches = undecided
@@ -174,13 +205,17 @@ class _Search:
     """
 
     def __init__(self, part: list[Operation], specification: Specification) -> None:
-        self.apply = specification.apply
+        self.part, self.specification, self.apply = part, specification, specification.apply
+        self.tried = self.furthest = 0
+        self.sources: dict[int, tuple[int, list[int]]] = {}
         self.known = sorted(
             (op for op in part if op.returned is not None), key=lambda op: op.called
         )
         self.lost = _alike(
             op for op in part if op.returned is None and specification.changes(op.request)
         )
+        failed, changes = specification.hints.failed, specification.changes
+        self.looks = [not changes(op.request) or failed(op) for op in self.known]
         self.all = (1 << len(self.known)) - 1
         self.seen: dict[tuple[int, Hashable], list[_Used]] = {}
         self.trail: _Trail = None
@@ -201,15 +236,56 @@ class _Search:
 
     def go(self, steps: int) -> int:
         """Try so many operations at most (those of one place together); say how many."""
-        tried = 0
-        while self.verdict is None and tried < steps:
+        before = self.tried
+        while self.verdict is None and self.tried - before < steps:
             if not self.now:
                 if not self.next:
                     self.verdict = False
                     break
                 self.now, self.next = self.next, []
-            tried += self._from(self.now.pop())
+            place = self.now.pop()
+            self.tried += 1 if self.is_hard and self._is_dead_end(place) else self._from(place)
+        return self.tried - before
+
+    @property
+    def is_hard(self) -> bool:
+        """Whether it has had to go back so often that looking ahead pays."""
+        return self.tried > HARD * len(self.part)
+
+    def try_coarser(self, steps: int) -> int:
+        """Look for about so many steps for a coarser history that is not linearizable either."""
+        tried = 0
+        for coarser in self.specification.hints.coarser(self.part, self.furthest):
+            search = _Search(coarser, self.specification)
+            tried += len(coarser) + search.go(steps // 4)
+            if search.verdict is False:
+                self.verdict, self.part = False, coarser
+            if search.verdict is False or tried >= steps:
+                break
         return tried
+
+    def _is_dead_end(self, place: _Place) -> bool:
+        """Whether an operation to come has found a state that nothing is left to bring about."""
+        hints = self.specification.hints
+        for position in range(place.first, min(place.first + LOOK_AHEAD, len(self.known))):
+            for found in () if place.done >> position & 1 else hints.finds(self.known[position]):
+                known, groups = self.sources.get(position) or self._sources(position, found)
+                if known & ~place.done or hints.grows_to(place.state, found):
+                    continue
+                if all(place.used[group] == len(self.lost[group]) for group in groups):
+                    return True
+        return False
+
+    def _sources(self, position: int, found: Hashable) -> tuple[int, list[int]]:
+        """Who may have set what an operation has found: answered ones as bits, lost by group."""
+        hints, end = self.specification.hints, self.known[position].returned or 0
+
+        def may(other: Operation) -> bool:
+            return other.called <= end and any(hints.grows_to(s, found) for s in hints.sets(other))
+
+        known = sum(1 << at for at, other in enumerate(self.known) if may(other))
+        groups = [group for group, alike in enumerate(self.lost) if may(alike[0])]
+        return self.sources.setdefault(position, (known, groups))
 
     def _from(self, place: _Place) -> int:
         """Try everything that may come next here; the likeliest ends on top of what is to do."""
@@ -247,13 +323,20 @@ class _Search:
                 break
             returned = operation.returned
             assert returned is not None
-            candidates.append((returned, position))
+            if not self.looks[position]:
+                candidates.append((returned, position))
+            elif apply(state, operation.request)[1] == operation.result:
+                yield operation, 1 << position, 0, state
+                return
             if deadline is None or returned < deadline:
                 deadline = returned
+        self.furthest = max(self.furthest, deadline or 0)
+        asked = set()
         for _, position in sorted(candidates):
             operation = self.known[position]
             after, result = apply(state, operation.request)
-            if result == operation.result:
+            if result == operation.result and operation.request not in asked:
+                asked.add(operation.request)
                 yield operation, 1 << position, 0, after
         for group, (count, alike) in enumerate(zip(used, self.lost, strict=True)):
             if count == len(alike) or (deadline is not None and alike[count].called > deadline):

@@ -262,14 +262,19 @@ def _told(number: int, response: Response, prev_kv: bool, compacted: Revision) -
             return WatchResponse(number, canceled=True, compact_revision=compact_revision)
         case Progress(revision):
             return WatchResponse(number, revision=revision)
-    events = tuple([_as_told(event, prev_kv, compacted) for event in response])
+    were = {event.key: event.previous for event in reversed(response) if prev_kv}
+    events = tuple([_as_told(event, were.get(event.key), compacted) for event in response])
     return WatchResponse(number, events)
 
 
-def _as_told(event: Event, prev_kv: bool, compacted: Revision) -> WatchedEvent:
-    """The key before is looked up in the past, which is gone before a compaction."""
-    is_known = prev_kv and event.revision - 1 >= compacted
-    before = event.previous if is_known else None
+def has_a_past(event: Event) -> bool:
+    """Whether the key before is looked up: not for one that is created."""
+    return event.previous is not None
+
+
+def _as_told(event: Event, was: KeyValue | None, compacted: Revision) -> WatchedEvent:
+    """The key before is that of the revision before, which is gone before a compaction."""
+    before = was if has_a_past(event) and event.revision - 1 >= compacted else None
     if event.kind == "put":
         return WatchedEvent("put", event.current, before)
     return WatchedEvent("delete", KeyValue(event.key, "", 0, event.revision, 0), before)

@@ -17,6 +17,8 @@ from wavetank.counted import counted
 from wavetank.histories import History, drawn, read_history, sentence
 from wavetank.invariants.histories.conflict import conflict
 from wavetank.invariants.histories.recorded import Operation, Verdict, check
+from wavetank.report import history_page
+from wavetank.report.target import target_of, write_to
 
 EPILOG = """\
 examples:
@@ -24,6 +26,7 @@ examples:
   wavetank linearizable histories/          all of a folder
   wavetank linearizable run.edn --witness   also an order that explains every answer
   wavetank linearizable run.jsonl --json    for programs
+  wavetank linearizable run.edn -o run.html a page with what cannot be explained
 
 A line is a call or its end: Jepsen's log (INFO jepsen.util - 0 :invoke :write 3), an EDN map
 ({:process 0, :type :invoke, :f :put, :key "a", :value "x"}), or the same as JSON
@@ -48,6 +51,9 @@ def add_to(commands: Any) -> None:
         help="give up on a history after so many operations tried (default: never)",
     )
     parser.add_argument("--witness", action="store_true", help="print an order that explains it")
+    parser.add_argument(
+        "-o", "--report", type=Path, metavar="PAGE", help="draw them in an HTML page"
+    )
     parser.add_argument("--json", action="store_true", help="print the verdicts as JSON")
     parser.set_defaults(run=run)
 
@@ -68,6 +74,7 @@ def run(options: argparse.Namespace) -> int:
     if options.steps is not None and options.steps < 1:
         raise BadInput(f"--steps {options.steps}: expected a number of at least 1")
     histories = [(file, read_history(file)) for given in options.files for file in _in(given)]
+    place = options.report and target_of(options.report, histories[0][0])
     judged = []
     for file, history in histories:
         judged.append(_judge(file, history, options.steps))
@@ -78,6 +85,10 @@ def run(options: argparse.Namespace) -> int:
         print(json.dumps([_as_data(each) for each in judged], indent=2))
     elif len(judged) > 1:
         say(_summary(judged))
+    if place:
+        write_to(place, history_page.page(map(_section, judged)))
+        if not options.json:
+            say(f"drawn: {place}")
     verdicts = [each.verdict.linearizable for each in judged]
     return 1 if False in verdicts else 3 if None in verdicts else 0
 
@@ -115,6 +126,14 @@ def _told(judged: Judged, *, witness: bool) -> Iterator[str]:
     if witness and verdict.linearizable:
         yield "  they can have taken effect in this order:"
         yield from (f"    {sentence(operation)}" for operation in verdict.witness)
+
+
+def _section(judged: Judged) -> tuple[str, str]:
+    verdict = judged.verdict
+    heading = f"{judged.file}: {WORDS[verdict.linearizable]}"
+    if judged.against:
+        return heading, history_page.window(judged.history.operations, judged.against)
+    return heading, history_page.witness(verdict.witness) if verdict.witness else ""
 
 
 def _summary(judged: Sequence[Judged]) -> str:

@@ -7,15 +7,14 @@ import json
 import os
 import tempfile
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from wavetank.bad_input import BadInput, nearest
 from wavetank.cli.terminal import say, status
 from wavetank.counted import counted
+from wavetank.live.judged import Lived, judge, judge_file
+from wavetank.live.notes import Line
 from wavetank.traces.keep import why_not_writable
-
-if TYPE_CHECKING:
-    from wavetank.live.run import Lived
 
 EPILOG = """\
 examples:
@@ -23,7 +22,8 @@ examples:
   wavetank live --seconds 120 --seed 7 --faults kill,pause
   wavetank live --etcd ~/bin/etcd              an etcd of your own
   wavetank live --local-reads --faults isolate       how a violation looks: stale reads
-  wavetank linearizable histories/live-0.jsonl       the history once more
+  wavetank live --slow-applies --faults kill         loses writes of etcd 3.5.0 to 3.5.2
+  wavetank live --history histories/live-0.jsonl     the history once more, without an etcd
 
 Faults: kill, kill-all, pause, isolate, deafen, lose-answers, slow; or none.
 Three members run on 127.0.0.1 with their data in a temporary folder, and end with the command. The
@@ -65,12 +65,18 @@ def add_to(commands: Any) -> None:
     parser.add_argument(
         "--local-reads", action="store_true", help="ask of local reads what only others promise"
     )
+    parser.add_argument(
+        "--slow-applies", action="store_true", help="writes that take members long to apply"
+    )
+    parser.add_argument("--history", type=Path, metavar="FILE", help="judge a saved history")
     parser.add_argument("--json", action="store_true", help="print the outcome as JSON")
     parser.set_defaults(run=run)
 
 
 def run(options: argparse.Namespace) -> int:
     """Run, judge, save, print."""
+    if options.history is not None:
+        return _report(judge_file(options.history), None, options)
     if not 0 < options.seconds <= 86_400:
         raise BadInput(f"--seconds {options.seconds:g}: expected a number above 0, a day at most")
     if not 1 <= options.clients <= 100:
@@ -92,10 +98,17 @@ def run(options: argparse.Namespace) -> int:
         _kinds(options.faults),
         options.clients,
         local_reads=options.local_reads,
+        slow_applies=options.slow_applies,
     )
     with status("starting three members") as tell:
-        lived = live(plan, find_binary(options.etcd), tell)
-    saved = None if options.no_save else _saved(lived, options.save)
+        lines = live(plan, find_binary(options.etcd), tell)
+        saved = None if options.no_save else _saved(lines, plan.seed, options.save)
+        tell("looking for an order that explains every answer")
+        lived = judge(lines)
+    return _report(lived, saved, options)
+
+
+def _report(lived: Lived, saved: Path | None, options: argparse.Namespace) -> int:
     if options.json:
         print(json.dumps(_as_data(lived, saved), indent=2))
     else:
@@ -125,17 +138,17 @@ def _kinds(text: str) -> tuple[str, ...]:
     return kinds
 
 
-def _saved(lived: Lived, folder: Path) -> Path:
+def _saved(lines: list[Line], seed: int, folder: Path) -> Path:
     """The history in a file of its own, there as a whole or not at all."""
     folder.mkdir(parents=True, exist_ok=True)
     handle, name = tempfile.mkstemp(dir=folder, suffix=".tmp")
     with os.fdopen(handle, "w", encoding="utf-8") as file:
-        file.writelines(json.dumps(line) + "\n" for line in lived.lines)
+        file.writelines(json.dumps(line) + "\n" for line in lines)
     Path(name).chmod(0o644)
     try:
         for attempt in range(10_000):
             more = f"-{attempt}" if attempt else ""
-            path = folder / f"live-{lived.plan.seed}{more}.jsonl"
+            path = folder / f"live-{seed}{more}.jsonl"
             try:
                 os.link(name, path)
             except FileExistsError:
@@ -150,15 +163,17 @@ def _told(lived: Lived) -> list[str]:
     requests, faults = lived.requests, lived.faults
     struck = ", ".join(f"{kind} {times}" for kind, times in sorted(faults.items())) or "none"
     lines = [
-        f"etcd {lived.version}, 3 members, {counted(lived.plan.clients, 'client')}: "
+        f"etcd {lived.version}, 3 members, {counted(lived.clients, 'client')}: "
         f"{counted(requests.total(), 'request')}, {requests['info']:,} of unknown outcome; "
         f"revision {lived.revision:,}",
-        f"faults: {struck}; a watch broke off {counted(lived.resumed, 'time')}",
+        f"faults: {struck}; a watch broke off {counted(lived.resumed, 'time')}; "
+        f"{counted(lived.expired, 'lease')} expired",
     ]
     for promise in lived.promises:
         lines.append(f"  {'BROKEN' if promise.broken else 'kept  '}  {promise.name}")
         lines.extend(f"            {sentence}" for sentence in promise.broken)
     lines.extend(f"  undecided: {what}" for what in lived.undecided)
+    lines.extend(lived.explanation)
     if lived.interrupted:
         lines.append("interrupted: this is what was seen until then")
     return lines
@@ -167,11 +182,12 @@ def _told(lived: Lived) -> list[str]:
 def _as_data(lived: Lived, saved: Path | None) -> dict[str, Any]:
     return {
         "etcd": lived.version,
-        "seed": lived.plan.seed,
+        "seed": lived.seed,
         "requests": dict(lived.requests),
         "faults": dict(lived.faults),
         "revision": lived.revision,
         "promises": {promise.name: list(promise.broken) for promise in lived.promises},
+        "explanation": list(lived.explanation),
         "undecided": list(lived.undecided),
         "interrupted": lived.interrupted,
         "saved": None if saved is None else str(saved),

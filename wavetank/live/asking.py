@@ -16,21 +16,14 @@ TIMEOUT = 2.0
 class Status:
     """``member``: its id, hexadecimal as in the headers of its requests. ``version``: its release.
 
-    ``revision``: that of its store; ``leads``: whether it takes itself for the leader.
+    ``revision``: that of its store; ``term``: its own; ``applied``: up to which log index.
     """
 
     member: str
     version: str
     revision: int
-    leads: bool
-
-
-@frozen
-class Hash:
-    """The hash of everything that a member has stored up to a revision, from a compaction on."""
-
-    hash: int
-    compact_revision: int
+    term: int
+    applied: int
 
 
 def _ask(address: str, what: str, request: Any) -> Any:
@@ -47,10 +40,12 @@ def status_of(address: str) -> Status | None:
     if said is None or not said.leader:
         return None
     member = said.header.member_id
-    return Status(f"{member:x}", said.version, said.header.revision, said.leader == member)
+    return Status(
+        f"{member:x}", said.version, said.header.revision, said.raftTerm, said.raftAppliedIndex
+    )
 
 
-def hash_of(address: str, revision: int) -> Hash | None:
+def hash_of(address: str, revision: int) -> int | None:
     """The member's hash up to ``revision``; None when it does not answer."""
     said = _ask(address, "HashKV", pb.HashKVRequest(revision=revision))
-    return None if said is None else Hash(said.hash, said.compact_revision)
+    return None if said is None else int(said.hash)

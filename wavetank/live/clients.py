@@ -10,12 +10,11 @@ import time
 from collections.abc import Callable
 from random import Random
 from threading import Event as Flag
-from threading import Lock
-from typing import Any
 
-from attrs import field, frozen
+from attrs import astuple, field, frozen
 
 from wavetank.conform.etcd.client import Client, ServerGone
+from wavetank.live.notes import Notes
 from wavetank.model.etcd.requests import (
     Compare,
     Put,
@@ -29,8 +28,6 @@ from wavetank.model.etcd.requests import (
     TxnReply,
 )
 
-Line = dict[str, Any]
-
 ANSWER_MOST = 1.5
 """Seconds that a client waits for an answer."""
 
@@ -41,49 +38,8 @@ KEYS_EVERY = 2.0
 """Seconds after which other keys are taken, so that the history of each stays short."""
 
 
-class Notes:
-    """The lines of the history, in the order in which they happened. Any thread may write."""
-
-    def __init__(self) -> None:
-        self.lines: list[Line] = []
-        self.seen: list[Seen] = []
-        self._lock = Lock()
-        self._began = time.monotonic()
-        self._values = 0
-
-    def note(self, process: str, kind: str, f: str, key: str = "", value: Any = None) -> None:
-        """One more line."""
-        with self._lock:
-            seconds = round(time.monotonic() - self._began, 6)
-            line = {"process": process, "type": kind, "f": f, "key": key, "value": value}
-            self.lines.append({**line, "time": seconds})
-
-    def fresh(self) -> str:
-        """A value that nobody has written yet."""
-        with self._lock:
-            self._values += 1
-            return str(self._values)
-
-    def see(self, seen: Seen) -> None:
-        """An answer that tells a revision."""
-        with self._lock:
-            self.seen.append(seen)
-
-
-@frozen
-class Seen:
-    """What an answer says of the past: at ``revision`` the ``key`` held ``value``.
-
-    ``member``: who has answered; ``how``: ``write``, ``read``, or ``serializable`` for a read of
-    that member's own store. ``since``: how often the member had been started by then.
-    """
-
-    how: str
-    member: str
-    key: str
-    value: str | None
-    revision: int
-    since: int = field(default=0)
+_SLOW = (Compare("r", "version", -1, ">", "s"),) * 120
+"""Conditions that always hold, and take a member long to look at."""
 
 
 @frozen
@@ -91,6 +47,7 @@ class Asker:
     """A client of one member. ``starts``: tells how often that was started.
 
     ``is_local``: its reads are of that member's own store, and taken for linearizable all the same.
+    ``is_slow``: its writes take members long to apply.
     """
 
     name: str
@@ -100,6 +57,7 @@ class Asker:
     notes: Notes = field(eq=False)
     starts: Callable[[], int] = field(eq=False)
     is_local: bool = False
+    is_slow: bool = False
 
     def work(self, over: Flag, keys: int, pace: float) -> None:
         """Ask until it is ``over``, about ``keys`` keys at a time, one request each ``pace`` s."""
@@ -126,9 +84,10 @@ class Asker:
         new, old = self.notes.fresh(), held.get(key)
         asked = [old, new] if f == "cas" else new
         put = Put(key, new)
-        request: Request = Txn((Compare(key, "value", old),), (put,)) if f == "cas" else put
+        compares = _SLOW * self.is_slow + (Compare(key, "value", old),) * (f == "cas")
+        request: Request = Txn(compares, (put,)) if compares else put
         self.notes.note(process, "invoke", f, key, asked)
-        reply = _answer(client, request)
+        reply = answer_of(client, request)
         if reply is None:
             self.notes.note(process, "info", f, key, asked)
             return False
@@ -137,33 +96,44 @@ class Asker:
         if done:
             held[key] = new
             assert isinstance(reply, TxnReply | PutReply)
-            self.notes.see(Seen("write", self.member, key, new, reply.revision))
+            self.notes.tell(self.name, "written", key=key, value=new, revision=reply.revision)
         else:
             held.pop(key, None)
         return True
 
     def _read(self, client: Client, process: str, key: str, held: dict[str, str | None]) -> bool:
         self.notes.note(process, "invoke", "read", key)
-        reply = _answer(client, Range(key, serializable=self.is_local))
+        reply = answer_of(client, Range(key, serializable=self.is_local))
         if not isinstance(reply, RangeReply):
             self.notes.note(process, "fail", "read", key)
             return True
         value = reply.kvs[0].value if reply.kvs else None
         self.notes.note(process, "ok", "read", key, value)
-        self.notes.see(Seen("read", self.member, key, value, reply.revision))
+        self._found(key, reply, 0)
         held[key] = value
         return True
 
     def _read_locally(self, client: Client, key: str) -> None:
         since = self.starts()
-        reply = _answer(client, Range(key, serializable=True))
+        reply = answer_of(client, Range(key, serializable=True))
         if isinstance(reply, RangeReply) and since == self.starts():
-            value = reply.kvs[0].value if reply.kvs else None
-            said = Seen("serializable", self.member, key, value, reply.revision, since)
-            self.notes.see(said)
+            self._found(key, reply, since)
+
+    def _found(self, key: str, reply: RangeReply, start: int) -> None:
+        """``start``: for a local read, how often the member had been started; else 0."""
+        kvs = [astuple(kv) for kv in reply.kvs]
+        self.notes.tell(
+            self.name,
+            "found",
+            key=key,
+            kvs=kvs,
+            revision=reply.revision,
+            member=self.member,
+            start=start,
+        )
 
 
-def _answer(client: Client, request: Request) -> Reply | None:
+def answer_of(client: Client, request: Request) -> Reply | None:
     """The answer; None when there is none, or one that leaves open whether it was done."""
     try:
         reply, _ = client.ask(request)

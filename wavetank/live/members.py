@@ -91,6 +91,7 @@ def three_members(binary: Path, links: Links) -> Iterator[tuple[Member, ...]]:
                 "--heartbeat-interval=50",
                 "--election-timeout=500",
                 "--snapshot-count=500",
+                "--experimental-watch-progress-notify-interval=1s",
                 "--log-level=error",
             ]
             member = Member(name, command, f"127.0.0.1:{client_link}", folder / f"{name}.log")

@@ -1,37 +1,33 @@
-"""A run: a cluster, clients and watches, faults for a while, then peace, then the verdict."""
+"""A run: a cluster, clients and watches, faults for a while, then peace, and what is left."""
 
 from __future__ import annotations
 
-import json
 import time
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
 from random import Random
 from threading import Event as Flag
-from threading import Thread
+from threading import Thread, Timer
 
 from attrs import frozen
 
-from wavetank.histories import drawn, history_of
-from wavetank.invariants.histories.conflict import conflict
-from wavetank.invariants.histories.recorded import check
-from wavetank.live import judged
+from wavetank.conform.etcd.client import Client
+from wavetank.conform.etcd.real_server import version_of
 from wavetank.live.asking import hash_of, status_of
-from wavetank.live.clients import Asker, Line, Notes
+from wavetank.live.clients import ANSWER_MOST, Asker, answer_of
 from wavetank.live.faults import restore, strike
-from wavetank.live.judged import Promise
+from wavetank.live.leases import hold_leases, note_the_calm
 from wavetank.live.links import Links
 from wavetank.live.members import Member, three_members
-from wavetank.live.watchers import Watcher
+from wavetank.live.notes import Line, Notes
+from wavetank.live.watchers import PATIENCE, Watcher, changes_at
+from wavetank.model.etcd.lease_requests import LeaseLeases, LeaseLeasesReply, LeaseRevoke
+from wavetank.model.etcd.requests import Compact, Range
 
 PEACE_MOST = 30.0
 """Seconds that the cluster has to become whole after the last fault."""
-
-STEPS_MOST = 20_000_000
-"""Operations tried to explain the history, before it is left undecided."""
 
 
 @frozen
@@ -40,7 +36,8 @@ class Plan:
 
     ``clients`` in all, each with a request every ``pace`` seconds on average, about ``keys`` keys
     at a time. ``local_reads``: reads are of one member's own store, which promises less than is
-    asked of them then: so one sees what a violation looks like.
+    asked of them then: so one sees what a violation looks like. ``slow_applies``: writes take
+    members long to apply, so that faults strike in the middle of that.
     """
 
     seconds: float = 20.0
@@ -50,84 +47,52 @@ class Plan:
     keys: int = 3
     pace: float = 0.02
     local_reads: bool = False
+    slow_applies: bool = False
 
 
-@frozen
-class Lived:
-    """What came of it.
-
-    ``lines``: the history. ``promises``: all that was asked. ``undecided``: what could not be.
-    ``revision``: the store's at the end; ``resumed``: how often a watch was broken off.
-    """
-
-    plan: Plan
-    version: str
-    lines: tuple[Line, ...]
-    promises: tuple[Promise, ...]
-    undecided: tuple[str, ...]
-    revision: int
-    resumed: int
-    interrupted: bool
-
-    @property
-    def faults(self) -> Counter[str]:
-        """How often each fault struck."""
-        struck = (line["f"] for line in self.lines if line["process"] == "faults")
-        return Counter(kind for kind in struck if kind != "heal")
-
-    @property
-    def requests(self) -> Counter[str]:
-        """How the requests ended, by the type of their last lines."""
-        ends = (line for line in self.lines if line["process"] != "faults")
-        return Counter(line["type"] for line in ends if line["type"] != "invoke")
-
-
-def live(plan: Plan, binary: Path, tell: Callable[[str], None] = lambda _: None) -> Lived:
-    """Run the plan. An interrupt ends the faults at once; what was seen until then is judged."""
+def live(plan: Plan, binary: Path, tell: Callable[[str], None] = lambda _: None) -> list[Line]:
+    """Run the plan; its history. An interrupt ends the faults at once, and is a line of it."""
     links, notes, random = Links(), Notes(), Random(plan.seed)
-    interrupted = False
     with three_members(binary, links) as members:
         statuses = {member.name: status_of(member.address) for member in members}
-        version = next(status.version for status in statuses.values() if status is not None)
         links.names = {said.member: name for name, said in statuses.items() if said is not None}
-        watchers = [Watcher(member.name, member.address) for member in members]
-        askers = [_asker(plan, number, members, notes, random) for number in range(plan.clients)]
-        watching = Flag()
-        with _threads(watching, [watcher.watch for watcher in watchers]):
-            over = Flag()
-            work = [partial(asker.work, keys=plan.keys, pace=plan.pace) for asker in askers]
-            harm = Random(random.getrandbits(32))
-            work.append(partial(strike, members, links, plan.faults, harm, notes))
+        notes.tell(
+            "cluster", "began", etcd=version_of(binary), seed=plan.seed, clients=plan.clients
+        )
+        watchers = [Watcher(f"the watch at {each.name}", each.address, notes) for each in members]
+        of_deletes = Watcher("the watch of deletes", members[0].address, notes, ("put",))
+        with _threads(Flag(), [watcher.watch for watcher in (*watchers, of_deletes)]):
             try:
-                with _threads(over, work):
+                with _threads(Flag(), list(_work(plan, members, links, notes, random))):
                     _wait(
                         plan.seconds, lambda left: tell(f"{len(notes.lines):,} lines, {left:.0f} s")
                     )
             except KeyboardInterrupt:
-                interrupted = True
+                notes.tell("cluster", "interrupted")
             restore(members, links)
             tell("the faults are over")
-            revision, late = _peace(members, watchers)
-            hashes = {member.name: hash_of(member.address, revision) for member in members}
-    told = max((watcher.told for watcher in watchers), key=len)
-    tell("looking for an order that explains every answer")
-    linearizable, undecided = _linearizable(notes.lines)
-    promises = (
-        linearizable,
-        judged.judged("every change is told once, in order", judged.watches_are_ordered(watchers)),
-        judged.judged("every member tells the same changes", judged.watches_agree(watchers)),
-        judged.judged(
-            "every answer is true of its revision",
-            judged.answers_are_in_the_past(told, notes.seen),
-        ),
-        judged.judged("local reads never go back", judged.local_reads_never_go_back(notes.seen)),
-        judged.judged(
-            "all members store the same", judged.members_store_the_same(hashes, revision)
-        ),
-    )
-    resumed = sum(watcher.resumed for watcher in watchers)
-    lines, left = tuple(notes.lines), (*undecided, *late)
-    return Lived(plan, version, lines, promises, left, revision, resumed, interrupted)
+            revisions = _peace(members, watchers)
+        if revisions is not None:
+            _take_stock(members, revisions, notes)
+    return notes.lines
+
+
+def _work(
+    plan: Plan, members: Sequence[Member], links: Links, notes: Notes, random: Random
+) -> Iterator[Callable[[Flag], None]]:
+    for number in range(plan.clients):
+        asker = _asker(plan, number, members, notes, random)
+        yield partial(asker.work, keys=plan.keys, pace=plan.pace)
+    yield partial(strike, members, links, plan.faults, Random(random.getrandbits(32)), notes)
+    for each in members:
+        yield partial(
+            hold_leases,
+            f"holder at {each.name}",
+            each.address,
+            Random(random.getrandbits(32)),
+            notes,
+        )
+    yield partial(note_the_calm, [each.address for each in members], notes)
 
 
 def _asker(
@@ -137,7 +102,14 @@ def _asker(
     own = Random(random.getrandbits(32))
     name, local = f"c{number + 1}", plan.local_reads
     return Asker(
-        name, member.name, member.address, own, notes, lambda: member.starts, is_local=local
+        name,
+        member.name,
+        member.address,
+        own,
+        notes,
+        lambda: member.starts,
+        local,
+        plan.slow_applies,
     )
 
 
@@ -162,34 +134,45 @@ def _wait(seconds: float, tell: Callable[[float], None]) -> None:
         time.sleep(min(0.5, left))
 
 
-def _peace(members: Sequence[Member], watchers: Sequence[Watcher]) -> tuple[int, tuple[str, ...]]:
-    """Wait until all members have the same revision and all watches are there; say who is late."""
+def _peace(members: Sequence[Member], watchers: Sequence[Watcher]) -> list[int] | None:
+    """The members' revisions once all have applied the same and told it; None if they never do."""
     until = time.monotonic() + PEACE_MOST
-    revision = 0
-    late: tuple[str, ...] = ("the cluster is not whole after the faults",)
     while time.monotonic() < until:
-        statuses = [status_of(member.address) for member in members]
-        known = {status.revision for status in statuses if status is not None}
-        if None not in statuses and len(known) == 1:
-            (revision,) = known
-            late = tuple(
-                f"the watch at {watcher.member} is at revision {watcher.revision} of {revision}"
-                for watcher in watchers
-                if watcher.revision < revision
-            )
-            if not late or revision == 1:
-                return revision, ()
+        is_still = _without_leases(members[0])
+        statuses = [said for member in members if (said := status_of(member.address))]
+        if is_still and len(statuses) == len(members) and len({s.applied for s in statuses}) == 1:
+            revisions = [status.revision for status in statuses]
+            if all(w.revision >= at for w, at in zip(watchers, revisions, strict=True)):
+                return revisions
         time.sleep(0.1)
-    return revision, late
+    return None
 
 
-def _linearizable(lines: Sequence[Line]) -> tuple[Promise, tuple[str, ...]]:
-    name = "writes and reads are linearizable"
-    history = history_of("\n".join(map(json.dumps, lines)), "history")
-    verdict = check(history.operations, history.specification, steps=STEPS_MOST)
-    if verdict.linearizable is None:
-        return Promise(name, ()), (f"{name}: no verdict after {STEPS_MOST:,} steps",)
-    if verdict.linearizable:
-        return Promise(name, ()), ()
-    against = conflict(history.operations, history.specification, steps=STEPS_MOST)
-    return Promise(name, tuple(drawn(against))), ()
+def _without_leases(member: Member) -> bool:
+    """Whether no lease is left that could change the store; those that are, are revoked."""
+    with closing(Client(member.address, ANSWER_MOST)) as client:
+        listed = answer_of(client, Range("l")) and answer_of(client, LeaseLeases())
+        if not isinstance(listed, LeaseLeasesReply):
+            return False
+        ended = [answer_of(client, LeaseRevoke(lease)) for lease in listed.leases]
+    return not ended
+
+
+def _take_stock(members: Sequence[Member], revisions: Sequence[int], notes: Notes) -> None:
+    """What each member stores; then a compaction, and a watch from before it."""
+    common = min(revisions)
+    for member, revision in zip(members, revisions, strict=True):
+        events, hashed = changes_at(member.address, revision), hash_of(member.address, common)
+        if events is not None and hashed is not None:
+            notes.tell(
+                member.name, "stored", revision=revision, upto=common, hash=hashed, events=events
+            )
+    with closing(Client(members[0].address)) as client:
+        if common > 2 and answer_of(client, Compact(common)):
+            notes.tell("cluster", "compacted", revision=common)
+            late = Watcher("a watch from the beginning", members[0].address, notes)
+            over = Flag()
+            timer = Timer(PATIENCE, over.set)
+            timer.start()
+            late.once(over)
+            timer.cancel()

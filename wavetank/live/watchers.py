@@ -1,14 +1,19 @@
-"""A watch at each member that is never to miss anything: where it breaks it is resumed."""
+"""Watches of real members, written down; one that breaks is resumed where it stands."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import closing
+from functools import partial
 from threading import Event as Flag
+from typing import Any
 
-import grpc
-from attrs import define, field, frozen
+from attrs import define
 
 from wavetank.conform.etcd.client import Client
-from wavetank.model.etcd.watch_stream import WatchCreate
+from wavetank.live.notes import Notes, rows_of
+from wavetank.model.etcd.requests import prefixed
+from wavetank.model.etcd.watch_stream import WatchCreate, WatchedEvent, WatchResponse
 
 QUIET = 0.2
 """Seconds between two looks at whether to go on."""
@@ -17,62 +22,60 @@ PATIENCE = 3.0
 """Seconds without a word after which the watch is opened anew."""
 
 
-@frozen
-class Told:
-    """A watch has told that ``key`` was given ``value`` at ``revision``."""
-
-    revision: int
-    key: str
-    value: str
-
-
 @define
 class Watcher:
-    """A watch at one member, of all registers from the first revision on.
+    """A watch of all keys at the member with this ``address``; ``name``: its process in the notes.
 
-    ``told``: its events in the order in which they came; ``wrong``: what was not as promised.
+    ``filters``: the kinds of event that it does not want. ``revision``: how far it has come.
     """
 
-    member: str
+    name: str
     address: str
-    told: list[Told] = field(factory=list)
-    resumed: int = 0
-    wrong: list[str] = field(factory=list)
-
-    @property
-    def revision(self) -> int:
-        """How far it has come."""
-        return self.told[-1].revision if self.told else 0
+    notes: Notes
+    filters: tuple[str, ...] = ()
+    revision: int = 1
 
     def watch(self, over: Flag) -> None:
         """Watch until it is ``over``."""
-        while not over.is_set():
-            client = Client(self.address)
-            stream = client.watches()
-            stream.say(WatchCreate("r", "s", start_revision=self.revision + 1))
-            try:
-                self._listen(stream, over)
-            except grpc.RpcError:
-                pass
-            finally:
-                stream.close()
-                client.close()
-            self.resumed += not over.is_set()
-            over.wait(QUIET)
+        while not over.wait(QUIET):
+            self.once(over)
 
-    def _listen(self, stream: object, over: Flag) -> None:
+    def once(self, over: Flag) -> None:
+        """Watch until it is ``over``, or the watch is cancelled or silent."""
+        tell = partial(self.notes.tell, self.name)
+        tell("watch-opened", after=self.revision, filters=self.filters)
+        for response in _responses(self.address, self.revision, self.filters, over):
+            if response.events:
+                tell("watch-events", events=rows_of(response.events))
+                self.revision = max(self.revision, response.events[-1].kv.mod_revision)
+            elif response.canceled:
+                tell("watch-cancelled", compact_revision=response.compact_revision)
+                return
+            elif not response.created:
+                tell("watch-progress", revision=response.revision)
+                self.revision = max(self.revision, response.revision)
+
+
+def _responses(
+    address: str, after: int, filters: tuple[str, ...], over: Flag
+) -> Iterator[WatchResponse]:
+    with closing(Client(address)) as client, closing(client.watches()) as stream:
+        stream.say(WatchCreate(*prefixed(""), after + 1, True, filters, progress_notify=True))
         silent = 0.0
         while not over.is_set() and silent < PATIENCE:
-            response = stream.hear(QUIET)  # type: ignore[attr-defined]
+            response = stream.hear(QUIET)
             silent = 0.0 if response is not None else silent + QUIET
-            if response is None:
-                continue
-            if response.canceled:
-                if response.compact_revision:
-                    self.wrong.append(f"cancelled for a compaction: {response.cancel_reason}")
-                return
-            for event in response.events:
-                told = Told(event.kv.mod_revision, event.kv.key, event.kv.value)
-                if told.revision <= self.revision:
-                    self.wrong.append(f"tells revision {told.revision} after {self.revision}")
-                self.told.append(told)
+            if response is not None:
+                yield response
+
+
+def changes_at(address: str, revision: int) -> list[Any] | None:
+    """All changes that a member has up to its ``revision``, as saved; None if it falls silent."""
+    events: list[WatchedEvent] = []
+    for response in _responses(address, 1, (), Flag()):
+        events += response.events
+        if (events[-1].kv.mod_revision if events else 1) >= revision:
+            return rows_of(events)
+        if not response.events and not response.created:
+            break
+    return None

@@ -1,0 +1,111 @@
+"""Real members that store different changes: does the model come to the same, and by which bug?
+
+Rules of this file: from the last revision that all agree on, the model is given the writes that the
+majority has next, and the odd member is killed in the middle of the first. A bug explains the
+history only if the model's members then have, field by field, the changes that the real ones have.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from itertools import groupby, zip_longest
+from operator import attrgetter
+
+from wavetank.defects.bank import defect_named, put_back
+from wavetank.live.notes import Line, stored_by_members, write_of
+from wavetank.model.etcd.actions import CommitBackend
+from wavetank.model.etcd.cluster import EtcdConfig, start_etcd
+from wavetank.model.etcd.leases import TTL_LEAST, Lease
+from wavetank.model.etcd.mvcc import Event, Store
+from wavetank.model.etcd.quiet import Replicate
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.group.rules import Apply, Crash, Deliver, Restart, Sync, Tick, TimeOut
+from wavetank.model.sorts import MemberId
+from wavetank.model.world import Action
+from wavetank.model.worlds.etcd import ETCD
+
+SUSPECT = "E1"
+"""The bug of the bank that is tried."""
+
+WRITES = 2
+"""How many the model is given."""
+
+Changes = list[tuple[Event, ...]]
+
+
+def explained(lines: Sequence[Line]) -> Iterator[str]:
+    """What the model says of the first difference between the members; nothing if there is none."""
+    stored = stored_by_members(lines)
+    rows = enumerate(zip_longest(*stored.values()))
+    at, row = next(((at, row) for at, row in rows if len(set(row)) > 1), (0, ()))
+    if len(row) != 3:
+        return
+    names, odd = list(stored), min(range(3), key=lambda n: row.count(row[n]))
+    right = stored[names[odd - 1]]
+    yield f"{names[odd]} is the first to differ from the others, at revision {at + 2}"
+    kills = [
+        e for e in lines if e["f"] == "kill-all" or (e["f"], e["value"]) == ("kill", names[odd])
+    ]
+    writes, suspect = right[at : at + WRITES], defect_named(SUSPECT)
+    if kills and writes:
+        replay = partial(_Replay, right[:at], writes, MemberId(odd + 1))
+        with put_back(suspect):
+            wrong = replay()
+        real = [stored[name][at : at + len(writes) - (name == names[odd])] for name in names]
+        if wrong.changes() == real and replay().changes() == [writes] * 3:
+            yield f"the model has the same with {suspect.id} ({suspect.source}), and not without:"
+            yield from (f"  {number}. {words}" for number, words in enumerate(wrong.story, 1))
+            for name, changes in zip(names, real, strict=True):
+                has = (
+                    f"{e.kind} {e.key}={e.current.value}@{e.revision}" for b in changes for e in b
+                )
+                yield f"  {name}, real and modelled: {', '.join(has) or 'nothing'}"
+            return
+    yield f"the model does not explain that with {suspect.id}"
+
+
+class _Replay:
+    """Three members that have ``agreed`` are given ``writes``; ``story``: how that goes."""
+
+    def __init__(self, agreed: Changes, writes: Changes, odd: MemberId) -> None:
+        leases = {e.current.lease for batch in (*agreed, *writes) for e in batch} - {0}
+        store = Store(leases=FrozenMap(dict.fromkeys(leases, Lease(TTL_LEAST))))
+        for batch in agreed:
+            store = store.txn(write_of(batch))[0]
+        self.world, self.began = start_etcd(EtcdConfig(), store), store.revision
+        self.story: list[str] = []
+        leader = MemberId(odd % 3 + 1)
+        self._take(TimeOut(leader), Replicate())
+        self._write(writes[0], leader)
+        self._take(
+            Sync(leader),
+            Deliver(leader, odd),
+            Sync(odd),
+            Deliver(odd, leader),
+            Apply(leader),
+            Deliver(leader, odd),
+        )
+        self.story.append(f"that is committed, and member {odd} begins to apply it")
+        for action in (CommitBackend(odd), Crash(odd, "everything"), Restart(odd)):
+            self._take(action)
+            self.story.append(action.sentence())
+        for batch in writes[1:]:
+            self._write(batch, leader)
+        self._take(Tick(leader), Replicate())
+        self.story.append(Replicate().sentence())
+
+    def _take(self, *actions: Action) -> None:
+        for action in actions:
+            self.world = ETCD.step(self.world, action).world
+
+    def _write(self, batch: tuple[Event, ...], leader: MemberId) -> None:
+        self.world = self.world.call(
+            "client", f"q{self.world.asked}", write_of(batch), leader
+        ).world
+        self.story.append(f"a client asks: {write_of(batch).sentence()}")
+
+    def changes(self) -> list[Changes]:
+        """What each member has beyond what was agreed."""
+        events = (server.store.events_after(self.began) for _, server in self.world.servers())
+        return [[tuple(b) for _, b in groupby(each, attrgetter("revision"))] for each in events]

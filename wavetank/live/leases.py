@@ -1,0 +1,59 @@
+"""Clients that keep a lease alive for a while and then wait for its end; and who notes the calm."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import closing
+from random import Random
+from threading import Event as Flag
+
+from wavetank.conform.etcd.client import Client
+from wavetank.live.asking import status_of
+from wavetank.live.clients import ANSWER_MOST, answer_of
+from wavetank.live.notes import Notes
+from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseKeepAlive
+from wavetank.model.etcd.requests import Put, Range, RangeReply, Txn
+
+TTL = 3
+"""Seconds that leases are asked for."""
+
+LOOK_EVERY = 0.25
+"""Seconds between two looks at a lease, and at the members."""
+
+
+def hold_leases(name: str, address: str, random: Random, notes: Notes, over: Flag) -> None:
+    """One lease after another, each with two keys, until it is ``over``."""
+    with closing(Client(address, ANSWER_MOST)) as client:
+        while not over.wait(LOOK_EVERY):
+            lease, asked = int(notes.fresh()), notes.now
+            if answer_of(client, LeaseGrant(TTL, lease)) is None:
+                continue
+            notes.tell(name, "lease-granted", id=lease, ttl=TTL, asked=asked)
+            keys = tuple(Put(f"l{lease}{each}", name, lease) for each in "ab")
+            if answer_of(client, Txn(success=keys)) is None:
+                continue
+            for _ in range(random.randrange(3)):
+                over.wait(random.uniform(0, TTL / 2))
+                asked = notes.now
+                ttl = getattr(answer_of(client, LeaseKeepAlive(lease)), "ttl", 0)
+                notes.tell(name, "lease-renewed", id=lease, ttl=ttl, asked=asked)
+            while not over.wait(LOOK_EVERY):
+                found = answer_of(client, Range(keys[0].key))
+                if isinstance(found, RangeReply):
+                    notes.tell(name, "lease-alive" if found.kvs else "lease-gone", id=lease)
+                    if not found.kvs:
+                        break
+
+
+def note_the_calm(addresses: Sequence[str], notes: Notes, over: Flag) -> None:
+    """Write down for how long all members answer quickly and are in one term, and when not."""
+    before: set[int] = set()
+    since = notes.now
+    while not over.wait(LOOK_EVERY):
+        terms = {0 if said is None else said.term for said in map(status_of, addresses)}
+        seconds = notes.now - since
+        if terms == before and len(terms) == 1 and 0 not in terms and seconds < 4 * LOOK_EVERY:
+            notes.tell("cluster", "calm", seconds=round(seconds, 3))
+        else:
+            notes.tell("cluster", "unrest")
+        before, since = terms, since + seconds

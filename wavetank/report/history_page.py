@@ -1,0 +1,84 @@
+"""A page about recorded histories: a lane a process, the window that nothing explains in red.
+
+Rules of this file: one file without scripts. Time is drawn by the order of calls and answers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from html import escape
+
+from wavetank.histories import sentence
+from wavetank.invariants.histories.recorded import Operation
+from wavetank.report.target import MARK
+
+SHOWN_MOST = 200
+"""Operations that are drawn beside those that contradict each other."""
+
+_STYLE = """
+body { font: 14px system-ui, sans-serif; margin: 2em; color: #222; background: #fff }
+.lanes { display: grid; gap: 5px 0; overflow-x: auto; padding-bottom: 1em; white-space: nowrap;
+  grid-auto-columns: minmax(max-content, 14px) }
+.lanes b { grid-column: 1; position: sticky; left: 0; background: #fff; padding: 3px 1em 3px 0 }
+.lanes span { background: #e6ebf0; border: 1px solid #789; border-radius: 4px; padding: 2px 6px;
+  margin-right: 3px }
+.lanes .against { background: #fdd; border: 2px solid #b00; font-weight: bold }
+.lanes .unanswered { background: none; border-style: dashed; border-right: none }
+"""
+
+
+def window(operations: Sequence[Operation], against: Sequence[Operation]) -> str:
+    """The answers that contradict each other, and what else went on with their key meanwhile."""
+    first = min(each.called for each in against)
+    last = max(each.returned or 0 for each in against)
+    beside = [
+        each
+        for each in operations
+        if each.key == against[0].key
+        and each.called <= last
+        and (each.returned or last) >= first
+        and each not in against
+    ]
+    marked = dict.fromkeys(against, "against")
+    words = f"Lines {first} to {last}: the red answers cannot all be right. Dashed: no answer came."
+    return f"<p>{words}</p>" + _lanes([*against, *beside[-SHOWN_MOST:]], marked, {})
+
+
+def witness(order: Sequence[Operation]) -> str:
+    """The first operations of an order that explains every answer, numbered."""
+    shown = order[:SHOWN_MOST]
+    numbers = {each: f"{number}. " for number, each in enumerate(shown, 1)}
+    words = f"An order that explains every answer, key by key: {len(shown)} of {len(order)}."
+    return f"<p>{words}</p>" + _lanes(shown, {}, numbers)
+
+
+def _lanes(
+    operations: Sequence[Operation],
+    marked: Mapping[Operation, str],
+    numbers: Mapping[Operation, str],
+) -> str:
+    times = sorted({t for each in operations for t in (each.called, each.returned) if t})
+    column = {time: number for number, time in enumerate(times, 2)}
+    clients = sorted({each.client for each in operations}, key=lambda name: (len(name), name))
+    cells = [
+        f'<b style="grid-row:{row}">process {escape(name)}</b>'
+        for row, name in enumerate(clients, 1)
+    ]
+    for each in operations:
+        end = column[each.returned or times[-1]] + 1
+        place = f"grid-row:{clients.index(each.client) + 1};grid-column:{column[each.called]}/{end}"
+        kind = marked.get(each, "" if each.returned else "unanswered")
+        words = escape(numbers.get(each, "") + sentence(each).partition(": ")[2])
+        cells.append(
+            f'<span class="{kind}" style="{place}" title="line {each.called}">{words}</span>'
+        )
+    return f'<div class="lanes">{"".join(cells)}</div>'
+
+
+def page(sections: Iterable[tuple[str, str]]) -> str:
+    """The page with these headings, each above its drawing."""
+    body = "\n".join(f"<h2>{escape(heading)}</h2>{drawing}" for heading, drawing in sections)
+    return (
+        f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{MARK}'
+        f"<title>Histories</title><style>{_STYLE}</style>\n{body}</html>\n"
+    )
