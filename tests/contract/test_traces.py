@@ -37,7 +37,8 @@ def test_every_action_is_read_back_from_a_trace_as_it_was(layer: Layer[Any]) -> 
         invariant=invariants_for(layer)[0].name,
         evidence=("it is broken",),
     )
-    assert len({layer.name_of(action) for action in actions}) > len(layer.rules) // 2
+    allowed = [rule for rule in layer.rules if rule.allowed(usual_worlds(layer)[0])]
+    assert len({layer.name_of(action) for action in actions}) > len(allowed) // 2
     assert load_trace(dump_trace(trace), "t.json").actions == actions
 
 

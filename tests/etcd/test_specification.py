@@ -7,21 +7,17 @@ from typing import Any
 from hypothesis import given, settings
 
 from wavetank.conform.etcd.sequences import sequences
-from wavetank.invariants.etcd.specification import KeySpace, outcome_of
-from wavetank.model.etcd.auth_requests import AuthRequest
+from wavetank.invariants.etcd.specification import SPECIFIED, KeySpace, outcome_of
 from wavetank.model.etcd.checks import why_ill_formed
 from wavetank.model.etcd.lease_requests import LeaseGrant
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.requests import Request
 
 
 def is_asked_in_worlds(request: Any) -> bool:
     """Servers refuse what is ill-formed and round short leases; no key is about users."""
     if isinstance(request, LeaseGrant):
         return bool(request.id) and 2 <= request.ttl <= 1000
-    if isinstance(request, AuthRequest):
-        return False
-    return isinstance(request, Request) and not why_ill_formed(request)
+    return isinstance(request, SPECIFIED) and not why_ill_formed(request)
 
 
 @settings(max_examples=40)

@@ -19,8 +19,8 @@ def small_steps(
     layer: Layer[Any], seed: int, draws: int
 ) -> Iterator[tuple[Any, Action, Transition[Any]]]:
     """The small steps of a random walk and of a fair round after it, each with the world before."""
-    random, menu = Random(seed), Menu.of(layer)
-    world = layer.start(layer.config())
+    random, world = Random(seed), layer.start(layer.config())
+    menu = Menu.of(layer, {rule.name: rule.weight for rule in layer.rules if rule.allowed(world)})
 
     def chosen() -> Iterator[Action]:
         for _ in range(draws):

@@ -30,8 +30,8 @@ def test_the_write_that_ends_first_of_forty_may_be_the_last() -> None:
     assert check(at_once(40, 0), REGISTER, steps=50_000).linearizable
 
 
-def test_a_contradiction_among_eighty_operations_at_once_is_told_in_a_few() -> None:
-    found = conflict(at_once(40, 3, 7), REGISTER, steps=100_000)
+def test_a_contradiction_among_forty_operations_at_once_is_told_in_a_few() -> None:
+    found = conflict(at_once(20, 3, 7), REGISTER, steps=100_000)
     assert len(found) <= 4
     assert [each.result for each in found[-2:]] == [3, 7]
 

@@ -154,7 +154,7 @@ def test_key_value_histories_have_the_verdict_in_their_name(path: Path) -> None:
         ("INFO  jepsen.util - 0\t:invoke\t:jump\tnil\n", "line 1: a register has no operation"),
         ("INFO  jepsen.util - 0\t:invoke\t:cas\t[1 2 3]\n", "line 1: cas .* expected two values"),
         ("{:process 0, :type :okay, :f :read}\n", "line 1: unknown type :okay; there are: invoke"),
-        ("{:process 0, :type :invoke, :f :read, :value [1 nil]}\n", "line 1: .* goes into :key"),
+        ("0 :invoke :read [1 nil]\n0 :ok :read 3\n", "line 2: read 3: expected .key value."),
         ('{"process": 0, "type": "invoke", "f": "put", "value": 3}\n', "put 3: expected a text"),
         (
             "{:process 0, :type :invoke, :f :write, :value 3}\n{:process 0, :type :ok, :f :read}\n",

@@ -1,86 +1,101 @@
 """Each promise of a real cluster can be seen to be broken."""
 
+import gzip
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-pytest.importorskip("aetcd", reason="no client of etcd: pip install 'wavetank[etcd]'")
-
-from wavetank.live import judged
-from wavetank.live.asking import Hash
-from wavetank.live.clients import Seen
-from wavetank.live.watchers import Told, Watcher
-
-TOLD = (Told(2, "r1", "a"), Told(3, "r1", "b"), Told(5, "r2", "c"))
-FINE = (
-    Seen("write", "m1", "r1", "b", 3),
-    Seen("read", "m2", "r1", "b", 4),
-    Seen("serializable", "m3", "r1", "a", 2, since=1),
-    Seen("serializable", "m3", "r2", None, 4, since=1),
-)
+from wavetank.cli import main
+from wavetank.live.explained import explained
+from wavetank.live.judged import judge
+from wavetank.live.notes import Line, told
 
 
-def watcher(member: str, *told: Told) -> Watcher:
-    return Watcher(member, "", list(told))
+def recorded(name: str) -> list[Line]:
+    path = Path(__file__).with_name("recorded") / f"etcd-3.5.1-{name}.jsonl.gz"
+    return [json.loads(line) for line in gzip.decompress(path.read_bytes()).splitlines()]
 
 
-def answers(*seen: Seen) -> Iterator[str]:
-    return judged.answers_are_in_the_past(TOLD, (*FINE, *seen))
+def broken(lines: list[Line]) -> list[str]:
+    return [promise.name for promise in judge(lines).promises if promise.broken]
 
 
-def goes_back(*seen: Seen) -> Iterator[str]:
-    return judged.local_reads_never_go_back((*FINE, *seen))
+def test_a_calm_cluster_has_kept_all() -> None:
+    assert broken(recorded("calm")) == []
 
 
-def agree(*told: Told) -> Iterator[str]:
-    return judged.watches_agree([watcher("m1", *TOLD), watcher("m2", *told)])
+def test_the_model_explains_the_write_that_a_real_member_has_lost() -> None:
+    lines = recorded("issue-13766")
+    assert {"members_agree", "acknowledged_write_is_durable"} <= set(broken(lines))
+    assert "the model has the same with E1" in list(explained(lines))[1]
+    unharmed = [line for line in lines if line["process"] != "faults"]
+    assert "does not explain" in list(explained(unharmed))[1]
 
 
-BROKEN: dict[str, tuple[Callable[[], Iterator[str]], str]] = {
-    "a write that no watch was told": (
-        lambda: answers(Seen("write", "m1", "r2", "x", 4)),
-        "no watch was told",
+def _without_prev_kv(said: Any) -> None:
+    said["events"][0][2] = None
+
+
+def _from_the_start(said: Any) -> None:
+    said["events"][0][1][3] = 2
+
+
+def _updates(said: Any) -> bool:
+    kind, kv, before = said["events"][0]
+    return bool(kind == "put" and before and kv[3] > 9)
+
+
+CORRUPTED: dict[str, tuple[str, Callable[[Any], Any], Callable[[Any], Any]]] = {
+    "watch_ordered": ("watch-events", _updates, _from_the_start),
+    "watch_unique": ("watch-events", bool, lambda said: said["events"].append(said["events"][-1])),
+    "watch_atomic": ("watch-events", _updates, _without_prev_kv),
+    "watch_reliable": ("watch-events", bool, lambda said: said["events"].clear()),
+    "watch_bookmarkable": ("watch-progress", bool, lambda said: said.update(revision=10_000)),
+    "a_lease_does_not_end_early": ("lease-granted", bool, lambda said: said.update(ttl=60)),
+    "a_lease_does_not_end_late": ("calm", bool, lambda said: said.update(seconds=60)),
+    "acknowledged_write_is_durable": ("written", bool, lambda said: said.update(value="other")),
+    "serializable_reads_see_a_past_state": (
+        "found",
+        lambda said: said["kvs"],
+        lambda said: said["kvs"].clear(),
     ),
-    "a read of what was not yet written": (
-        lambda: answers(Seen("read", "m1", "r1", "b", 2)),
-        "a read at m1 gives r1 = b at revision 2, where it was a",
+    "serializable_reads_never_go_back": (
+        "found",
+        lambda said: said["start"],
+        lambda said: said.update(revision=99),
     ),
-    "a local read of an older revision": (
-        lambda: goes_back(Seen("serializable", "m3", "r1", "a", 2, since=1)),
-        "m3 reads revision 2 after 4",
-    ),
-    "a watch that misses a change": (
-        lambda: agree(*TOLD[:2]),
-        "the watch at m1 tells r2 = c at revision 5, the one at m2 does not",
-    ),
-    "a member with other data": (
-        lambda: judged.members_store_the_same({"m1": Hash(1, 0), "m2": Hash(2, 0)}, 5),
-        "the hashes up to revision 5 differ: m1 00000001, m2 00000002",
-    ),
+    "members_agree": ("stored", bool, lambda said: said.update(hash=1)),
 }
+"""By what it breaks: the kind of line, which of those, and what is done to what it says."""
 
 
-@pytest.mark.parametrize("name", BROKEN)
-def test_it_is_told(name: str) -> None:
-    found, said = BROKEN[name]
-    assert said in next(found())
+@pytest.mark.parametrize("name", CORRUPTED)
+def test_one_wrong_line_is_told(name: str) -> None:
+    kind, is_fit, corrupt = CORRUPTED[name]
+    lines = recorded("calm")
+    corrupt([said for _, said in told(lines, kind) if is_fit(said)][1])
+    assert name in broken(lines)
 
 
-def test_what_is_as_promised_is_not_told() -> None:
-    assert not [*answers(), *goes_back(), *agree(*TOLD)]
-    # After a restart a member may begin where its disk was.
-    assert not list(goes_back(Seen("serializable", "m3", "r1", "a", 2, since=2)))
+def test_another_kind_of_history_is_bad_input(tmp_path: Path) -> None:
+    path = tmp_path / "other.jsonl"
+    path.write_text('{"process": 0, "type": "invoke", "f": "read"}')
+    assert main(["live", "--history", str(path)]) == 2
 
 
 def test_a_real_cluster_keeps_its_promises(wavetank: Callable[..., Any], tmp_path: Path) -> None:
-    done = wavetank("live", "--seconds", "2", "--faults", "kill", "--json", "--save", str(tmp_path))
+    pytest.importorskip("aetcd", reason="no client of etcd: pip install 'wavetank[etcd]'")
+    # No kill: now and then that does make a member of 3.5.1 lose a write.
+    done = wavetank(
+        "live", "--seconds", "2", "--faults", "isolate", "--json", "--save", str(tmp_path)
+    )
     if "no etcd" in done.stderr:
         pytest.skip(done.stderr)
     assert done.returncode == 0, done.stdout + done.stderr
-    told = json.loads(done.stdout)
-    assert told["requests"]["ok"] > 10
-    again = wavetank("linearizable", told["saved"])
+    said = json.loads(done.stdout)
+    assert said["requests"]["ok"] > 10
+    again = wavetank("linearizable", said["saved"])
     assert again.returncode == 0, again.stdout

@@ -1,0 +1,196 @@
+"""Stories of leases in time and of operators, with every invariant asked on the way."""
+
+from typing import Any
+
+import pytest
+
+from wavetank.defects.bank import defect_named, put_back
+from wavetank.defects.defect import Replacement
+from wavetank.extensions import invariants_for
+from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.etcd.leases import leases_expire
+from wavetank.model.etcd import client_actions as client
+from wavetank.model.etcd.actions import RunCompaction
+from wavetank.model.etcd.cluster import CHOSEN_LEASES, EtcdWorld
+from wavetank.model.etcd.errors import NO_SPACE, NOT_FOR_LEARNERS, UNHEALTHY
+from wavetank.model.etcd.lease_actions import LOCK, PassSecond, RunLessor, UseLease
+from wavetank.model.etcd.lease_requests import LeaseTimeToLive
+from wavetank.model.etcd.lessor import FAILOVER_EXTENSION, Countdown
+from wavetank.model.etcd.maintenance_requests import NOSPACE, Alarm, HashKV, Status
+from wavetank.model.etcd.member_requests import MemberList, MemberRemove
+from wavetank.model.etcd.operator_actions import Operate
+from wavetank.model.etcd.quiet import Replicate, is_quiet
+from wavetank.model.etcd.requests import Put, PutReply, Range, Refused, Request
+from wavetank.model.etcd.snapshot_actions import HealLate, OpenSnapshot
+from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
+from wavetank.model.evolve import evolve
+from wavetank.model.raft.conf_change import ChangeType, ConfChangeSingle
+from wavetank.model.raft.group.rules import Crash, Isolate, Restart, Tick, TimeOut
+from wavetank.model.world import Action
+from wavetank.model.worlds.etcd import ETCD
+from wavetank.runs.run import Run
+
+CHECKER = Checker.of(ETCD, invariants_for(ETCD))
+ONE, TWO = "client 1", "client 2"
+
+
+def story(variant: str, *actions: Action, broken: str = "") -> EtcdWorld:
+    """Member 1 leads; after each action lessors do what is due, and all is replicated."""
+    run = Run(ETCD, VARIANTS[variant], CHECKER)
+    for action in (TimeOut(1), *actions):
+        assert run.findings or run.try_step(action), ETCD.why_not(run.world, action)
+        for then in (*map(RunLessor, (1, 2, 3)), Replicate()):
+            _ = run.findings or run.try_step(then)
+    found = [each.invariant.name for each in run.findings]
+    assert broken in found if broken else not found
+    return run.world
+
+
+def answer(world: EtcdWorld, request: Request, server: int = 1) -> Any:
+    world = world.call("asker", "q99", request, server).world
+    world = world if is_quiet(world) else ETCD.step(world, Replicate()).world
+    return world.client("asker").answers["q99"]
+
+
+LOCKED = (UseLease(ONE, 2, "a lease"), UseLease(ONE, 2, "the lock"))
+SECOND = PassSecond()
+
+
+def test_a_lease_takes_its_key_with_it_unless_it_is_kept_alive() -> None:
+    assert not answer(story("leases", *LOCKED, SECOND, SECOND), Range(LOCK)).kvs
+    kept = story("leases", *LOCKED, SECOND, UseLease(ONE, 3, "a keepalive"), SECOND)
+    assert answer(kept, Range(LOCK)).kvs
+
+
+def test_a_new_leader_counts_from_the_last_checkpoint() -> None:
+    world = story("checkpoints", *LOCKED, SECOND, SECOND, Operate(1, "let {} lead", 2))
+    assert answer(world, Status()).leader == 2
+    assert answer(world, LeaseTimeToLive(CHOSEN_LEASES)).ttl == 4 - 2 + FAILOVER_EXTENSION
+
+
+LOCK_PASSES_ON = (
+    *LOCKED,
+    SECOND,
+    SECOND,
+    UseLease(TWO, 1, "a lease"),
+    UseLease(TWO, 1, "the lock"),
+    UseLease(ONE, 1, "a fenced write"),
+)
+
+
+def test_who_has_lost_the_lock_is_fenced_off() -> None:
+    assert not answer(story("leases", *LOCK_PASSES_ON), Range("a")).kvs
+
+
+def test_a_full_database_is_compacted_defragmented_and_disarmed() -> None:
+    put = client.Put(ONE, 1, "a")
+    compacted = (*[put] * 4, Operate(1, "compact the history", 1), RunCompaction(1))
+    disarm = Operate(1, "end NOSPACE for {}", 1)
+    assert answer(story("quota", *compacted), Alarm(), 2).alarms == ((1, NOSPACE),)
+    assert answer(story("quota", *compacted, disarm), Put("a", "1")) == Refused(0, NO_SPACE)
+    mended = story("quota", *compacted, Operate(1, "defragment", 1), disarm)
+    assert answer(mended, Put("a", "1")) == PutReply(5)
+
+
+LEARNS = (Operate(2, "add {} as a learner", 4), Tick(1))
+REJOINS = (Operate(1, "remove {}", 3), Operate(1, "add {}", 3))
+
+
+def test_a_learner_is_promoted_and_who_was_removed_stays_out() -> None:
+    assert answer(story("members", *LEARNS), Range("a"), 4) == Refused(0, NOT_FOR_LEARNERS)
+    world = story("members", *LEARNS, Operate(1, "promote {}", 4), *REJOINS)
+    assert [peer.id for peer in answer(world, MemberList(), 4).members] == [1, 2, 4]
+    assert world.group.running(4).configuration.voters == (1, 2, 4)
+
+
+def test_no_member_is_removed_that_the_quorum_needs() -> None:
+    assert answer(story("members", Crash(3)), MemberRemove(2)) == Refused(0, UNHEALTHY)
+
+
+def test_a_member_that_was_sent_a_snapshot_has_the_same_hash_after_a_crash() -> None:
+    behind = (Isolate(3), client.PutAll(ONE, 1), HealLate(1), Crash(3), Restart(3))
+    assert answer(story("snapshots", *behind), HashKV(), 3).revision == 1
+    world = story("snapshots", *behind, OpenSnapshot(3))
+    assert answer(world, HashKV(), 3) == answer(world, HashKV(), 1)
+
+
+_HASHES = iter(range(99))
+MISTAKES: list[tuple[str, str, Any, str, tuple[Action, ...]]] = [
+    (
+        "a_lease_does_not_end_late",
+        "lessor.due",
+        lambda *_: None,
+        "leases",
+        (*LOCKED, *[SECOND] * 4),
+    ),
+    (
+        "a_lease_does_not_end_late",
+        "lessor._begun",
+        lambda lease, more: Countdown(lease.ttl + more, 1 if more else lease.ttl),
+        "checkpoints",
+        (*LOCKED, SECOND, SECOND, TimeOut(2), *[SECOND] * 4),
+    ),
+    ("a_fenced_write_is_by_the_holder", "mvcc._stands", lambda *_: True, "leases", LOCK_PASSES_ON),
+    (
+        "a_removed_member_never_rejoins",
+        "maintenance._single",
+        lambda change: ConfChangeSingle(ChangeType.UPDATE_NODE, 3),
+        "members",
+        REJOINS,
+    ),
+    (
+        "a_learner_serves_only_local_reads",
+        "serving.is_for_learners",
+        lambda _: True,
+        "members",
+        (*LEARNS, client.Get(ONE, 4, "a")),
+    ),
+    (
+        "alarms_and_permissions_are_obeyed",
+        "alarms.why_alarmed",
+        lambda *_: "",
+        "quota",
+        (Operate(1, "raise NOSPACE for {}", 2), client.Put(ONE, 1, "a")),
+    ),
+    (
+        "alarms_and_permissions_are_obeyed",
+        "permissions._covers",
+        lambda *_: True,
+        "auth",
+        (Operate(1, "let clients only read", 1), client.Put(ONE, 1, "a")),
+    ),
+    (
+        "hashes_agree",
+        "records._crc32c",
+        lambda _: next(_HASHES),
+        "maintenance",
+        (Operate(1, "hash its keys", 1), Operate(2, "hash its keys", 2)),
+    ),
+    (
+        "watch_atomic",
+        "watch.concerns",
+        lambda *_: True,
+        "maintenance",
+        (
+            OpenWatch(ONE, 1, without="put"),
+            client.Put(ONE, 1, "a"),
+            FillStream(ONE),
+            ReceiveWatch(ONE),
+        ),
+    ),
+]
+
+
+@pytest.mark.parametrize("mistake", MISTAKES, ids=lambda each: each[1])
+def test_a_mistake_is_noticed(mistake: Any) -> None:
+    name, where, wrong, variant, actions = mistake
+    module, function = where.split(".")
+    replaced = Replacement(f"wavetank.model.etcd.{module}", function, wrong)
+    with put_back(evolve(defect_named("E1"), replaces=(replaced,))):
+        story(variant, *actions, broken=name)
+
+
+def test_a_lease_that_is_left_is_missed_in_the_calm() -> None:
+    assert list(leases_expire(story("leases", *LOCKED)))
+    assert not list(leases_expire(story("leases", *LOCKED, SECOND, SECOND)))
