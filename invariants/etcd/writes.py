@@ -94,7 +94,7 @@ def applied_at(
     return indexes if seen.request.id in indexes else indexes.set(seen.request.id, seen.index)
 
 
-@ghost("etcd", start=lambda world: (), sees=(Committed,))
+@ghost("etcd", start=lambda world: tuple[Configuration, ...](), sees=(Committed,))
 def configurations(
     known: tuple[Configuration, ...], before: EtcdWorld, seen: Committed, after: EtcdWorld
 ) -> tuple[Configuration, ...]:

@@ -133,7 +133,9 @@ def with_snapshots_opened(server: Server) -> Server:
             server = evolve(server, panic=f"the file of snapshot {snapshot.index} is not there")
             continue
         store = recovered_store(server.store, snapshot.data)
-        watches = FrozenMap({n: recovered_watch(w, store) for n, w in server.watches.items()})
+        watches = server.watches.update(
+            {n: recovered_watch(w, store) for n, w in server.watches.items()}
+        )
         server = evolve(server, store=store, applied=snapshot.index, watches=watches, file=DbFile())
     return with_reads_served(evolve(server, received=()))
 

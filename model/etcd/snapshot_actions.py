@@ -11,7 +11,7 @@ from wavetank.model.etcd.server import with_snapshots_opened
 from wavetank.model.raft.group import rules as raft
 from wavetank.model.raft.group.chores import COMPACT
 from wavetank.model.raft.group.clocks import TICK
-from wavetank.model.raft.group.links import HEAL
+from wavetank.model.raft.group.links import DROP, HEAL
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action, Rule, Schedule, Steps, Transition
 
@@ -30,7 +30,8 @@ class OpenSnapshot(Action):
 class HealLate(Action):
     """Links are healed only after the leader, ``server``, has dropped the log that others lack.
 
-    A sequence of smaller steps that ends with a snapshot for whoever was cut off.
+    A sequence of smaller steps that ends with a snapshot for whoever was cut off. What has waited
+    on those links is lost, as far as the budget of ``drop`` goes.
     """
 
     server: MemberId
@@ -66,7 +67,10 @@ def _cannot_heal_late(world: EtcdWorld, action: HealLate) -> str | None:
 
 
 def _heal_late(world: EtcdWorld, action: HealLate) -> Steps[EtcdWorld]:
-    yield raft.Compact(action.server)
+    world = yield raft.Compact(action.server)
+    for link in world.group.network.cut:
+        while DROP.why_not(world.group, raft.Drop(*link)) is None:
+            world = yield raft.Drop(*link)
     world = yield raft.Heal()
     if TICK.why_not(world.group, raft.Tick(action.server)) is None:
         world = yield raft.Tick(action.server)

@@ -29,7 +29,8 @@ def small_steps(
             )
             if picked is not None and layer.why_not(world, picked[1]) is None:
                 yield picked[1]
-        yield from (action for action in layer.calm(world))
+        for _ in range(3):
+            yield from layer.calm(world)
 
     for action in chosen():
         if layer.why_not(world, action) is None:

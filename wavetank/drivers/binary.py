@@ -49,7 +49,8 @@ def binary_test(
     one-minimal.
     """
     checker = Checker.of(layer, invariants)
-    menu = Menu.of(layer)
+    start = layer.start(config)
+    menu = Menu.of(layer, {rule.name: rule.weight for rule in layer.rules if rule.allowed(start)})
 
     size = steps * STEP_BYTES
 

@@ -13,7 +13,7 @@ _RAFT = EtcdConfig().raft
 _BEHIND = ServerConfig(works_behind=True)
 
 CUT_OFF = evolve(
-    _RAFT, terms=2, snapshots=4, entries_max=8, faults=FrozenMap({"cut": 4, "crash": 1})
+    _RAFT, terms=2, snapshots=4, entries_max=8, faults=FrozenMap({"cut": 4, "crash": 1, "drop": 32})
 )
 """A group whose members fall behind, and are sent snapshots."""
 

@@ -8,9 +8,9 @@ from threading import Event as Flag
 
 from attrs import frozen
 
-from wavetank.live.clients import Notes
 from wavetank.live.links import CLIENTS, Links
 from wavetank.live.members import Member
+from wavetank.live.notes import Notes
 
 Undo = Callable[[], None]
 

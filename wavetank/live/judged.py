@@ -36,6 +36,7 @@ from wavetank.model.etcd.observed import (
 from wavetank.model.etcd.requests import Compact, KeyValue, Range, RangeReply
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.node import NONE
+from wavetank.model.sorts import MemberId
 from wavetank.model.world import Observation
 
 SHOWN = 3
@@ -178,7 +179,7 @@ def _never_so(lines: Sequence[Line], record: watches.Watches) -> Iterator[str]:
 
 def _going_back(lines: Sequence[Line]) -> Iterator[str]:
     """For each client by itself, since those of two may be written down in another order."""
-    shown: dict[tuple[str, int], FrozenMap[int, int]] = defaultdict(FrozenMap)
+    shown: dict[tuple[str, int], FrozenMap[MemberId, int]] = defaultdict(FrozenMap)
     for client, said in told(lines, "found"):
         if said["start"]:
             whose, read = (client, said["start"]), _read(client, said)
