@@ -9,13 +9,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Generator, Iterator
+from operator import attrgetter
 
-from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.invariant import always, eventually, history, transition
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import NO_ROOM, TOO_MANY, TOO_NEAR, counts, has_ended, why_not_on
 from wavetank.invariants.kube.scheduling import wants_a_node
 from wavetank.invariants.selection import selects
-from wavetank.model.api.meta import key_of
+from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node, NodeSpec
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Asked, MakesRoom
@@ -83,12 +84,15 @@ def schedulers_do_not_give_room_twice(
 
 
 def _skewed(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[str]:
-    """Over the domains that take pods, of a Deployment that has had several templates, or one."""
+    """Once a Deployment has just its pods, and no node is cordoned: nothing will move them."""
     if (len(plane.objects("ReplicaSet")) > 1) != is_rolled_out:
         return
     pods = [pod for pod in plane.objects(Pod.kind) if counts(pod)]
     nodes = plane.objects(Node.kind)
     if any(node.spec.unschedulable for node in nodes) or not all(p.spec.node_name for p in pods):
+        return
+    wanted = sum(each.spec.replicas for each in plane.objects("Deployment"))
+    if len(pods) != wanted or len(set(map(controller_of, pods))) > 1:
         return
     for spread in dict.fromkeys(c for pod in pods for c in pod.spec.topology_spread_constraints):
         domain = {n.metadata.name: n.metadata.labels.get(spread.topology_key) for n in nodes}
@@ -100,10 +104,10 @@ def _skewed(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[str]:
             yield f"maxSkew is {spread.max_skew}, and the pods stay {words}"
 
 
-@eventually(
+@always(
     "kube",
     source="kubernetes/kubernetes issue 98215 [SPREAD-2]",
-    within=rounds_to_rest,
+    when=attrgetter("store"),
     anomaly="G6",
 )
 def pods_are_spread_after_a_rollout(plane: ControlPlane) -> Iterator[str]:
@@ -111,10 +115,10 @@ def pods_are_spread_after_a_rollout(plane: ControlPlane) -> Iterator[str]:
     yield from _skewed(plane, is_rolled_out=True)
 
 
-@eventually(
+@always(
     "kube",
     source="kubernetes/kubernetes issue 122909 [SPREAD-2]",
-    within=rounds_to_rest,
+    when=attrgetter("store"),
     anomaly="G10",
 )
 def pods_are_spread_after_evictions(plane: ControlPlane) -> Iterator[str]:

@@ -28,7 +28,7 @@ def tally(
     before, sums = last[0]
     if before is nodes:
         return sums
-    gone, new = _changed(before, nodes)
+    gone, new = changed(before, nodes)
     if len(gone) + len(new) >= len(nodes):
         gone, new, sums = (), nodes, {}
     changes = [(key, -number) for info in gone for key, number in of_node(question, info)]
@@ -49,7 +49,7 @@ def _last(of_node: Hashable, question: Hashable) -> list[tuple[Nodes, dict[Any, 
     return [((), {})]
 
 
-def _changed(before: Nodes, now: Nodes) -> tuple[Nodes, Nodes]:
+def changed(before: Nodes, now: Nodes) -> tuple[Nodes, Nodes]:
     """What to take from the one and to add to it, so that it is the other."""
     if not before:
         return (), now

@@ -34,6 +34,7 @@ examples:
   wavetank show traces/FILE.json               one HTML page of it
   wavetank check examples/port                 your own manifests in the tank
   wavetank feasible cluster.yaml               can all of it be scheduled, and if not, why not
+  wavetank whatif upgrade cluster.yaml         does it end, and in which order
   wavetank conform raft ~/src/raft             the model against etcd's own scripts, line for line
   wavetank serve -- kubectl get nodes          the modelled cluster over HTTP, for real clients
 
@@ -60,6 +61,7 @@ COMMANDS = {
     "check": Command("check", "your own manifests in the tank"),
     "explore": Command("explore", "every world that a small configuration can come to"),
     "feasible": Command("feasible", "can everything be scheduled, and if not, why not"),
+    "whatif": Command("whatif", "a drain, an upgrade, a lost zone: what comes of it"),
     "linearizable": Command("linearizable", "a recorded history of clients: can it be explained"),
     "live": Command("live", "a real etcd under faults: does it keep what it promises"),
     "conform": Command("conform", "hold the model against recordings of the real thing"),

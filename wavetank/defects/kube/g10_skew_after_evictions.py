@@ -26,7 +26,7 @@ DEFECT = Anomaly(
     config=in_zones(
         "abc",
         web_with(3, topology_spread_constraints=(evolve(OVER_ZONES, when_unsatisfiable=SOFT),)),
-        wishes=3,
+        wishes=6,
         warm_up=3,
     ),
 )

@@ -20,10 +20,9 @@ DEFECT = Anomaly(
     config=in_zones(
         "a",
         web_pod("web-b", affinity=APART),
-        edits=(web_pod("web-a", affinity=APART),),
-        wishes=2,
+        web_pod("web-a", affinity=APART),
         controllers=("scheduler",),
         controller_replicas=2,
-        faults=FrozenMap({"slow answer": 4, "break watch": 2}),
+        faults=FrozenMap({"slow answer": 4, "break watch": 4, "crash process": 2}),
     ),
 )

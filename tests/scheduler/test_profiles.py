@@ -1,0 +1,150 @@
+"""Arguments of plugins, the filters that no recording has, and the snapshot that is kept."""
+
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import pytest
+
+from tests.whatif.dumps import (
+    HOST,
+    ZONE,
+    apart,
+    attaches,
+    decoded,
+    node,
+    of,
+    pods,
+    spread,
+    thing,
+    with_disk,
+)
+from wavetank.bad_input import BadInput
+from wavetank.invariants.kube.pods import why_not_on
+from wavetank.manifests.scheduler_config import read_scheduler_config
+from wavetank.model.api.meta import key_of
+from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.client.index import Cache
+from wavetank.model.client.view import View
+from wavetank.model.scheduler.cache import snapshot_of
+from wavetank.model.scheduler.decision import decide, nodes_to_find
+from wavetank.model.scheduler.memory import Memory
+from wavetank.model.scheduler.profile import CURRENT, Profile, profile_of
+from wavetank.model.scheduler.snapshot import snapshot_of_objects
+
+TWO = node("n1"), node("n2", zone="b")
+
+
+def chosen(*items: Any, profile: Profile = CURRENT) -> str:
+    """Where the one pod without a node goes."""
+    objects = decoded(*items)
+    (pod,) = (each for each in objects if each.kind == "Pod" and not each.spec.node_name)
+    return decide(pod, snapshot_of_objects(objects), (), profile).node
+
+
+def written(folder: Path, profile: str) -> Profile:
+    path = folder / "config.yaml"
+    path.write_text(f"kind: KubeSchedulerConfiguration\nprofiles:\n- {profile}\n")
+    return profile_of(read_scheduler_config(path).profiles[0])
+
+
+FIT = "pluginConfig: [{name: NodeResourcesFit, args: {scoringStrategy: {type: %s}}}]"
+SHAPE = "shape: [{utilization: 25, score: 1}, {utilization: 75, score: 9}]"
+TERM = f"{{matchExpressions: [{{key: {ZONE}, operator: In, values: [a]}}]}}"
+ADDED = f"requiredDuringSchedulingIgnoredDuringExecution: {{nodeSelectorTerms: [{TERM}]}}"
+
+
+@pytest.mark.parametrize(
+    ("profile", "where"),
+    [
+        ("{}", "n2"),
+        (FIT % "MostAllocated, resources: [{name: cpu}]", "n1"),
+        (FIT % f"RequestedToCapacityRatio, requestedToCapacityRatio: {{{SHAPE}}}", "n1"),
+        ("plugins: {score: {disabled: [{name: '*'}]}}", "n1"),
+        ("plugins: {score: {disabled: [{name: '*'}], enabled: [{name: NodeResourcesFit}]}}", "n2"),
+        (f"pluginConfig: [{{name: NodeAffinity, args: {{addedAffinity: {{{ADDED}}}}}}}]", "n1"),
+    ],
+)
+def test_a_profile_decides(profile: str, where: str, tmp_path: Path) -> None:
+    assert chosen(*TWO, *pods("web", "n1 -"), profile=written(tmp_path, profile)) == where
+
+
+@pytest.mark.parametrize(
+    ("profile", "said"),
+    [
+        (FIT % "Fullest", "MostAllocated"),
+        ("plugins: {score: {disabled: [{name: ImageLocalty}]}}", "did you mean"),
+        ("plugins: {multiPoint: {disabled: [{name: '*'}]}}", "has to bind"),
+        ("plugins: 3", "not of the form"),
+    ],
+)
+def test_a_wrong_profile_is_refused(profile: str, said: str, tmp_path: Path) -> None:
+    with pytest.raises(BadInput, match=rf"config.yaml: profiles\[0\]: .*{said}"):
+        written(tmp_path, profile)
+
+
+def test_pods_of_one_controller_are_spread_by_default() -> None:
+    there = (*TWO, *pods("web", "n1 n1 -", cpu=0.1), *pods("log", "n2"))
+    assert chosen(*there) == "n1"
+    assert chosen(*there, thing("ReplicaSet", "web", "apps", spec={"selector": of("web")})) == "n2"
+
+
+def test_volumes_count_against_the_limit_once() -> None:
+    assert chosen(*TWO, attaches("n1", 1), *with_disk("db", "n1 -")) == "n1"
+    two = (*TWO, *with_disk("db", "n1"), *with_disk("log", "-"))
+    assert (chosen(*two, attaches("n1", 1)), chosen(*two, attaches("n1", 2))) == ("", "n1")
+    assert chosen(*TWO, *with_disk("db", "n1 -", mode="ReadWriteOncePod")) == ""
+
+
+@pytest.mark.parametrize(("only_reads", "where"), [(True, "n1"), (False, "")])
+def test_a_disk_is_shared_by_readers(only_reads: bool, where: str) -> None:
+    disk = {"name": "d", "gcePersistentDisk": {"pdName": "d", "readOnly": only_reads}}
+    assert chosen(node("n1"), *pods("web", "n1 -", volumes=[disk])) == where
+
+
+@pytest.mark.parametrize(
+    ("term", "where"),
+    [
+        ({}, "n1"),
+        ({"namespaceSelector": {}}, ""),
+        ({"namespaceSelector": of("shop")}, ""),
+        ({"namespaceSelector": of("bank")}, "n1"),
+        ({"namespaces": ["shop"], "matchLabelKeys": ["app"]}, "n1"),
+        ({"namespaces": ["shop"], "mismatchLabelKeys": ["app"]}, ""),
+    ],
+)
+def test_whom_a_term_is_about(term: Any, where: str) -> None:
+    (there,) = pods("db", "n1")
+    there["metadata"]["namespace"] = "shop"
+    shop = thing("Namespace", "shop", space="", metadata={"labels": {"app": "shop"}})
+    assert chosen(node("n1"), shop, there, *pods("web", "-", **apart("db", **term))) == where
+
+
+def test_of_many_nodes_a_share_is_looked_for() -> None:
+    assert [nodes_to_find(nodes, 0) for nodes in (150, 1000, 5000, 6000)] == [100, 420, 500, 300]
+
+
+def test_what_is_kept_is_what_counting_anew_gives() -> None:
+    """Nodes and pods come and go; the invariants' own filters count from nothing each time."""
+    draw, names = Random(0), [f"n{n}" for n in range(7)]
+    rules = {
+        "db": apart("db"),
+        "web": spread("web"),
+        "log": spread("log", topologyKey=HOST, minDomains=4),
+    }
+    asked = decoded(*(pods(app, "-", **rule)[0] for app, rule in rules.items()))
+    every = decoded(
+        *(node(name, zone=draw.choice("abc")) for name in names),
+        *(pod for app, rule in rules.items() for pod in pods(app, " ".join(names), **rule)),
+    )
+    caches = {"Pod": Cache(), "Node": Cache()}
+    for obj in draw.choices(every, k=150):
+        had, key = caches[obj.kind], key_of(obj)
+        caches[obj.kind] = had.discard(key) if key in had else had.set(key, Cached(obj, 1))
+        view, pod = View(tuple(caches), tuple(caches.values())), draw.choice(asked)
+        kept = snapshot_of(view, Memory())
+        assert kept == snapshot_of_objects((*view.list("Node"), *view.list("Pod")))
+        nodes = {info.name: info.node for info in kept.nodes}
+        placed = [(each, each.spec.node_name) for each in view.list("Pod")]
+        refused = {name for name in nodes if why_not_on(pod, nodes[name], nodes, placed)}
+        assert decide(pod, kept).refusals.keys() == refused

@@ -1,0 +1,123 @@
+"""Clusters as ``kubectl get -o json`` would print them, in a line or two each."""
+
+from __future__ import annotations
+
+from random import Random
+from typing import Any
+
+from wavetank.manifests import Manifests
+from wavetank.model.api.objects import as_stored, decode_object
+from wavetank.whatif.answer import Answer
+from wavetank.whatif.cluster import Cluster
+from wavetank.whatif.inquiry import Inquiry
+from wavetank.whatif.load import cluster_of
+from wavetank.whatif.questions import Question, work_of
+
+HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
+
+
+def thing(kind: str, name: str, group: str = "", *, space: str = "default", **fields: Any) -> Any:
+    metadata = {"name": name, "namespace": space, **fields.pop("metadata", {})}
+    return {"apiVersion": f"{group}/v1".lstrip("/"), "kind": kind, "metadata": metadata, **fields}
+
+
+def node(name: str, cpu: int = 4, zone: str = "a", ready: str = "True") -> Any:
+    room = {"cpu": str(cpu), "memory": "64Gi", "pods": "110"}
+    status = {"allocatable": room, "conditions": [{"type": "Ready", "status": ready}]}
+    return thing(
+        "Node", name, space="", metadata={"labels": {HOST: name, ZONE: zone}}, status=status
+    )
+
+
+def pods(
+    app: str, on: str, cpu: float = 1, owner: str = "ReplicaSet", ready: bool = True, **spec: Any
+) -> list[Any]:
+    """One on each node that ``on`` names; ``-`` for one that is pending."""
+    by = {"apiVersion": "apps/v1", "kind": owner, "name": app, "uid": app, "controller": True}
+    spec["containers"] = [{"name": "a", "image": app, "resources": {"requests": {"cpu": str(cpu)}}}]
+    runs = {"phase": "Running", "conditions": [{"type": "Ready", "status": str(ready)}]}
+    said = {"labels": {"app": app}, "ownerReferences": [by] if owner else []}
+    return [
+        thing(
+            "Pod",
+            f"{app}-{number}",
+            metadata={**said, "uid": f"{app}{number}"},
+            spec={**spec, "nodeName": name.strip("-")},
+            status={} if name == "-" else runs,
+        )
+        for number, name in enumerate(on.split())
+    ]
+
+
+def of(app: str) -> Any:
+    return {"matchLabels": {"app": app}}
+
+
+def budget(app: str, name: str = "", **spec: Any) -> Any:
+    return thing("PodDisruptionBudget", name or app, "policy", spec={"selector": of(app), **spec})
+
+
+def apart(app: str, **more: Any) -> Any:
+    terms = [{"labelSelector": of(app), "topologyKey": HOST, **more}]
+    return {
+        "affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
+    }
+
+
+def spread(app: str, **more: Any) -> Any:
+    rule = {"labelSelector": of(app), "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule"}
+    return {"topologySpreadConstraints": [{**rule, "maxSkew": 1, **more}]}
+
+
+def with_disk(app: str, on: str, zone: str = "a", mode: str = "ReadWriteOnce") -> list[Any]:
+    """Pods with one claim, and its volume in a zone."""
+    size, modes = {"storage": "1Gi"}, [mode]
+    term = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": [zone]}]}
+    volume = {
+        "capacity": size,
+        "accessModes": modes,
+        "csi": {"driver": "disks", "volumeHandle": app},
+        "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}},
+    }
+    claim = {"accessModes": modes, "resources": {"requests": size}, "volumeName": app}
+    return [
+        *pods(app, on, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": app}}]),
+        thing("PersistentVolumeClaim", app, spec=claim, status={"phase": "Bound"}),
+        thing("PersistentVolume", app, space="", spec=volume),
+    ]
+
+
+def attaches(name: str, count: int) -> Any:
+    driver = {"name": "disks", "nodeID": name, "allocatable": {"count": count}}
+    return thing("CSINode", name, "storage.k8s.io", space="", spec={"drivers": [driver]})
+
+
+def decoded(*items: Any) -> tuple[Any, ...]:
+    return tuple(as_stored(decode_object(each)) for each in items)
+
+
+def cluster(*items: Any) -> Cluster:
+    return cluster_of(Manifests(decoded(*items)))
+
+
+def ask(words: str, base: Cluster, force: bool = False, **options: str) -> Answer:
+    verb, *rest = words.split()
+    answer = Answer(words)
+    work_of(Question(verb, tuple(rest), **options), base)(Inquiry(base, answer, force))
+    return answer
+
+
+def drawn(seed: int) -> Cluster:
+    """A small cluster with budgets, anti-affinity and spreading, in which all pods run."""
+    draw = Random(seed)
+    while True:
+        items = [
+            node(f"n{n}", draw.randint(3, 6), draw.choice("ab")) for n in range(draw.randint(2, 4))
+        ]
+        for app in ("web", "db", "log")[: draw.randint(1, 3)]:
+            rule = draw.choice(({}, {}, apart(app), spread(app)))
+            items += pods(app, "- " * draw.randint(1, 4), draw.randint(1, 2), **rule)
+            limit = draw.choice(({}, {"maxUnavailable": 1}, {"minAvailable": "50%"}))
+            items += [budget(app, **limit)] if limit else []
+        if not (found := cluster(*items)).pending:
+            return found

@@ -1,0 +1,216 @@
+"""``wavetank whatif``: what comes of a drain, an upgrade, a loss of nodes, or scaling?"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import time
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from pathlib import Path
+from typing import Any
+
+import attrs
+
+from wavetank.bad_input import BadInput
+from wavetank.checks.deadline import deadline
+from wavetank.cli.shared import add_extensions, add_saving, complain, folder_of
+from wavetank.cli.terminal import say, status
+from wavetank.counted import counted
+from wavetank.extensions import load_extensions
+from wavetank.manifests.dump import read_dump
+from wavetank.manifests.read import SUFFIXES
+from wavetank.manifests.scheduler_config import read_scheduler_config
+from wavetank.model.scheduler.queue import DEFAULT
+from wavetank.shipped import shipped
+from wavetank.traces.keep import keep
+from wavetank.whatif.answer import Answer, Step, some
+from wavetank.whatif.confirm import confirm
+from wavetank.whatif.inquiry import Inquiry
+from wavetank.whatif.load import cluster_of
+from wavetank.whatif.questions import GOES_WITH, VERBS, Question, check, work_of
+
+EPILOG = """\
+questions:
+  drain NODE...        does kubectl drain end, and does every pod find a node?
+  upgrade [NODE...]    drain all nodes in waves (--wave, --surge): in which order does it work?
+  lose 1|K|zone|NODE...  any so many nodes, any zone (or value of another label), or these
+  scale WORKLOAD=N...  do so many replicas fit, and does the quota let them?
+  add [N]              do N more nodes (--like) help the pending pods; without N: how many do?
+  remove NODE...       drain and delete them
+
+examples:
+  wavetank whatif drain aurora examples/port
+  kubectl get nodes,pods,deploy,rs,sts,ds,pdb,pvc,pv,sc,csinodes,ns -A -o json > cluster.json
+  wavetank whatif upgrade --surge 1 -l pool=general cluster.json
+  wavetank whatif lose zone cluster.json
+
+exit codes: 0 it works, 1 it fails, 2 bad input, 3 undecided
+"""
+
+SHOWN = 10
+"""Problems, steps and waves that are printed without ``--steps``."""
+
+
+def add_to(commands: Any) -> None:
+    """Add the command to the command line."""
+    parser = commands.add_parser(
+        "whatif",
+        usage="%(prog)s QUESTION... PATH... [options]",
+        epilog=EPILOG,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    add = parser.add_argument
+    add("words", nargs="+", metavar="QUESTION PATH", help="see below; files, directories, or -")
+    add("-f", "--filename", action="append", metavar="PATH", help="then no other word is a path")
+    add("-l", "--selector", default="", metavar="LABELS", help="the nodes with these labels")
+    add(
+        "--wave", default="", metavar="N|P%", help="nodes drained at once (default 1, or the surge)"
+    )
+    add("--surge", default="", metavar="N|P%", help="of a wave, those that get a new node first")
+    add("--like", default="", metavar="NODE", help="which node those that are added are like")
+    add("-n", "--namespace", default="", help="of the workloads that are scaled")
+    add("--replicas", default="", metavar="N", help="to how many they are scaled")
+    add("--force", action="store_true", help="a drain deletes pods that have no controller")
+    add("--scheduler-config", metavar="FILE", type=Path, help="a KubeSchedulerConfiguration")
+    add(
+        "--timeout",
+        type=float,
+        default=300.0,
+        metavar="SECONDS",
+        help="give up after (default 300)",
+    )
+    add("--no-confirm", action="store_true", help="do not run a small cluster with all controllers")
+    add("--steps", action="store_true", help="print every step and every problem")
+    add("--json", action="store_true", help="print the answer as JSON")
+    add_extensions(parser)
+    add_saving(parser)
+    parser.set_defaults(run=run)
+    parse = parser.parse_known_args
+
+    def intermixed(*given: Any) -> tuple[argparse.Namespace, list[str]]:
+        """Words may follow options; argparse's own way to that does not work below a command."""
+        options, rest = parse(*given)
+        options.words += [each for each in rest if each == "-" or not each.startswith("-")]
+        return options, [each for each in rest if each not in options.words]
+
+    parser.parse_known_args = intermixed
+
+
+def _is_path(word: str) -> bool:
+    if word in VERBS or word.isdecimal() or max(map(len, word.split("/"))) > 200:
+        return False
+    return word == "-" or word.endswith(SUFFIXES) or shipped(Path(word)).exists()
+
+
+def run(options: argparse.Namespace) -> int:
+    """Answer and print."""
+    if not 0 < options.timeout <= 86_400:
+        raise BadInput(f"--timeout {options.timeout:g}: expected seconds above 0, at most 86400")
+    paths = options.filename or list(filter(_is_path, options.words))
+    verb, *words = [each for each in options.words if options.filename or each not in paths] or [""]
+    question = Question(verb, tuple(words), **{name: getattr(options, name) for name in GOES_WITH})
+    check(question)
+    if not paths:
+        raise BadInput(f"{question}: no file or directory among these; expected a dump, or -")
+    load_extensions(options.extensions)
+    folder, began = folder_of(options), time.monotonic()
+    answer, assumed, size = _answered(question, paths, options)
+    kept = keep([answer.trace] if answer.trace else [], folder)
+    complain(kept)
+    if options.json:
+        print(json.dumps(_as_data(answer, assumed, kept.saved), indent=2))
+    else:
+        say("\n".join(_lines(answer, assumed, kept.saved, None if options.steps else SHOWN)))
+        figures = "; ".join(
+            filter(None, (answer.figures, size, f"{time.monotonic() - began:.1f} s"))
+        )
+        say(f"{answer.verdict}: {question}: {figures}")
+    return {"works": 0, "fails": 1, "undecided": 3}[answer.verdict]
+
+
+def _answered(
+    question: Question, paths: Sequence[str], options: argparse.Namespace
+) -> tuple[Answer, list[str], str]:
+    """The answer as far as the time has let it come, what it assumes, and the cluster's size."""
+    config = (
+        read_scheduler_config(options.scheduler_config) if options.scheduler_config else DEFAULT
+    )
+    answer, end, size = Answer(str(question)), time.monotonic() + options.timeout, ""
+    assumed: dict[str, list[str]] = {}
+    with deadline(options.timeout) as limit, status("reading the cluster") as tell:
+        try:
+            base = cluster_of(read_dump(paths), config)
+            assumed, nodes = base.facts.assumptions, len(base.snapshot.nodes)
+            size = f"{counted(nodes, 'node')}, {counted(len(base.facts.pods), 'pod')}"
+            tell(str(question))
+            work = work_of(question, base)
+            work(Inquiry(base, answer, options.force, lambda: end - time.monotonic(), tell))
+            if not options.no_confirm:
+                tell("running it with all controllers")
+                confirm(base, answer)
+        except KeyboardInterrupt:
+            if not limit.passed and answer.verdict == "undecided":
+                raise
+    return answer, [f"{s}: {some(about)}" if about else s for s, about in assumed.items()], size
+
+
+def _lines(
+    answer: Answer, assumed: Sequence[str], saved: Sequence[Path], most: int | None
+) -> Iterator[str]:
+    yield from (f"assumed: {each}" for each in assumed)
+    if answer.waves and most and not answer.problems:
+        yield "\nin this order:"
+        yield from _numbered([some(each, most) for each in answer.waves], most)
+    elif answer.schedule and not (most and answer.problems):
+        yield "\nwhat happens:"
+        yield from _numbered(_sentences(answer.schedule), most and 2 * most)
+    for problem in answer.problems[:most]:
+        yield f"\n{problem.title}\n  {problem.why}"
+        yield from _numbered(_sentences(problem.schedule), most)
+        yield f"  try: {problem.advice}"
+    if most and len(answer.problems) > most:
+        yield f"\nand {counted(len(answer.problems) - most, 'more problem')} (--steps, --json)"
+    yield ""
+    yield from answer.remarks
+    yield from (f"replay it: wavetank replay {path}" for path in saved)
+    yield from (f"works with: {each}" for each in answer.remedies)
+    yield from (f"warning: {each}" for each in answer.warnings)
+    if answer.verdict == "undecided":
+        yield answer.undecided
+
+
+def _sentences(steps: Sequence[Step]) -> list[str]:
+    """Nodes that are cordoned or lost at once are one sentence."""
+    found: list[str] = []
+    for verb, alike in groupby(steps, lambda step: step.verb):
+        row, done = list(alike), {"cordon": "cordoned", "lose": "lost"}.get(verb)
+        if done and len(row) > 1:
+            found.append(f"{some(each.node for each in row)} are {done}")
+        elif verb != "drain":
+            found += map(str, row)
+    return found
+
+
+def _numbered(sentences: Sequence[str], most: int | None) -> list[str]:
+    lines = [f"  {number}. {each}" for number, each in enumerate(sentences, 1)]
+    if most and len(lines) > most + 1:
+        lines[most // 2 : -most // 2] = [f"  ... {len(lines) - most:,} more (--steps)"]
+    return lines
+
+
+def _as_data(answer: Answer, assumed: Sequence[str], saved: Sequence[Path]) -> dict[str, Any]:
+    def steps(schedule: Sequence[Step]) -> list[dict[str, str]]:
+        return [{**each._asdict(), "text": str(each)} for each in schedule]
+
+    problems = [
+        attrs.asdict(p, recurse=False) | {"schedule": steps(p.schedule)} for p in answer.problems
+    ]
+    return {
+        "verdict": answer.verdict,
+        **attrs.asdict(answer, recurse=False),
+        "problems": problems,
+        "schedule": steps(answer.schedule),
+        "trace": str(saved[0]) if saved else None,
+        "assumptions": list(assumed),
+    }

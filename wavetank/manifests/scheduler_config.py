@@ -1,0 +1,121 @@
+"""A KubeSchedulerConfiguration, from its file.
+
+Rules of this file: what changes a decision is read or refused; how the process connects, elects
+its leader and how many threads it has is passed over.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+from wavetank.bad_input import BadInput
+from wavetank.manifests.source import documents, read_text
+from wavetank.model.api.affinity import NodeAffinity
+from wavetank.model.api.codec import Undecodable, decode
+from wavetank.model.api.pod import TopologySpreadConstraint
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
+from wavetank.model.scheduler.plugin import POINTS
+from wavetank.model.scheduler.profile import CURRENT, profile_of
+from wavetank.worlds import own_plugins
+
+KIND = "KubeSchedulerConfiguration"
+
+ARGUMENTS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
+    "scoringStrategy.type": ("scoring_strategy", str),
+    "scoringStrategy.resources": (
+        "resources",
+        lambda said: FrozenMap({each["name"]: int(each.get("weight") or 1) for each in said}),
+    ),
+    "scoringStrategy.requestedToCapacityRatio": (
+        "shape",
+        lambda said: tuple(sorted((int(e["utilization"]), int(e["score"])) for e in said["shape"])),
+    ),
+    "resources": ("balanced_resources", lambda said: tuple(each["name"] for each in said)),
+    "addedAffinity": ("added_affinity", lambda said: decode(NodeAffinity, said)),
+    "hardPodAffinityWeight": ("hard_pod_affinity_weight", int),
+    "defaultConstraints": (
+        "default_constraints",
+        lambda said: tuple(decode(TopologySpreadConstraint, each) for each in said),
+    ),
+    "bindTimeoutSeconds": ("bind_timeout_seconds", int),
+    "minCandidateNodesPercentage": ("min_candidate_nodes_percentage", int),
+    "minCandidateNodesAbsolute": ("min_candidate_nodes_absolute", int),
+}
+"""An argument of a plugin: its field of the profile, and how it is read."""
+
+NOT_ROWS = ("PrioritySort", "DynamicResources")
+
+
+def read_scheduler_config(path: Path) -> SchedulerConfig:
+    """The configuration in the file. Raises ``BadInput`` with the profile that is wrong."""
+    said = [document.plain() for _, document in documents(read_text(path), str(path))]
+    if len(said) != 1 or not isinstance(said[0], dict) or said[0].get("kind") != KIND:
+        raise BadInput(f"{path}: expected one object of the kind {KIND}")
+    whole, at = said[0], "profiles"
+    if whole.get("extenders"):
+        raise BadInput(f"{path}: extenders cannot be asked; write a plugin instead (--with)")
+    try:
+        profiles = []
+        for number, each in enumerate(whole.get("profiles") or [{}]):
+            at = f"profiles[{number}]"
+            profiles.append(_profile(each, whole.get("percentageOfNodesToScore", 0)))
+            profile_of(profiles[-1], own_plugins())
+        at = "podInitialBackoffSeconds, podMaxBackoffSeconds"
+        backoff = whole.get("podInitialBackoffSeconds", 1), whole.get("podMaxBackoffSeconds", 10)
+        return SchedulerConfig(tuple(profiles), *backoff)
+    except KeyError as error:
+        raise BadInput(f"{path}: {at}: the field {error} is missing") from None
+    except (ValueError, Undecodable) as error:
+        raise BadInput(f"{path}: {at}: {error.args[0]}") from None
+    except (TypeError, AttributeError):
+        raise BadInput(f"{path}: {at}: not of the form that a {KIND} has") from None
+
+
+def _profile(said: Mapping[str, Any], percentage: int) -> ProfileConfig:
+    fields: dict[str, Any] = {}
+    for each in said.get("pluginConfig") or ():
+        args = {
+            k: v for k, v in (each.get("args") or {}).items() if k not in ("apiVersion", "kind")
+        }
+        args |= {f"scoringStrategy.{k}": v for k, v in args.pop("scoringStrategy", {}).items()}
+        if ignored := (*args.pop("ignoredResources", ()), *args.pop("ignoredResourceGroups", ())):
+            fields["ignored_resources"] = ignored
+        if args.pop("defaultingType", "") == "List":
+            args.setdefault("defaultConstraints", ())
+        for name, value in args.items() if each["name"] not in NOT_ROWS else ():
+            if name in ARGUMENTS:
+                fields[ARGUMENTS[name][0]] = ARGUMENTS[name][1](value)
+            elif value:
+                raise ValueError(
+                    f"{each['name']}: no argument {name!r}; known: {', '.join(ARGUMENTS)}"
+                )
+    disabled, weights = _plugins(said.get("plugins") or {})
+    return ProfileConfig(
+        said.get("schedulerName", DEFAULT_SCHEDULER),
+        disabled=disabled,
+        weights=FrozenMap(weights),
+        percentage_of_nodes_to_score=said.get("percentageOfNodesToScore", percentage),
+        **fields,
+    )
+
+
+def _plugins(said: Mapping[str, Any]) -> tuple[tuple[str, ...], dict[str, int]]:
+    """What is disabled, and the weights; what is said of one point goes before ``multiPoint``."""
+    known = [*CURRENT.plugins, *(each.name for each in own_plugins())]
+    off: set[str] = set()
+    weights = {}
+    for key in sorted(said.keys() - {"queueSort", "preScore"}, key=lambda key: key != "multiPoint"):
+        points = POINTS if key == "multiPoint" else (re.sub("(?=[A-Z])", "_", key).lower(),)
+        for name in (each["name"] for each in said[key].get("disabled") or ()):
+            names = known if name == "*" else {name}.difference(NOT_ROWS)
+            off |= {f"{point}/{each}" for point in points for each in names}
+        for each in said[key].get("enabled") or ():
+            name = each["name"]
+            off -= {f"{point}/{name}" for point in points}
+            if name not in NOT_ROWS and ("score" in points or name not in known):
+                weights[name] = int(each.get("weight") or 1)
+    return tuple(sorted(off)), weights

@@ -1,0 +1,80 @@
+"""Feasibility looks ahead: could any scheduler, in any order, do better than this one did?"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from time import monotonic
+
+from wavetank.counted import counted
+from wavetank.invariants.feasibility import (
+    Feasible,
+    Infeasible,
+    Problem,
+    Storage,
+    after_losing,
+    feasible,
+    problem_of,
+)
+from wavetank.model.api.meta import key_of
+from wavetank.model.evolve import evolve
+from wavetank.whatif.answer import some
+from wavetank.whatif.cluster import Cluster
+from wavetank.whatif.inquiry import Inquiry
+
+SECONDS_MOST = 10.0
+"""For a look that only explains a verdict."""
+
+
+def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> Problem:
+    """To place the ``loose`` pods beside the others; those that waited in ``base`` are left out."""
+    facts, storage, infos = base.facts, base.snapshot.storage, cluster.snapshot.nodes
+    assert storage is not None
+    pods = []
+    for pod in (*(pod for info in infos for pod in info.pods), *cluster.pending.values()):
+        key = key_of(pod)
+        if key not in base.pending:
+            is_loose = key in loose and not facts.stays(key)
+            pods.append(evolve(pod, spec=evolve(pod.spec, node_name="")) if is_loose else pod)
+    stored = (*storage.claims.values(), *storage.volumes.values(), *storage.classes)
+    return problem_of(
+        (info.node for info in infos),
+        pods,
+        whole=True,
+        storage=Storage((*stored, *facts.objects["CSINode"])),
+        admit=lambda group, _: facts.admission.admit(group, is_new=False),
+    )
+
+
+def look_ahead(inquiry: Inquiry, after: Cluster) -> bool:
+    """Remark on whether the pods that had to find a node can all have one; False if surely not."""
+    if any(pod.spec.node_name for pod in after.pending.values()):
+        return True  # it names its node, which is no question of placement
+    inquiry.tell("looking for any placement")
+    loose = {*(each.pod for each in after.steps), *after.pending, *after.refused}
+    problem = _problem(inquiry.base, after, loose)
+    found = feasible(problem, int(1000 * min(SECONDS_MOST, inquiry.left() / 2)))
+    if isinstance(found, Infeasible):
+        reasons = "".join(f"\n  - {reason}" for reason in found.reasons)
+        remark = f"no placement exists, because together:{reasons}"
+    elif isinstance(found, Feasible):
+        where = some((f"{e.count} of {e.group.name} on {e.node}" for e in found.steps), 8)
+        remark = f"a placement exists, but the pods do not come to it by themselves: {where}"
+    else:
+        remark = f"whether any placement exists is open: {found.why}"
+    inquiry.answer.remarks.append(remark)
+    inquiry.answer.placement_exists = {Feasible: True, Infeasible: False}.get(type(found))
+    return not isinstance(found, Infeasible)
+
+
+def any_loss(inquiry: Inquiry, number: int) -> tuple[str, ...] | None:
+    """So many nodes without which there is no placement; () if there are none, None if unknown."""
+    inquiry.tell("looking for a placement after each loss")
+    problem, end = _problem(inquiry.base, inquiry.base, ()), monotonic() + inquiry.left() / 2
+    found = after_losing(problem, number, lambda: end - monotonic())
+    if not isinstance(found.answer, Feasible):
+        return found.nodes or None
+    inquiry.answer.remarks.append(
+        f"a placement exists after losing any {counted(number, 'node')}; "
+        "that the scheduler finds one was played for the fullest only"
+    )
+    return ()

@@ -1,0 +1,98 @@
+"""What ``whatif`` answers: a verdict, what stands in the way, and the steps that show it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from attrs import define, field, frozen
+
+from wavetank.traces.trace import Trace
+
+SENTENCES = {
+    "cordon": "{node} is cordoned",
+    "drain": "the drain of {node} begins",
+    "uncordon": "{node} is back, upgraded",
+    "add": "{node} joins, a node like {why}",
+    "remove": "{node} is removed",
+    "lose": "{node} is lost",
+    "evict": "{pod} is evicted from {node}",
+    "preempt": "{pod} is preempted on {node}, for {why}",
+    "vanish": "{pod} is gone with {node}",
+    "delete": "{pod} is deleted",
+    "bind": "{pod} starts on {node}",
+    "move": "{pod} is replaced on {node}",
+    "wait": "{pod} stays pending: {why}",
+    "strand": "the replacement of {pod} stays pending: {why}",
+    "refuse": "the eviction of {pod} from {node} is refused: {why}",
+    "before": "{why}",
+}
+
+
+class Step(NamedTuple):
+    """What happens: a ``verb`` of :data:`SENTENCES`, to a ``node`` and a ``pod`` (by key).
+
+    A pod that is made in the place of another goes by that one's key. ``why``: further words.
+    """
+
+    verb: str
+    node: str = ""
+    pod: str = ""
+    why: str = ""
+
+    def __str__(self) -> str:
+        return SENTENCES[self.verb].format(**self._asdict())
+
+
+@frozen
+class Problem:
+    """One thing that stands in the way.
+
+    ``kind``: budget, unschedulable, unmanaged, unreachable or quota. ``about``: the object that it
+    concerns. ``title``, ``why``, ``advice``: in words. ``pods``: keys. ``schedule``: what shows it.
+    """
+
+    kind: str
+    about: str
+    title: str
+    why: str
+    advice: str = ""
+    pods: tuple[str, ...] = ()
+    schedule: tuple[Step, ...] = ()
+
+
+@define
+class Answer:
+    """It is filled in as the work goes on, so that an interrupt loses nothing.
+
+    ``question``, ``figures``: in words. ``problems``: none if it works. ``warnings``: what somebody
+    will not like though it works. ``schedule``: all that happened. ``waves``: the order of an
+    upgrade. ``remarks``: what feasibility says, and the run with all controllers, whose ``trace``
+    shows a problem. ``remedies``: what was tried instead, and works. ``undecided``: why the absence
+    of problems means nothing, "" once it does. ``placement_exists``: for the pods that found no
+    node, with those that moved; None where that was not asked, or not decided.
+    """
+
+    question: str
+    figures: str = ""
+    problems: list[Problem] = field(factory=list)
+    warnings: list[str] = field(factory=list)
+    schedule: list[Step] = field(factory=list)
+    waves: list[list[str]] = field(factory=list)
+    remarks: list[str] = field(factory=list)
+    remedies: list[str] = field(factory=list)
+    placement_exists: bool | None = None
+    trace: Trace | None = None
+    undecided: str = "it was not played to its end; --timeout gives it more time"
+
+    @property
+    def verdict(self) -> str:
+        """works, fails or undecided."""
+        return "fails" if self.problems else "undecided" if self.undecided else "works"
+
+
+def some(names: Iterable[str], most: int = 4) -> str:
+    """``a, b, c, d and 7 more``; each once."""
+    every = list(dict.fromkeys(names))
+    more = f" and {len(every) - most:,} more" if len(every) > most else ""
+    return ", ".join(every[:most]) + more

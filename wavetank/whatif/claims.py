@@ -1,0 +1,74 @@
+"""Claims get their volumes, which from then on tie pods to a zone or to a node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from attrs import evolve
+
+from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.claims import BY_HAND, can_be_on, class_of, suffices, waits_for_a_pod
+from wavetank.model.api.meta import ObjectMeta, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, VolumeStatus
+from wavetank.model.controllers.binding import BOUND, provisioned, with_claim
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.snapshot import Snapshot
+from wavetank.model.scheduler.storage import Storage
+from wavetank.model.sorts import Uid
+from wavetank.whatif.facts import Facts
+
+ANYWHERE = "a claim whose volume is not known can be had on every node (add pvc,pv,storageclasses)"
+
+
+def with_claims_of(snapshot: Snapshot, pods: Iterable[Pod], facts: Facts) -> Snapshot:
+    """The snapshot that has the claims of these pods, bound unless they wait for a pod's node."""
+    known = {key_of(each): each for each in facts.objects[PersistentVolumeClaim.kind]}
+    storage = snapshot.storage or Storage({}, {})
+    claims = FrozenMap({**known, **storage.claims})
+    storage = evolve(storage, claims=claims, volumes=FrozenMap(storage.volumes))
+    for pod in pods:
+        for key in claims_of(pod):
+            info = snapshot.named(pod.spec.node_name)
+            storage = bound(storage, key, None if info is None else info.node)
+            if storage.claims[key].status.phase == BOUND and storage.volume_of(key) is None:
+                facts.assume(ANYWHERE, key)
+    return evolve(snapshot, storage=storage)
+
+
+def bound(storage: Storage, key: str, node: Node | None) -> Storage:
+    """With the claim of this key bound, if that can be; ``node``: of its pod, None for none yet."""
+    space, _, name = key.partition("/")
+    claim = storage.claims.get(key)
+    if claim is None:
+        return _with(storage, PersistentVolumeClaim(ObjectMeta(name, space)), None)
+    if claim.status.phase == BOUND:
+        return storage
+    if claim.spec.rest.get("volumeName"):
+        return _with(storage, claim, storage.volume_of(key))
+    of = class_of(claim, storage.classes)
+    if waits_for_a_pod(of) and node is None:
+        return storage
+    free = (each for each in storage.free if node is None or can_be_on(each, node))
+    volume = next((each for each in free if suffices(each, claim, of)), None)
+    if volume is None and of is not None and of.provisioner == BY_HAND:
+        return storage
+    if volume is None and of is not None and node is not None:
+        unique = evolve(claim.metadata, uid=Uid(f"{space}.{name}"))
+        volume = provisioned(evolve(claim, metadata=unique), of, node)
+    return _with(storage, claim, volume)
+
+
+def _with(
+    storage: Storage, claim: PersistentVolumeClaim, volume: PersistentVolume | None
+) -> Storage:
+    volumes, spec = FrozenMap(storage.volumes), claim.spec
+    if volume is not None:
+        name = volume.metadata.name
+        volumes = volumes.set(name, evolve(volume, spec=with_claim(volume.spec, claim)))
+        spec = evolve(spec, rest=spec.rest.set("volumeName", name))
+    claim = evolve(claim, spec=spec, status=VolumeStatus(BOUND))
+    return evolve(
+        storage, claims=FrozenMap(storage.claims).set(key_of(claim), claim), volumes=volumes
+    )

@@ -1,0 +1,256 @@
+"""A cluster in which nothing lags or fails: pods are evicted, made anew, scheduled and get ready.
+
+Rules of this file: every decision is the model's: where a pod goes and who is preempted, what a
+budget allows, what the Eviction API answers. Left out is the way of each write through etcd and
+the informers, which is why it takes clusters of any size. A copy costs nothing for each pod.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Callable, Collection, Iterable, Mapping
+from copy import copy
+from itertools import chain, islice
+from typing import Any
+
+from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.meta import Condition, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import READY, Pod, PodStatus
+from wavetank.model.api.policy import PodDisruptionBudget
+from wavetank.model.apiserver.eviction import can_ignore_budgets, disruption_refused, may_go_unready
+from wavetank.model.controllers.budget import disruptions_allowed
+from wavetank.model.controllers.stateful_set.members import ordinal_of
+from wavetank.model.evolve import evolve
+from wavetank.model.scheduler.decision import AT_LEAST, decide
+from wavetank.model.scheduler.preemption import Preemption, best
+from wavetank.model.scheduler.profile import prepared
+from wavetank.model.scheduler.queue import is_held_back
+from wavetank.model.scheduler.refusal import explain
+from wavetank.model.scheduler.snapshot import (
+    NodeInfo,
+    Snapshot,
+    pod_requests,
+    with_node,
+    with_pods,
+    without_pod,
+)
+from wavetank.model.scheduler.tally import Nodes, changed
+from wavetank.whatif.answer import Step
+from wavetank.whatif.claims import bound
+from wavetank.whatif.facts import Facts, Owner
+
+RUNS, FAILS, WAITS = PodStatus("Running", (Condition(READY),)), PodStatus("Running"), PodStatus()
+
+SAMPLE = 12
+"""Nodes that fit among which the best is taken, where the real scheduler takes a sample too."""
+
+
+def _size(pod: Pod) -> tuple[int, ...]:
+    """How hard it is to place: it is particular about nodes, wants devices, cpu, memory."""
+    spec, wanted = pod.spec, pod_requests(pod)
+    is_particular = bool(spec.node_selector or spec.affinity or any(claims_of(pod)))
+    return is_particular, len(wanted), wanted.get("cpu", 0), wanted.get("memory", 0)
+
+
+ORDERS: Mapping[str, Callable[[Pod], Any]] = {
+    "the most demanding first": lambda pod: [-each for each in _size(pod)],
+    "the least demanding first": _size,
+    "by name": key_of,
+}
+"""How pods of one priority may come to the scheduler."""
+
+
+class Cluster:
+    """``snapshot``: what runs where. ``pending``: pods without a node, by key. ``steps``: so far.
+
+    ``healthy``: ready pods by budget; ``ready``: by owner. ``refused``: pods that a drain cannot
+    evict. ``outages``: owners that were without a ready pod. ``replaced``: keys of pending pods
+    that stand for one that ran. ``only``: the pods that anything happens to, None for all.
+    """
+
+    def __init__(self, facts: Facts, snapshot: Snapshot) -> None:
+        self.facts, self.snapshot = facts, snapshot
+        self.pending: dict[str, Pod] = {}
+        self.steps: list[Step] = []
+        self.healthy: Counter[str] = Counter()
+        self.ready: Counter[Owner] = Counter()
+        self.refused: dict[str, Pod] = {}
+        self.outages: list[Owner] = []
+        self.replaced: set[str] = set()
+        self.only: Collection[str] | None = None
+        self.order = next(iter(ORDERS))
+        self.fresh: deque[str] = deque()
+        self._next_node = 0
+        self._failed_on: dict[str, Nodes] = {}
+        for info in snapshot.nodes:
+            for pod in info.pods:
+                self._count(pod, 1)
+
+    def fork(self) -> Cluster:
+        """The same cluster, to try something in; nothing has happened in it yet."""
+        other = copy(self)
+        for name in ("pending", "healthy", "ready", "replaced", "fresh", "_failed_on"):
+            setattr(other, name, getattr(self, name).copy())
+        other.steps, other.outages, other.refused = [], [], {}
+        return other
+
+    def node(self, name: str) -> NodeInfo:
+        """The node of this name, which is there."""
+        info = self.snapshot.named(name)
+        assert info is not None, name
+        return info
+
+    def set_node(self, node: Node) -> None:
+        """A node has changed, and keeps its pods."""
+        was = self.node(node.metadata.name)
+        self.snapshot = with_node(
+            self.snapshot, NodeInfo(node, was.pods, was.requested, was.counted)
+        )
+
+    def movable(self, name: str) -> list[Pod]:
+        """The pods that have to leave when the node does."""
+        keyed = ((key_of(pod), pod) for pod in self.node(name).pods)
+        return [pod for key, pod in keyed if not self.facts.stays(key) and self.plays(key)]
+
+    def plays(self, key: str) -> bool:
+        """Whether something may happen to the pod."""
+        return self.only is None or key in self.only
+
+    def budget(self, key: str) -> PodDisruptionBudget:
+        """The budget as the disruption controller counts it now."""
+        budget, healthy = self.facts.budgets[key], self.healthy[key]
+        needs = budget.status
+        allowed = disruptions_allowed(needs.expected_pods, healthy, needs.desired_healthy)
+        status = evolve(needs, current_healthy=healthy, disruptions_allowed=allowed)
+        return evolve(budget, status=status)
+
+    def may_evict(self, pod: Pod) -> bool:
+        """Whether the Eviction API lets the pod go now."""
+        guards = self.facts.guards.get(key_of(pod), ())
+        if not guards or can_ignore_budgets(pod):
+            return True
+        budget = self.budget(guards[0])
+        is_free = not pod.status.ready and may_go_unready(budget)
+        return len(guards) == 1 and (is_free or disruption_refused(budget) is None)
+
+    def take_away(self, pod: Pod, verb: str, why: str = "", *, anew: bool = True) -> None:
+        """The pod is gone from its node; ``anew``: one like it is made, and waits for a node."""
+        key, node = key_of(pod), pod.spec.node_name
+        self.snapshot = with_node(self.snapshot, without_pod(self.node(node), pod))
+        self._count(pod, -1)
+        if verb:
+            self.steps.append(Step(verb, node, key, why))
+        if anew and key in self.facts.owners:
+            workload = self.facts.workloads.get(self.facts.owners[key])
+            pinned = "" if workload is None else workload.spec.template.spec.node_name
+            spec = evolve(pod.spec, node_name=node if self.facts.stays(key) else pinned)
+            self.pending[key] = Pod(pod.metadata, spec, WAITS)
+            self.replaced.add(key)
+
+    def _count(self, pod: Pod, change: int) -> None:
+        key = key_of(pod)
+        owner = self.facts.owners.get(key)
+        if owner is None or not pod.status.ready:
+            return
+        for budget in self.facts.guards.get(key, ()):
+            self.healthy[budget] += change
+        if owner.kind != Pod.kind:
+            self.ready[owner] += change
+            if not self.ready[owner] and owner.kind != "Job" and not self.facts.stays(key):
+                self.outages.append(owner)
+
+    def settle(self) -> None:
+        """Schedule pending pods until none more finds a node."""
+        size, owners = ORDERS[self.order], self.facts.owners
+        while self.pending:
+            before, last = len(self.steps), None
+            queue = sorted(
+                self.pending.items(), key=lambda e: (-e[1].spec.priority, size(e[1]), owners[e[0]])
+            )
+            for key, pod in queue:
+                shape = pod.metadata.namespace, pod.metadata.labels, pod.spec
+                if shape != last and not self._held_back(pod):
+                    last = None if self._schedule(key, pod) else shape
+            if len(self.steps) == before:
+                return
+
+    def _held_back(self, pod: Pod) -> str:
+        """Why the pod does not come to the scheduler, "" when it does."""
+        facts = self.facts
+        if is_held_back(facts.profile_of(pod), pod):
+            return "it is gated"
+        owner = facts.owners[key_of(pod)]
+        workload = facts.workloads.get(owner) if owner.kind == "StatefulSet" else None
+        if workload is None or workload.spec.pod_management_policy == "Parallel":
+            return ""
+        before = (f"{owner.namespace}/{owner.name}-{number}" for number in range(ordinal_of(pod)))
+        first = next((key for key in before if key in self.pending or key in facts.unwell), "")
+        return first and f"its StatefulSet waits for {first} to be ready (OrderedReady)"
+
+    def _schedule(self, key: str, pod: Pod) -> bool:
+        profile, seen = self.facts.profile_of(pod), self.snapshot
+        failed_on = self._failed_on.pop(key, None)
+        among, enough = self._sample()
+        if failed_on and all(row[0].is_local for row in prepared(profile, pod, seen)):
+            among = changed(failed_on, seen.nodes)[1]  # the others would say the same again
+            seen = evolve(seen, nodes=among)
+        decision = decide(pod, self.snapshot, (), profile, among=among, enough=enough)
+        self._next_node += decision.looked_at
+        node = decision.node or self._make_room(pod, seen)
+        if node:
+            self._bind(key, pod, node)
+        elif all(profile.plugins[name].is_local for name in decision.plugins):
+            self._failed_on[key] = self.snapshot.nodes
+        return bool(node)
+
+    def _sample(self) -> tuple[Iterable[NodeInfo], int | None]:
+        """All nodes, from where the last search has ended; first some that have just come."""
+        nodes = self.snapshot.nodes
+        if len(nodes) <= AT_LEAST:
+            return nodes, None
+        self.fresh.rotate(SAMPLE // 2)
+        fresh = filter(None, map(self.snapshot.named, islice(self.fresh, SAMPLE // 2)))
+        first = self._next_node % len(nodes)
+        return chain(fresh, map(nodes.__getitem__, range(first - len(nodes), first))), SAMPLE
+
+    def _make_room(self, pod: Pod, seen: Snapshot) -> str:
+        profile = self.facts.profile_of(pod)
+        if not profile.preempts or pod.spec.priority <= self.facts.least_priority:
+            return ""
+        asked = Preemption(pod, seen, (), tuple(map(self.budget, self.facts.budgets)), profile)
+        found = asked.candidates() if asked.is_eligible() else ()
+        if not found:
+            return ""
+        node = best(found)[0]
+        for victim in next(each.victims for each in found if each.node_name == node):
+            self.take_away(victim, "preempt", key_of(pod), anew=self.is_managed(victim))
+        return node
+
+    def is_managed(self, pod: Pod) -> bool:
+        """Whether somebody makes the pod anew."""
+        owner = self.facts.owners.get(key_of(pod))
+        return owner is not None and owner.kind != Pod.kind
+
+    def _bind(self, key: str, pod: Pod, node: str) -> None:
+        info, status = self.node(node), RUNS
+        if key in self.facts.unwell:
+            status = WAITS if self.facts.pods[key].status.phase == "Pending" else FAILS
+        pod = Pod(pod.metadata, evolve(pod.spec, node_name=node), status)
+        self.snapshot = with_node(self.snapshot, with_pods(info, (pod,)))
+        for claim in claims_of(pod):
+            assert self.snapshot.storage is not None
+            self.snapshot = evolve(
+                self.snapshot, storage=bound(self.snapshot.storage, claim, info.node)
+            )
+        del self.pending[key]
+        self._count(pod, 1)
+        self.steps.append(Step("move" if key in self.replaced else "bind", node, key))
+        self.replaced.discard(key)
+
+    def waiting(self, key: str) -> Step:
+        """That a pending pod stays so, and why, in the words of ``kubectl describe pod``."""
+        pod = self.pending[key]
+        profile = self.facts.profile_of(pod)
+        why = self._held_back(pod) or explain(decide(pod, self.snapshot, (), profile).refusals)
+        return Step("strand" if key in self.replaced else "wait", "", key, why)

@@ -1,0 +1,193 @@
+"""What if nodes are drained, removed, or all upgraded: does it end, and in which order?"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from itertools import permutations
+from math import factorial
+from random import Random
+
+from attrs import define, field
+
+from wavetank.counted import counted
+from wavetank.model.api.meta import key_of
+from wavetank.whatif import events
+from wavetank.whatif.ahead import look_ahead
+from wavetank.whatif.answer import Step, some
+from wavetank.whatif.cluster import Cluster
+from wavetank.whatif.facts import Owner
+from wavetank.whatif.inquiry import AGAIN_MOST, Inquiry, played
+from wavetank.whatif.problems import goes_well, problems, stranded
+
+STEPS_OF_A_SEARCH = 20_000
+"""Steps in all that are spent on other orders of the nodes."""
+
+
+def drain(inquiry: Inquiry, names: Sequence[str], *, removes: bool = False) -> None:
+    """Drain these nodes, all out of service at the end; ``removes``: and delete them."""
+    base, answer, do = inquiry.base, inquiry.answer, events.remove if removes else events.drain
+    event = partial(do, names)
+    after = inquiry.play(event)
+    answer.figures = _figures(after.steps, after)
+    inquiry.judge(base, after, event)
+    inquiry.conclude(after.steps, after.outages)
+    if not stranded(base, after):
+        return
+    is_possible = look_ahead(inquiry, after)
+    for order in _other_orders(names, len(after.steps)) if is_possible else ():
+        if goes_well(base, played(base, partial(do, order))):
+            answer.remedies.append(f"the order {', '.join(order)}")
+            break
+    keys = [key_of(pod) for name in names for pod in base.movable(name)]
+    for order in (
+        _other_orders(keys, len(after.steps))
+        if answer.placement_exists and not answer.remedies
+        else ()
+    ):
+        if goes_well(base, played(base, partial(events.evict_in_turn, names, order))):
+            answer.remedies.append(f"evicting one pod after the other: {', '.join(order)}")
+            break
+    if len(names) > 1 and not removes and len(after.steps) <= AGAIN_MOST:
+        single = _in_waves(base, names, 1, 0)
+        if not single.blocked:
+            order = [name for each in single.waves for name in each]
+            answer.remedies.append(
+                f"one node at a time, each back before the next: {some(order, 20)}"
+            )
+    inquiry.with_more_nodes(after, event, names)
+
+
+def _other_orders(names: Sequence[str], steps: int) -> Iterable[Sequence[str]]:
+    """All of them where the steps suffice, else some that are drawn, the same each time."""
+    most, draw = STEPS_OF_A_SEARCH // max(steps, 10 * len(names)), Random(0)
+    if len(names) < 10 and factorial(len(names)) <= most:
+        return list(permutations(names))[::-1]
+    return (draw.sample(names, len(names)) for _ in range(most))
+
+
+def _figures(steps: Sequence[Step], after: Cluster) -> str:
+    evicted = counted(sum(each.verb == "evict" for each in steps), "eviction")
+    refused = f", {len(after.refused):,} refused" if after.refused else ""
+    return f"{evicted}{refused}, {counted(len(after.pending), 'pod')} pending"
+
+
+@define
+class _Upgrade:
+    """How far it has come: the ``cluster`` after its ``waves``, with their ``steps`` and
+    ``outages``. ``blocked``: waves that do not go well from there; ``put_off``: ever did not."""
+
+    cluster: Cluster
+    waves: list[list[str]] = field(factory=list)
+    steps: list[Step] = field(factory=list)
+    outages: list[Owner] = field(factory=list)
+    blocked: list[list[str]] = field(factory=list)
+    put_off: list[str] = field(factory=list)
+
+
+def _in_waves(
+    base: Cluster,
+    names: Sequence[str],
+    size: int,
+    surge: int,
+    tell: Callable[[str], None] = lambda words: None,
+) -> _Upgrade:
+    """Wave after wave; one that does not go well is taken back, and tried again after the rest."""
+    so_far = _Upgrade(
+        base, blocked=[list(names[at : at + size]) for at in range(0, len(names), size)]
+    )
+    every, done = len(so_far.blocked), -1
+    while so_far.blocked and len(so_far.waves) > done:
+        queue, done, so_far.blocked = so_far.blocked, len(so_far.waves), []
+        for wave in queue:
+            tell(f"{len(so_far.waves):,} of {counted(every, 'wave')}")
+            after = played(so_far.cluster, partial(events.wave, wave, surge))
+            if goes_well(base, after):
+                so_far.cluster = after
+                so_far.waves.append(wave)
+                so_far.steps += after.steps
+                so_far.outages += after.outages
+            else:
+                so_far.blocked.append(wave)
+                so_far.put_off += wave
+    return so_far
+
+
+def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> None:
+    """Drain these nodes, ``size`` at once, of which ``surge`` have a new node beforehand."""
+    base, answer = inquiry.base, inquiry.answer
+
+    def tell(words: str) -> None:
+        answer.figures = words
+        inquiry.tell(words)
+
+    if _is_hopeless(inquiry, names, surge):
+        return
+    first = found = _in_waves(base, names, size, surge, tell)
+    cost, orders = 2 * len(base.facts.pods), 0
+    for order in _other_orders(names, 3 * cost) if first.blocked else ():
+        other, orders = _in_waves(base, order, size, surge), orders + 1
+        if not other.blocked:
+            found = other
+            break
+    answer.waves = found.waves
+    done = [name for each in found.waves for name in each]
+    answer.figures = (
+        f"{len(done):,} of {counted(len(names), 'node')} in {counted(len(found.waves), 'wave')}, "
+        f"{_figures(found.steps, found.cluster)}"
+    )
+    if not found.blocked:
+        if first.put_off:
+            answer.warnings.append(f"the order matters: by name it stops at {first.put_off[0]}")
+        inquiry.conclude(found.steps, found.outages)
+        return
+    last, *_ = [_stopped(inquiry, found, wave, surge) for wave in found.blocked[:50]]
+    inquiry.conclude([*found.steps, *last.steps], found.outages)
+    left = some(name for wave in found.blocked for name in wave)
+    answer.remarks.append(f"not upgraded: {left}; tried in {counted(orders or 1, 'order')}")
+    if stranded(base, last):
+        look_ahead(inquiry, last)
+    others = dict.fromkeys(((size, size), (1, 0), (1, 1)))
+    for its_size, its_surge in others if cost <= STEPS_OF_A_SEARCH else ():
+        is_new = (its_size, its_surge) != (size, surge)
+        if is_new and not _in_waves(base, names, its_size, its_surge).blocked:
+            answer.remedies.append(f"--wave {its_size} --surge {its_surge}")
+
+
+def _stopped(inquiry: Inquiry, found: _Upgrade, wave: Sequence[str], surge: int) -> Cluster:
+    """Tell why the wave does not go well: as the first one, if it goes no better then."""
+    event, base = partial(events.wave, wave, surge), inquiry.base
+    late, early = played(found.cluster, event), played(base, event)
+    if {p.about for p in problems(base, early)} >= {p.about for p in problems(found.cluster, late)}:
+        inquiry.judge(base, early, event)
+    else:
+        done = some(name for each in found.waves for name in each)
+        inquiry.judge(found.cluster, late, event, f"upgraded before: {done}")
+    return late
+
+
+def _is_hopeless(inquiry: Inquiry, names: Sequence[str], surge: int) -> bool:
+    """Tell the pods that cannot be evicted even now, under budgets that wait for nobody."""
+    base, guards = inquiry.base, inquiry.base.facts.guards
+    down = (p for i in base.snapshot.nodes for p in i.pods if not p.status.ready)
+    may_heal = {*base.pending, *map(key_of, down)} - base.facts.unwell
+    waiting = {budget for key in may_heal for budget in guards.get(key, ())}
+    closed = {key for key in base.facts.budgets if not base.budget(key).status.disruptions_allowed}
+    held: dict[tuple[str, ...], list[str]] = {}
+    for name in names:
+        for pod in base.movable(name):
+            its = guards.get(key_of(pod), ())
+            is_final = len(its) > 1 or (its and its[0] in closed and its[0] not in waiting)
+            if is_final and not base.may_evict(pod):
+                held.setdefault(its, []).append(name)
+    for number, name in enumerate(dict.fromkeys(nodes[0] for nodes in held.values())):
+        event = partial(events.wave, [name], surge)
+        after = played(base, event)
+        inquiry.judge(base, after, event)
+        if not number:
+            inquiry.conclude(after.steps, ())
+    blocked = sorted({name for nodes in held.values() for name in nodes})
+    if blocked:
+        inquiry.answer.figures = f"{len(blocked):,} of {counted(len(names), 'node')} blocked"
+        inquiry.answer.remarks.append(f"no order and no surge gets past {some(blocked, 12)}")
+    return bool(blocked)

@@ -1,0 +1,140 @@
+"""One question in the making: an event is played, judged, and cut down to what shows a problem."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from itertools import cycle, islice
+from typing import TypeAlias
+
+from attrs import define, evolve
+
+from wavetank.counted import counted
+from wavetank.whatif import events
+from wavetank.whatif.answer import Answer, Problem, Step, some
+from wavetank.whatif.cluster import ORDERS, Cluster
+from wavetank.whatif.facts import Owner
+from wavetank.whatif.problems import goes_well, problems, stranded, unmanaged, warnings
+
+Event: TypeAlias = Callable[[Cluster], None]
+
+AGAIN_MOST = 3_000
+"""Steps of an event up to which it is played again: in other orders, with more nodes."""
+
+SHORTENED, PODS_LEFT_OUT = 10, 60
+"""Problems whose schedule is shortened; pods up to which each is left out on trial."""
+
+
+def played(
+    base: Cluster, event: Event, order: str = "", only: Collection[str] | None = None
+) -> Cluster:
+    """A copy of the cluster after the event."""
+    cluster = base.fork()
+    cluster.order, cluster.only = order or base.order, only
+    event(cluster)
+    return cluster
+
+
+@define
+class Inquiry:
+    """``base``: the cluster at rest. ``answer``: so far. ``force``: as of ``kubectl drain``.
+
+    ``left()``: seconds that remain. ``tell(words)``: where the work stands.
+    """
+
+    base: Cluster
+    answer: Answer
+    force: bool = False
+    left: Callable[[], float] = lambda: 60.0
+    tell: Callable[[str], None] = lambda words: None
+
+    def play(self, event: Event, when: str = "", first: Cluster | None = None) -> Cluster:
+        """The cluster after the event, at its best; a warning where the order of pods matters."""
+        runs = [first or played(self.base, event)]
+        if len(runs[0].steps) <= AGAIN_MOST:
+            runs += [played(self.base, event, order) for order in list(ORDERS)[1:]]
+        good = [each for each in runs if goes_well(self.base, each)]
+        bad = [each for each in runs if each not in good]
+        if good and bad:
+            self.answer.warnings.append(
+                f"room is tight{when}: it works if pods are scheduled {good[0].order}; "
+                f"{bad[0].order}: {next(problems(self.base, bad[0])).title}"
+            )
+        return (good or runs)[0]
+
+    def judge(self, before: Cluster, after: Cluster, event: Event, lead: str = "") -> None:
+        """Add what is wrong after the event. ``lead``: what has happened before it, in words."""
+        found = self.answer.problems
+        known, first = {each.about for each in found}, len(found)
+        found.extend(each for each in problems(before, after) if each.about not in known)
+        for at in range(first, min(len(found), SHORTENED)):
+            steps = _shortest(before, after, event, found[at])
+            found[at] = evolve(found[at], schedule=(Step("before", why=lead),) * bool(lead) + steps)
+
+    def conclude(self, steps: Sequence[Step], outages: Iterable[Owner]) -> None:
+        """It was played to its end, by these steps."""
+        answer, facts = self.answer, self.base.facts
+        answer.schedule = list(steps)
+        answer.warnings += warnings(facts, steps, outages)
+        if not self.force:
+            answer.problems += unmanaged(facts, steps)
+        placed = (each.pod for each in steps if each.verb in ("move", "bind"))
+        unknown = some(key for key in placed if facts.pods[key].spec.rest.get("resourceClaims"))
+        answer.undecided = unknown and f"not looked at: the resourceClaims of {unknown}"
+
+    def with_more_nodes(self, after: Cluster, event: Event, likes: Sequence[str]) -> None:
+        """Find out with how many more nodes, like these in turn, the event goes well."""
+        waiting = sum(map(len, stranded(self.base, after).values()))
+        if not waiting or not likes or len(after.steps) > AGAIN_MOST:
+            return
+
+        def works(number: int) -> bool:
+            larger = self.base.fork()
+            events.add(list(islice(cycle(likes), number)), larger)
+            return goes_well(larger, played(larger, event))
+
+        number = fewest(works, max(waiting + len(after.refused), len(likes)))
+        if number is not None:
+            self.answer.remedies.append(
+                f"{counted(number, 'more node')} like {some(likes[:number])}"
+            )
+
+
+def fewest(works: Callable[[int], bool], most: int) -> int | None:
+    """The number from 1 to ``most`` that works while the one before does not; None for none."""
+    low, high = 0, 1
+    while not works(high):
+        if high >= most:
+            return None
+        low, high = high, min(2 * high, most)
+    while high - low > 1:
+        middle = (low + high) // 2
+        low, high = (low, middle) if works(middle) else (middle, high)
+    return high
+
+
+def _shortest(before: Cluster, after: Cluster, event: Event, problem: Problem) -> tuple[Step, ...]:
+    """The event again, without the pods that it does not take to come to the same problem."""
+    shown = [after, problem]
+
+    def shows(keys: Collection[str]) -> bool:
+        again = played(before, event, after.order, frozenset(keys))
+        for each in problems(before, again):
+            if (each.about, each.why) == (problem.about, problem.why):
+                shown[:] = again, each
+                return True
+        return False
+
+    owners = after.facts.owners
+    keys = list(
+        dict.fromkeys(
+            (*(each.pod for each in after.steps if each.pod), *after.refused, *problem.pods)
+        )
+    )
+    kin = [key for key in keys if owners.get(key) == owners[problem.pods[0]]]
+    keys = next((fewer for fewer in ([problem.pods[0]], kin) if shows(fewer)), keys)
+    for key in reversed(keys) if 1 < len(keys) <= PODS_LEFT_OUT else ():
+        fewer = [each for each in keys if each != key]
+        keys = fewer if shows(fewer) else keys
+    cluster, ending = shown
+    assert isinstance(cluster, Cluster) and isinstance(ending, Problem)
+    return (*(each for each in cluster.steps if each.verb != "drain"), *ending.schedule)

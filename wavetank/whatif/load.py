@@ -1,0 +1,216 @@
+"""From manifests or a dump to the cluster at rest.
+
+Rules of this file: pods stay where they are; what workloads lack is made and scheduled. What the
+input leaves open is either refused or noted as an assumption.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.bad_input import BadInput
+from wavetank.checks.nodes import PODS, nodes_of, nodes_remark
+from wavetank.checks.placing.admitted import Admission
+from wavetank.checks.workloads import workloads
+from wavetank.manifests import Manifests
+from wavetank.model.api.meta import condition, controller_of, is_deleting, key_of
+from wavetank.model.api.node import READY, Node
+from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.selectors import LabelSelector, Taint, matches
+from wavetank.model.kubelet.static_pods import MIRROR
+from wavetank.model.same import Same
+from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.scheduler.decision import AT_LEAST
+from wavetank.model.scheduler.queue import DEFAULT, profiles
+from wavetank.model.scheduler.snapshot import snapshot_of_objects
+from wavetank.model.scheduler.spread import HOSTNAME
+from wavetank.whatif.claims import with_claims_of
+from wavetank.whatif.cluster import RUNS, SAMPLE, WAITS, Cluster
+from wavetank.whatif.facts import STAY, Facts, Owner
+from wavetank.whatif.making import admitted, daemon_pods, more_pods
+from wavetank.worlds import own_plugins
+
+WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job")
+NOT_READY = Taint("node.kubernetes.io/not-ready")
+
+
+def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Cluster:
+    """The cluster before anything is done to it. Raises ``BadInput`` for nodes of unknown size."""
+    objects: dict[str, list[Any]] = defaultdict(list)
+    for obj in manifests.objects:
+        objects[obj.kind].append(obj)
+    facts = Facts(config, profiles(config, Same(own_plugins())), objects, Admission(manifests))
+    if manifests.skipped:
+        facts.assume("objects of kinds that are not known do nothing", *sorted(manifests.skipped))
+    if manifests.passed_over:
+        facts.assume("files that are no manifests do not matter", *manifests.passed_over)
+    facts.workloads = {_named(obj): obj for kind in WORKLOADS for obj in objects[kind]}
+    others = tuple(obj for obj in manifests.objects if obj.kind not in (Pod.kind, Node.kind))
+    facts.replicas = {_named(e.template_of): e.replicas for e in workloads(Manifests(others))}
+    nodes = _nodes(manifests, facts)
+    for pod in objects[Pod.kind]:
+        _take_in(facts, pod, nodes)
+    running = [pod for pod in facts.pods.values() if pod.spec.node_name]
+    waiting = [pod for pod in facts.pods.values() if not pod.spec.node_name]
+    daemons, replicas = _missing(facts, nodes)
+    facts.count_budgets()
+    snapshot = snapshot_of_objects((*nodes.values(), *running, *others))
+    snapshot = evolve(snapshot, owners={**_selectors(facts), **snapshot.owners})
+    cluster = Cluster(facts, with_claims_of(snapshot, facts.pods.values(), facts))
+    for pods in (daemons, (*waiting, *replicas)):
+        cluster.pending.update({key_of(pod): pod for pod in pods})
+        cluster.settle()
+    _note_the_rest(cluster)
+    cluster.replaced.clear()
+    return cluster.fork()
+
+
+def _named(obj: Any) -> Owner:
+    return Owner(obj.kind, obj.metadata.namespace, obj.metadata.name)
+
+
+def _nodes(manifests: Manifests, facts: Facts) -> dict[str, Node]:
+    given = facts.objects[Node.kind]
+    if not given:
+        if any(pod.spec.node_name for pod in facts.objects[Pod.kind]):
+            raise BadInput("pods are bound to nodes, and there is no Node: add nodes to the dump")
+        given = list(nodes_of(manifests))
+        facts.assume(nodes_remark(given))
+    found = {}
+    for node in given:
+        meta, spec, room = node.metadata, node.spec, node.status.allocatable
+        if not room.keys() - {"pods"}:
+            facts.assume("a node that tells no status.allocatable has no room", meta.name)
+        elif "pods" not in room:
+            facts.assume(f"a node that tells no number of pods takes {PODS}", meta.name)
+            room = room.set("pods", PODS)
+        if HOSTNAME not in meta.labels:
+            facts.assume(f"a node without the label {HOSTNAME} has its name there", meta.name)
+            meta = evolve(meta, labels=meta.labels.set(HOSTNAME, meta.name))
+        if _is_down(node):
+            facts.assume("a node that is not ready stays so", meta.name)
+            spec = evolve(spec, taints=(*spec.taints, NOT_READY))
+        found[meta.name] = Node(meta, spec, evolve(node.status, allocatable=room))
+    if not any(node.status.allocatable for node in given):
+        raise BadInput(
+            f"Node {given[0].metadata.name}: status.allocatable is missing, as of all nodes; "
+            'expected one like {cpu: "4", memory: 16Gi, pods: "110"}'
+        )
+    return found
+
+
+def _is_down(node: Node) -> bool:
+    told = condition(node.status.conditions, READY)
+    return told is not None and told.status != "True"
+
+
+def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
+    if is_terminal(pod):
+        return
+    if not pod.metadata.name:
+        name = f"{pod.metadata.generate_name}{len(facts.pods)}"
+        pod = evolve(pod, metadata=evolve(pod.metadata, name=name))
+    if not pod.metadata.uid and (not pod.spec.node_name or "priorityClassName" in pod.spec.rest):
+        pod = evolve(pod, spec=admitted(facts, pod))
+    key, node, status, owner = key_of(pod), pod.spec.node_name, pod.status, _owner_of(facts, pod)
+    if is_deleting(pod):
+        facts.assume("a pod that is terminating is gone in time", key)
+        return
+    if node and node not in nodes:
+        facts.assume("a pod on a node that is not there is gone, and its owner makes it anew", key)
+        if owner.kind in (*STAY, Pod.kind):
+            return
+        pod = Pod(pod.metadata, evolve(pod.spec, node_name=""), WAITS)
+    elif node and not status.ready and not _is_down(nodes[node]):
+        if status.conditions or not all(each.ready for each in status.container_statuses):
+            facts.assume("a pod that is not ready stays so, and so does its replacement", key)
+            facts.unwell.add(key)
+        else:
+            facts.assume("a pod that has a node and tells no conditions is ready", key)
+            pod = Pod(pod.metadata, pod.spec, RUNS)
+    facts.enrol(pod, owner)
+
+
+def _owner_of(facts: Facts, pod: Pod) -> Owner:
+    """Of a ReplicaSet its Deployment; for an orphan, whoever would take it in."""
+    meta, said = pod.metadata, controller_of(pod)
+    if MIRROR in meta.annotations:
+        return Owner(Node.kind, meta.namespace, pod.spec.node_name)
+    owner = _named(pod) if said is None else Owner(said.kind, meta.namespace, said.name)
+    if owner.kind == "ReplicaSet" and owner in facts.workloads:
+        above = controller_of(facts.workloads[owner])
+        return owner if above is None else Owner(above.kind, meta.namespace, above.name)
+    hashed = f"-{meta.labels.get('pod-template-hash')}"
+    if owner.kind == "ReplicaSet" and owner.name.endswith(hashed):
+        return Owner("Deployment", meta.namespace, owner.name.removesuffix(hashed))
+    if owner.kind == "ReplicaSet":
+        likely = Owner("Deployment", meta.namespace, owner.name.rpartition("-")[0])
+        if likely in facts.workloads:
+            return likely
+    if owner.kind == "ReplicaSet" or (said is None and not meta.uid):
+        for other, obj in facts.workloads.items():
+            if other.namespace == meta.namespace and matches(obj.spec.selector, meta.labels):
+                facts.assume(
+                    "a pod without a known owner is of the workload that selects it", key_of(pod)
+                )
+                return other
+    return owner
+
+
+def _missing(facts: Facts, nodes: Mapping[str, Node]) -> tuple[list[Pod], list[Pod]]:
+    """The pods that DaemonSets lack, and those that other workloads do."""
+    daemons: list[Pod] = []
+    replicas: list[Pod] = []
+    for owner, obj in facts.workloads.items():
+        there, before = len(facts.members.get(owner, ())), len(facts.pods)
+        if owner.kind in ("Deployment", "StatefulSet"):  # also those of an operator
+            facts.replicas.setdefault(owner, obj.spec.replicas)
+        if is_deleting(obj) or (owner.kind == "Job" and (obj.metadata.uid or obj.spec.suspend)):
+            continue
+        if owner.kind == "DaemonSet" and not there:
+            daemons += daemon_pods(facts, owner, list(nodes.values()))
+        replicas += more_pods(facts, owner, facts.replicas.get(owner, 0) - there)
+        if len(facts.pods) > before:
+            facts.assume(
+                "pods that are not in the input run where the scheduler puts them", str(owner)
+            )
+    return daemons, replicas
+
+
+def _selectors(facts: Facts) -> dict[tuple[str, str, str], LabelSelector | None]:
+    """For spreading by default: where a pod's ReplicaSet is not known, its labels stand for it."""
+    found: dict[tuple[str, str, str], LabelSelector | None] = {}
+    for owner, keys in facts.members.items():
+        pod = facts.pods[keys[-1]]
+        said = controller_of(pod)
+        if said is not None and said.kind in ("ReplicaSet", "Deployment"):
+            found[said.kind, owner.namespace, said.name] = LabelSelector(pod.metadata.labels)
+    return found
+
+
+def _note_the_rest(cluster: Cluster) -> None:
+    facts = cluster.facts
+    for owner, keys in facts.members.items():
+        if owner not in facts.workloads and owner.kind not in (*STAY, Pod.kind):
+            facts.assume("an owner that is not in the input keeps the pods that it has", str(owner))
+        name = facts.pods[keys[0]].spec.scheduler_name
+        if name not in facts.profiles:
+            facts.assume("other schedulers decide as the default one does", name)
+    for kind, names in facts.admission.missing.items():
+        facts.assume(f"a {kind} that is not in the input adds nothing to its pods", *sorted(names))
+    if cluster.pending:
+        facts.assume("pods that fit nowhere as it is go on waiting for room", *cluster.pending)
+    if not facts.budgets:
+        facts.assume("there is no PodDisruptionBudget, for the input has none")
+    for told in facts.objects["PodDisruptionBudget"]:
+        allowed = cluster.budget(key_of(told)).status.disruptions_allowed
+        if told.status.observed_generation and told.status.disruptions_allowed != allowed:
+            facts.assume(
+                "a budget allows what its pods say, not what its status does", key_of(told)
+            )
+    if len(cluster.snapshot.nodes) > AT_LEAST:
+        facts.assume(f"the scheduler takes the best of {SAMPLE} nodes that fit")

@@ -1,0 +1,116 @@
+"""What if nodes are lost: these, any so many, or any one zone."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from itertools import combinations, islice
+from math import comb
+
+from wavetank.bad_input import BadInput
+from wavetank.counted import counted
+from wavetank.model.scheduler.volumes import TOPOLOGY
+from wavetank.whatif import events
+from wavetank.whatif.ahead import any_loss, look_ahead
+from wavetank.whatif.answer import Step, some
+from wavetank.whatif.cluster import Cluster
+from wavetank.whatif.facts import Owner
+from wavetank.whatif.inquiry import Inquiry, played
+from wavetank.whatif.problems import goes_well, stranded
+
+MOVES_MOST = 10_000
+"""Pods that move in all cases together, up to which each case is played without asking further."""
+
+FULLEST = 20
+"""Cases that are played before feasibility is asked about all of them."""
+
+Case = tuple[str, Sequence[str]]
+"""What is lost, in words and by the names of the nodes."""
+
+
+def lose_these(inquiry: Inquiry, names: Sequence[str]) -> None:
+    """Lose these nodes at once."""
+    _each(inquiry, [(some(names), names)], 1)
+
+
+def lose_any(inquiry: Inquiry, number: int) -> None:
+    """Lose any so many nodes, the fullest first. Raises ``BadInput`` for more than there are."""
+    nodes = sorted(inquiry.base.snapshot.nodes, key=lambda info: -info.requested.get("cpu", 0))
+    if not 1 <= number <= len(nodes):
+        raise BadInput(f"lose {number}: expected from 1 to the {counted(len(nodes), 'node')} there")
+    every = comb(len(nodes), number)
+    moves = every * number * (1 + len(inquiry.base.facts.pods) // len(nodes))
+
+    def cases() -> Iterator[Sequence[str]]:
+        rest = combinations([info.name for info in nodes], number)
+        yield from islice(rest, FULLEST)
+        worst = any_loss(inquiry, number) if moves > MOVES_MOST and every > FULLEST else None
+        if worst:
+            yield worst
+        if worst != ():
+            yield from rest
+
+    _each(inquiry, ((some(names), names) for names in cases()), every)
+
+
+def lose_a_domain(inquiry: Inquiry, label: str) -> None:
+    """Lose all nodes with one value of a label; ``zone`` and ``region`` stand for theirs.
+
+    Raises ``BadInput`` when no node has it.
+    """
+    keys = dict(zip(("zone", "region"), TOPOLOGY, strict=True)).get(label, (label,))
+    domains: dict[str, list[str]] = defaultdict(list)
+    for info in inquiry.base.snapshot.nodes:
+        domains[next(filter(None, map(info.node.metadata.labels.get, keys)), "")].append(info.name)
+    if outside := domains.pop("", None):
+        inquiry.base.facts.assume(f"a node without the label {keys[0]} is never lost", *outside)
+    if not domains:
+        raise BadInput(f"lose {label}: no node has the label {keys[0]}")
+    largest_first = sorted(domains.items(), key=lambda each: -len(each[1]))
+    _each(inquiry, ((f"{label} {value}", names) for value, names in largest_first), len(domains))
+
+
+def _each(inquiry: Inquiry, cases: Iterable[Case], every: int) -> None:
+    """Play one loss after the other, until one does not go well."""
+    base, answer = inquiry.base, inquiry.answer
+    steps: dict[tuple[str, str], Step] = {}
+    outages: dict[Owner, None] = {}
+    skewed: list[Owner] = []
+    for number, (words, names) in enumerate(cases, 1):
+        event = partial(events.lose, names)
+        after = played(base, event)
+        if not goes_well(base, after) or (number <= FULLEST and not answer.warnings):
+            after = inquiry.play(event, f" without {words}", after)
+        if not goes_well(base, after):
+            answer.figures = f"without {words}, {counted(len(after.pending), 'pod')} pending"
+            inquiry.judge(base, after, event)
+            inquiry.conclude(after.steps, after.outages)
+            look_ahead(inquiry, after)
+            others = [info.name for info in after.snapshot.nodes if not info.node.spec.taints]
+            inquiry.with_more_nodes(after, event, names if words == some(names) else others)
+            return
+        if number <= FULLEST:
+            skewed += _while_the_nodes_stay(base, after, names)
+        steps.update({(each.verb, each.pod or each.node): each for each in after.steps})
+        outages.update(dict.fromkeys(after.outages))
+        of = f"{every:,}" if every < 10**12 else "very many"
+        answer.figures = f"{number:,} of {of} cases played"
+        inquiry.tell(answer.figures)
+    del answer.warnings[3:]
+    if skewed:
+        answer.warnings.append(
+            "pending until the lost Node objects are deleted, for spread constraints count them "
+            f"(nodeTaintsPolicy Honor does not): {some(map(str, skewed))}"
+        )
+    inquiry.conclude(list(steps.values()), outages)
+    if every > 1:
+        answer.schedule = []
+
+
+def _while_the_nodes_stay(base: Cluster, after: Cluster, names: Sequence[str]) -> list[Owner]:
+    """Who lacks pods for as long as nobody deletes the Node objects."""
+    moved = {each.pod for each in after.steps if each.verb == "move"}
+    spread = {key for key in moved if base.facts.pods[key].spec.topology_spread_constraints}
+    event = partial(events.black_out, names)
+    return list(stranded(base, played(base, event, after.order, spread))) if spread else []

@@ -1,0 +1,211 @@
+"""What is wrong with a cluster after an event, in words, and what somebody should know besides."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+from wavetank.counted import counted
+from wavetank.model.api.carried import items_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.quantity import format_amount
+from wavetank.model.scheduler.snapshot import pod_requests
+from wavetank.whatif.answer import Problem, Step, some
+from wavetank.whatif.cluster import Cluster
+from wavetank.whatif.events import is_unreachable
+from wavetank.whatif.facts import Facts, Owner
+
+ADVICE = (
+    (
+        "topology spread",
+        "a cordoned node counts as a domain: nodeTaintsPolicy Honor, or ScheduleAnyway",
+    ),
+    (
+        "anti-affinity",
+        "one node more than there are replicas, or an anti-affinity that is preferred",
+    ),
+    ("max volume count", "add a node: the others cannot attach more volumes"),
+    ("volume", "a node with room where its volume is"),
+    ("insufficient", "add a node, or lower requests"),
+    ("orderedready", "mend that pod first, or podManagementPolicy Parallel"),
+    ("", "add a node that fits, or relax what keeps it off the others"),
+)
+"""By the first of these words that the scheduler's sentence has."""
+
+
+def stranded(before: Cluster, after: Cluster) -> dict[Owner, list[str]]:
+    """The pods that have come to wait for a node, by owner, beyond as many as waited before."""
+    owners = after.facts.owners
+    found: dict[Owner, list[str]] = defaultdict(list)
+    for key in after.pending:
+        if key not in before.pending:
+            found[owners[key]].append(key)
+    for key in before.pending:
+        if key not in after.pending and found.get(owners[key]):
+            found[owners[key]].pop()
+    return {owner: keys for owner, keys in found.items() if keys}
+
+
+def goes_well(before: Cluster, after: Cluster) -> bool:
+    """Whether every drain has ended, and every pod has found a node."""
+    return not after.refused and not stranded(before, after)
+
+
+def problems(before: Cluster, after: Cluster) -> Iterator[Problem]:
+    """One for each budget that holds a drain up, one for each workload that lacks pods.
+
+    Their schedules are only how it ends.
+    """
+    held: dict[tuple[str, ...], list[str]] = defaultdict(list)
+    for key, pod in after.refused.items():
+        is_silent = is_unreachable(after.node(pod.spec.node_name).node)
+        held[() if is_silent else after.facts.guards[key]].append(key)
+    for budgets, keys in held.items():
+        yield _held(after, budgets, keys)
+    waiting = stranded(before, after).values()
+    told = (k for keys in waiting for k in keys if after.facts.guards.get(k, ("",)) not in held)
+    yield from unschedulable(after, told)
+
+
+def unschedulable(cluster: Cluster, pending: Iterable[str]) -> Iterator[Problem]:
+    """One for the pods of each owner; those of nobody by what they ask for."""
+    groups: dict[Any, list[str]] = defaultdict(list)
+    for key in pending:
+        pod = cluster.pending[key]
+        shape = pod_requests(pod), pod.spec.node_selector, pod.spec.affinity
+        groups[cluster.facts.owners[key] if cluster.is_managed(pod) else shape].append(key)
+    for keys in groups.values():
+        owner, last = cluster.facts.owners[keys[0]], cluster.waiting(keys[0])
+        wanted = pod_requests(cluster.pending[keys[0]]).discard("pods")
+        asks = ", ".join(f"{name} {format_amount(name, n)}" for name, n in wanted.items())
+        whose = "like" if owner.kind == Pod.kind else "of"
+        title = f"no node for {counted(len(keys), 'pod')} {whose} {owner}"
+        why = f"each requests {asks or 'nothing'}"
+        yield Problem("unschedulable", str(owner), title, why, _advice(last), tuple(keys), (last,))
+
+
+def _advice(last: Step) -> str:
+    return next(advice for word, advice in ADVICE if word in last.why.lower())
+
+
+def _held(cluster: Cluster, budgets: Sequence[str], keys: Sequence[str]) -> Problem:
+    nodes = [cluster.refused[key].spec.node_name for key in keys]
+    if not budgets:
+        title = f"the drain of {some(nodes)} never ends"
+        why = "its kubelet is silent, so evicted pods stay Terminating"
+        advice = "kubectl drain --skip-wait-for-delete-timeout, or delete the node (whatif lose)"
+        return Problem("unreachable", f"Node {nodes[0]}", title, why, advice, tuple(keys))
+    about = f"PodDisruptionBudget {' and '.join(budgets)}"
+    ending: list[Step] = []
+    if len(budgets) > 1:
+        said = "500, the pod has more than one PodDisruptionBudget"
+        why = "the Eviction API refuses a pod that several budgets select, whatever they allow"
+        advice = "let one budget select each pod"
+    else:
+        status, guards = cluster.budget(budgets[0]).status, cluster.facts.guards
+        said = f"429, the budget needs {status.desired_healthy} healthy"
+        said += f" and has {status.current_healthy}"
+        pending = [key for key in cluster.pending if budgets[0] in guards.get(key, ())]
+        ending = [cluster.waiting(key) for key in pending[:1]]
+        why, advice = _for_ever(cluster, budgets[0], keys[0], ending)
+    ending.append(Step("refuse", nodes[0], keys[0], said))
+    how_long = "until its Job ends" if cluster.facts.owners[keys[0]].kind == "Job" else "for ever"
+    title = f"the drain of {some(nodes)} is blocked {how_long} by {about}"
+    return Problem("budget", about, title, why, advice, tuple(keys), tuple(ending))
+
+
+def _for_ever(cluster: Cluster, name: str, key: str, waiting: Sequence[Step]) -> tuple[str, str]:
+    """Why the budget will never allow more, and what would help."""
+    facts, budget = cluster.facts, cluster.budget(name)
+    spec, status = budget.spec, budget.status
+    rule = f"minAvailable {spec.min_available}"
+    if spec.max_unavailable is not None:
+        rule = f"maxUnavailable {spec.max_unavailable}"
+    elif spec.min_available is None:
+        return "it has neither minAvailable nor maxUnavailable", "maxUnavailable 1"
+    if name in facts.uncountable or not status.expected_pods:
+        owner = facts.uncountable.get(name, facts.owners[key])
+        return (
+            f"{rule} needs a number of replicas, and {owner} has none",
+            "a number in minAvailable",
+        )
+    if status.desired_healthy >= status.expected_pods:
+        more = f", or more than {counted(status.desired_healthy, 'replica')}"
+        return (
+            f"{rule} of {counted(status.expected_pods, 'pod')} lets none go, even if all are up",
+            "maxUnavailable 1" + (more if isinstance(spec.min_available, int) else ""),
+        )
+    if waiting:
+        return f"{rule} waits for a pod that finds no node", _advice(waiting[0])
+    unwell = sorted(each for each in facts.unwell if name in facts.guards.get(each, ()))
+    policy = (
+        "" if cluster.refused[key].status.ready else ", or unhealthyPodEvictionPolicy AlwaysAllow"
+    )
+    which = f"are not ready: {some(unwell)}" if unwell else "are gone, or on nodes that are down"
+    return f"{rule} is used up by pods that {which}", f"mend those pods first{policy}"
+
+
+def unmanaged(facts: Facts, steps: Iterable[Step]) -> Iterator[Problem]:
+    """That ``kubectl drain`` stops at pods which nobody would make anew."""
+    bare = [s for s in steps if s.verb == "evict" and facts.owners[s.pod].kind == Pod.kind]
+    if bare:
+        yield Problem(
+            "unmanaged",
+            f"Pod {bare[0].pod}",
+            f"kubectl refuses to drain {some(each.node for each in bare)}",
+            f"no controller would replace {some(each.pod for each in bare)}",
+            "--force, which deletes such pods for good",
+            tuple(each.pod for each in bare),
+        )
+
+
+def warnings(facts: Facts, steps: Sequence[Step], outages: Iterable[Owner]) -> Iterator[str]:
+    """What it costs, even if it works."""
+    verbs = ("evict", "vanish", "preempt")
+    gone = {s.pod: s for s in steps if s.verb in verbs and s.pod in facts.owners}
+    evicted = [(key, facts.pods[key]) for key, each in gone.items() if each.verb == "evict"]
+    found: dict[str, Iterable[str]] = {
+        "without a ready pod for a while": map(str, outages),
+        "preempted to make room": (each.pod for each in steps if each.verb == "preempt"),
+        "no controller makes these pods anew": (
+            k for k in gone if facts.owners[k].kind == Pod.kind
+        ),
+        "interrupted": (str(facts.owners[key]) for key in gone if facts.owners[key].kind == "Job"),
+        "the data in an emptyDir is lost (kubectl drain --delete-emptydir-data)": (
+            str(facts.owners[key])
+            for key, pod in evicted
+            if any("emptyDir" in each for _, each in items_of(pod.spec.rest, "volumes"))
+        ),
+        "the drain waits for the finalizers of": (
+            key
+            for key, pod in evicted
+            if pod.metadata.finalizers and facts.owners[key].kind != "Job"
+        ),
+        "back on the drained node, whose cordon they tolerate": _come_back(steps),
+        "pending until a drained node is back or gone": (
+            str(facts.owners[k]) for k in _late(steps)
+        ),
+    }
+    for sentence, about in found.items():
+        if names := some(about):
+            yield f"{sentence}: {names}"
+
+
+def _come_back(steps: Iterable[Step]) -> Iterator[str]:
+    cordoned: dict[str, bool] = {}
+    for step in steps:
+        if step.verb in ("cordon", "uncordon"):
+            cordoned[step.node] = step.verb == "cordon"
+        elif step.verb == "move" and cordoned.get(step.node):
+            yield step.pod
+
+
+def _late(steps: Iterable[Step]) -> Iterator[str]:
+    finished, evicted_at = 0, dict[str, int]()
+    for step in steps:
+        finished += step.verb in ("uncordon", "remove")
+        if step.verb == "evict":
+            evicted_at[step.pod] = finished
+        elif step.verb == "move" and evicted_at.pop(step.pod, finished) < finished:
+            yield step.pod

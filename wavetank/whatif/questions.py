@@ -1,0 +1,168 @@
+"""From the words of a command line to the question that they ask of a cluster."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from fnmatch import fnmatchcase
+from functools import partial
+
+from attrs import frozen
+
+from wavetank.bad_input import BadInput, nearest, shortened
+from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.apiserver.selecting import BadSelector, parse_labels
+from wavetank.model.controllers.scaling import resolve_int_or_percent
+from wavetank.whatif import drains, losses, sizes
+from wavetank.whatif.answer import some
+from wavetank.whatif.cluster import Cluster
+from wavetank.whatif.facts import WITHOUT_SCALE, Owner
+from wavetank.whatif.inquiry import Inquiry
+from wavetank.whatif.making import PODS_MOST
+
+VERBS = ("drain", "upgrade", "lose", "scale", "add", "remove")
+SHORT = {"deploy": "deployment", "sts": "statefulset", "rs": "replicaset"}
+NODES_MOST = 5_000
+
+
+@frozen
+class Question:
+    """A ``verb`` with its ``words``, and the options of the same names; "" where not given."""
+
+    verb: str
+    words: tuple[str, ...] = ()
+    selector: str = ""
+    wave: str = ""
+    surge: str = ""
+    like: str = ""
+    namespace: str = ""
+    replicas: str = ""
+
+    def __str__(self) -> str:
+        said = (f"--{name} {getattr(self, name)}" for name in GOES_WITH if getattr(self, name))
+        return " ".join((self.verb, *self.words[:8], *["..."] * (len(self.words) > 8), *said))
+
+
+GOES_WITH = {
+    "selector": ("drain", "upgrade", "lose", "remove"),
+    "wave": ("upgrade",),
+    "surge": ("upgrade",),
+    "like": ("add",),
+    "namespace": ("scale",),
+    "replicas": ("scale",),
+}
+
+
+def check(question: Question) -> None:
+    """Raises ``BadInput`` for what is wrong whatever the cluster is."""
+    verb = question.verb
+    if verb not in VERBS:
+        raise BadInput(
+            f"whatif {shortened(verb)!r}{nearest(verb, VERBS)}; expected {', '.join(VERBS)}"
+        )
+    for option, verbs in GOES_WITH.items():
+        if getattr(question, option) and verb not in verbs:
+            raise BadInput(f"--{option} goes with {', '.join(verbs)}, not with {verb}")
+    if not (question.words or question.selector or verb in ("upgrade", "add")):
+        example = {"lose": "1, zone or a node", "scale": "deployment/web=10"}.get(verb, "a node")
+        raise BadInput(f"{verb} what? expected {example}")
+
+
+def work_of(question: Question, cluster: Cluster) -> Callable[[Inquiry], None]:
+    """What answers it. Raises ``BadInput`` for what the cluster does not have."""
+    verb, words = question.verb, question.words
+    if verb == "scale":
+        return partial(sizes.scale, wanted=_scales(question, cluster))
+    if verb == "add":
+        numbers, likes = (
+            [w for w in words if w.isdecimal()],
+            [w for w in words if not w.isdecimal()],
+        )
+        likes = _nodes(cluster, [*likes, question.like] if question.like else likes, "")
+        if len(numbers) > 1:
+            raise BadInput(f"add {' '.join(words)}: expected one number of nodes")
+        number = _number("add", numbers[0], NODES_MOST) if numbers else None
+        return partial(sizes.add, number=number, like=likes[0] if likes else "")
+    if verb == "lose" and len(words) == 1 and cluster.snapshot.named(words[0]) is None:
+        (word,) = words
+        labels = (info.node.metadata.labels for info in cluster.snapshot.nodes)
+        is_domain = word in ("zone", "region") or any(word in each for each in labels)
+        if question.selector and (is_domain or word.isdecimal()):
+            raise BadInput(
+                f"lose {word} is about all nodes; --selector alone loses those it selects"
+            )
+        if word.isdecimal():
+            return partial(losses.lose_any, number=_number("lose", word, 10**6))
+        if is_domain:
+            return partial(losses.lose_a_domain, label=word)
+    names = _nodes(cluster, words if words or question.selector else ("*",), question.selector)
+    if verb == "lose":
+        return partial(losses.lose_these, names=names)
+    if verb != "upgrade":
+        return partial(drains.drain, names=names, removes=verb == "remove")
+    surge = _share("--surge", question.surge or "0", len(names))
+    size = _share("--wave", question.wave, len(names)) if question.wave else max(1, surge)
+    if size < max(1, surge):
+        raise BadInput(f"--wave {question.wave}: expected at least 1, and no less than --surge")
+    return partial(drains.upgrade, names=names, size=size, surge=surge)
+
+
+def _number(what: str, text: str, most: int) -> int:
+    if not re.fullmatch(r"[0-9]{1,9}", text) or int(text) > most:
+        raise BadInput(f"{what} {shortened(text)}: expected a whole number from 0 to {most:,}")
+    return int(text)
+
+
+def _share(option: str, text: str, nodes: int) -> int:
+    if text.endswith("%"):
+        return resolve_int_or_percent(f"{_number(option, text[:-1], 100)}%", nodes, round_up=True)
+    return _number(option, text, NODES_MOST)
+
+
+def _nodes(cluster: Cluster, words: Sequence[str], selector: str) -> list[str]:
+    """Those that are named, also by patterns, in that order; of them those with the labels."""
+    every = [info.name for info in cluster.snapshot.nodes]
+    names = [] if words or not selector else every
+    for word in (each.removeprefix("node/") for said in words for each in said.split(",")):
+        found = [word] if word in every else [name for name in every if fnmatchcase(name, word)]
+        if not found:
+            raise BadInput(
+                f"no node {shortened(word)!r}{nearest(word, every)}; there are: {some(every)}"
+            )
+        names += found
+    if selector:
+        try:
+            wanted = LabelSelector(match_expressions=parse_labels(selector))
+        except BadSelector as error:
+            raise BadInput(f"--selector: {error}") from None
+        names = [name for name in names if matches(wanted, cluster.node(name).node.metadata.labels)]
+        if not names:
+            raise BadInput(f"--selector {shortened(selector)}: no node has such labels")
+    return list(dict.fromkeys(names))
+
+
+def _scales(question: Question, cluster: Cluster) -> dict[Owner, int]:
+    """``web=10``, ``deployment/web 10``, ``shop/web --replicas 10``."""
+    facts, wanted = cluster.facts, {}
+    known = [
+        o for o in {**facts.replicas, **facts.members} if o.kind not in (*WITHOUT_SCALE, "Pod")
+    ]
+    for word in re.sub(r" (-?[0-9]+)(?= |$)", r"=\1", " ".join(question.words)).split():
+        said, _, replicas = word.partition("=")
+        if not (replicas or question.replicas):
+            raise BadInput(f"scale {shortened(word)}: to how many? expected {shortened(said)}=10")
+        *before, name = said.split("/")
+        parts = {SHORT.get(each, each).lower().removesuffix(".apps") for each in before}
+        found = [
+            each
+            for each in known
+            if each.name == name
+            and question.namespace in ("", each.namespace)
+            and parts <= {each.kind.lower(), f"{each.kind.lower()}s", each.namespace}
+        ]
+        if len(found) != 1:
+            names = some(f"{o.kind.lower()}/{o.namespace}/{o.name}" for o in found or known)
+            how = "several workloads" if found else "no workload"
+            raise BadInput(f"scale: {how} {shortened(said)!r}; there are: {names or 'none'}")
+        wanted[found[0]] = _number(f"scale {said} to", replicas or question.replicas, PODS_MOST)
+    return wanted

@@ -1,0 +1,135 @@
+"""What if workloads are scaled, or nodes are added."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+
+from wavetank.counted import counted
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
+from wavetank.model.controllers.deletion_ranking import Candidate, rank_for_deletion, with_related
+from wavetank.model.controllers.stateful_set.members import ordinal_of
+from wavetank.model.scheduler.snapshot import NodeInfo, with_node
+from wavetank.whatif import events
+from wavetank.whatif.ahead import look_ahead
+from wavetank.whatif.answer import Problem
+from wavetank.whatif.claims import with_claims_of
+from wavetank.whatif.cluster import Cluster
+from wavetank.whatif.facts import Owner
+from wavetank.whatif.inquiry import Inquiry, fewest, played
+from wavetank.whatif.making import more_pods, over_quota
+from wavetank.whatif.problems import unschedulable
+
+
+def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:
+    """Give each of these workloads so many replicas."""
+    base, answer, facts = inquiry.base, inquiry.answer, inquiry.base.facts
+    new: list[Pod] = []
+    surplus: list[Pod] = []
+    for owner, replicas in wanted.items():
+        there = len(facts.members.get(owner, ()))
+        surplus += _first_to_go(base, owner)[: max(0, there - replicas)]
+        more = more_pods(facts, owner, replicas - there)
+        for quota, fit, why in over_quota(facts, more) if more else ():
+            about = f"ResourceQuota {key_of(quota)}"
+            title = f"{about} stops {owner} at {counted(there + fit, 'replica')}"
+            answer.problems.append(Problem("quota", about, title, why, "raise the quota"))
+            more = more[:fit]
+        new += more
+        answer.warnings += _what_follows(base, owner, replicas)
+    base.snapshot = with_claims_of(base.snapshot, new, facts)
+    # Those of its pods that wait already are missing too.
+    waiting = [base.pending.pop(key) for key in list(base.pending) if facts.owners[key] in wanted]
+    going = set(map(key_of, surplus))
+    new = [pod for pod in (*waiting, *new) if key_of(pod) not in going]
+    event = partial(_scaled, new, [pod for pod in surplus if pod not in waiting])
+    after = inquiry.play(event)
+    answer.figures = ", ".join(
+        f"{after.ready[o]:,} of {n:,} replicas ready" for o, n in wanted.items()
+    )
+    inquiry.judge(base, after, event)
+    inquiry.conclude(after.steps, ())
+    late = [pod for key, pod in after.pending.items() if key not in base.pending]
+    if late:
+        look_ahead(inquiry, after)
+        inquiry.with_more_nodes(after, event, [_like_for(after, late)])
+
+
+def _scaled(new: Sequence[Pod], surplus: Sequence[Pod], cluster: Cluster) -> None:
+    for pod in surplus:
+        cluster.take_away(pod, "delete", anew=False)
+    cluster.pending.update({key_of(pod): pod for pod in new if cluster.plays(key_of(pod))})
+    cluster.settle()
+
+
+def _first_to_go(cluster: Cluster, owner: Owner) -> list[Pod]:
+    every = (*cluster.pending.values(), *(p for info in cluster.snapshot.nodes for p in info.pods))
+    pods = {pod.metadata.name: pod for pod in every if cluster.facts.owners[key_of(pod)] == owner}
+    if owner.kind == "StatefulSet":
+        return sorted(pods.values(), key=ordinal_of, reverse=True)
+    candidates = [
+        Candidate(name, p.spec.node_name, p.status.phase, 0 if p.status.ready else None)
+        for name, p in pods.items()
+    ]
+    related = with_related(candidates, (each.node_name for each in candidates))
+    return [pods[each.name] for each in rank_for_deletion(related)]
+
+
+def _what_follows(cluster: Cluster, owner: Owner, replicas: int) -> list[str]:
+    """What autoscalers and budgets make of that number."""
+    facts, found = cluster.facts, []
+    for scaler in facts.objects["HorizontalPodAutoscaler"]:
+        spec, target = scaler.spec, scaler.spec.scale_target_ref
+        is_its = Owner(target.kind, scaler.metadata.namespace, target.name) == owner
+        if is_its and replicas and not spec.min_replicas <= replicas <= spec.max_replicas:
+            bounds = f"{spec.min_replicas} to {spec.max_replicas}"
+            found.append(f"HorizontalPodAutoscaler {key_of(scaler)} takes it back to {bounds}")
+    keys = [key for key in facts.members.get(owner, ()) if key in facts.guards]
+    for name in facts.guards[keys[0]] if keys and replicas else ():
+        budget = facts.budgets[name]
+        least, pods = budget.spec.min_available, budget.status.expected_pods - len(keys) + replicas
+        if isinstance(least, int) and least >= pods:
+            found.append(f"PodDisruptionBudget {name} (minAvailable {least}) then blocks drains")
+    return found
+
+
+def _like_for(cluster: Cluster, pods: Sequence[Pod]) -> str:
+    """The largest node of which a new one would take one of these pods; else the largest."""
+    nodes = sorted(cluster.snapshot.nodes, key=lambda i: -i.node.status.allocatable.get("cpu", 0))
+    for pod in {cluster.facts.owners[key_of(each)]: each for each in pods[:20]}.values():
+        for info in nodes:
+            empty = NodeInfo(events.new_node(info.node, f"{info.name}-new"))
+            profile, seen = cluster.facts.profile_of(pod), with_node(cluster.snapshot, empty)
+            if profile.refuses(pod, empty, seen) is None:
+                return info.name
+    return nodes[0].name
+
+
+def add(inquiry: Inquiry, number: int | None, like: str = "") -> None:
+    """Add so many nodes, None: as few as give each pending pod a node. ``like``: "" to choose."""
+    base, answer = inquiry.base, inquiry.answer
+    like = like or _like_for(base, list(base.pending.values()))
+
+    def with_more(nodes: int) -> Cluster:
+        return played(base, partial(events.add, [like] * nodes))
+
+    def needed() -> tuple[int, int]:
+        """(nodes beyond which more do not help, pods that stay pending then)"""
+        most = len(base.pending)
+        left = len(with_more(most).pending)
+        enough = fewest(lambda n: len(with_more(n).pending) <= left, most) if left < most else 0
+        return enough or 0, left
+
+    added = needed()[0] if number is None else number
+    after = with_more(added)
+    answer.figures = (
+        f"{counted(added, 'node')} like {like}, "
+        f"{counted(len(after.pending), 'pod')} pending, {len(base.pending):,} before"
+    )
+    answer.problems += unschedulable(after, after.pending)
+    inquiry.conclude(after.steps, ())
+    if after.pending and number is not None:
+        enough, left = needed()
+        if not left:
+            answer.remedies.append(f"{counted(enough, 'node')} like {like}")
