@@ -103,8 +103,8 @@ def _terms_about(pod: Pod, snapshot: Snapshot) -> list[Term]:
     """What pods that run say about this one, each term once."""
     if not snapshot.has_affinity:
         return []
-    said = tally(_terms_on, None, snapshot.nodes)
-    return [term for term in said if term.is_about(pod, snapshot.namespaces)]
+    said, values = tally(_terms_on, None, snapshot.nodes), set(pod.metadata.labels.values())
+    return [t for t in said if t.values <= values and t.is_about(pod, snapshot.namespaces)]
 
 
 def _terms_on(_: None, info: NodeInfo) -> Iterable[tuple[Term, int]]:

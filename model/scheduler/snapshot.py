@@ -26,7 +26,7 @@ from wavetank.model.api.pod import (
     is_terminal,
 )
 from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.selectors import LabelSelector, matches, node_affinity_matches
+from wavetank.model.api.selectors import LabelSelector, node_affinity_matches, satisfies
 from wavetank.model.api.service import Service
 from wavetank.model.api.storage import attach_limits
 from wavetank.model.evolve import evolve
@@ -76,16 +76,20 @@ bytes): else all such pods would go to one node. See ``pkg/scheduler/util/pod_re
 
 @lru_cache(maxsize=1024)
 def _counted(spec: Same[PodSpec]) -> FrozenMap[str, int]:
+    it = spec.it
+    containers, first = _at_least(Same(it.containers)), _at_least(Same(it.init_containers))
+    return _requests_of(containers, first, it.resources, it.overhead)
+
+
+@lru_cache(maxsize=1024)
+def _at_least(containers: Same[tuple[Container, ...]]) -> Same[tuple[Container, ...]]:
     def counted(container: Container) -> Container:
         requests = FrozenMap({**COUNTED_AT_LEAST, **container.requests})
         return evolve(container, resources=evolve(container.resources, requests=requests))
 
-    it = spec.it
-    every = (*it.containers, *it.init_containers)
-    if all(COUNTED_AT_LEAST.keys() <= container.requests.keys() for container in every):
-        return _requests_of_spec(spec)
-    containers, first = tuple(map(counted, it.containers)), tuple(map(counted, it.init_containers))
-    return _requests_of_spec(Same(evolve(it, containers=containers, init_containers=first)))
+    if all(COUNTED_AT_LEAST.keys() <= each.requests.keys() for each in containers.it):
+        return containers
+    return Same(tuple(map(counted, containers.it)))
 
 
 def counted_requests(pod: Pod) -> FrozenMap[str, int]:
@@ -148,13 +152,14 @@ class NodeInfo:
         """Its pods with such labels, of any namespace."""
         if selector is None or not self.label_values.issuperset(selector.match_labels.values()):
             return ()
-        if not selector.match_expressions:
-            wanted = selector.match_labels.items()
-            return [pod for pod in self.pods if wanted <= pod.metadata.labels.items()]
+        pods: Sequence[Pod] = self.pods
+        for key, value in selector.match_labels.items():
+            pods = [pod for pod in pods if pod.metadata.labels.get(key) == value]
         for each in selector.match_expressions:
             if each.operator == "In" and self.label_values.isdisjoint(each.values):
                 return ()
-        return [pod for pod in self.pods if matches(selector, pod.metadata.labels)]
+            pods = [pod for pod in pods if satisfies(each, pod.metadata.labels)]
+        return pods
 
 
 _NAME = attrgetter("node.metadata.name")

@@ -7,7 +7,7 @@ has a term are worked into it, so that the terms of a thousand replicas are one 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import TypeAlias
 
 from attrs import frozen
@@ -38,6 +38,15 @@ class Term:
     topology_key: str
     sort: str
     weight: int
+
+    @cached_property
+    def values(self) -> frozenset[str]:
+        """Values of labels that each of its pods has: enough to tell most others."""
+        selector = self.selector or LabelSelector()
+        single = (
+            e for e in selector.match_expressions if e.operator == "In" and len(e.values) == 1
+        )
+        return frozenset((*selector.match_labels.values(), *(each.values[0] for each in single)))
 
     def is_about(self, pod: Pod, known: Namespaces) -> bool:
         """Whether it speaks of this pod."""

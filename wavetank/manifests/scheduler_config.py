@@ -55,11 +55,13 @@ def read_scheduler_config(path: Path) -> SchedulerConfig:
     said = [document.plain() for _, document in documents(read_text(path), str(path))]
     if len(said) != 1 or not isinstance(said[0], dict) or said[0].get("kind") != KIND:
         raise BadInput(f"{path}: expected one object of the kind {KIND}")
-    whole, at = said[0], "profiles"
+    whole: Any = said[0]
+    at = "profiles"
     if whole.get("extenders"):
         raise BadInput(f"{path}: extenders cannot be asked; write a plugin instead (--with)")
     try:
         profiles = []
+        each: Any
         for number, each in enumerate(whole.get("profiles") or [{}]):
             at = f"profiles[{number}]"
             profiles.append(_profile(each, whole.get("percentageOfNodesToScore", 0)))

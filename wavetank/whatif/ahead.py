@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection
 from time import monotonic
 
-from wavetank.counted import counted
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
@@ -66,15 +65,18 @@ def look_ahead(inquiry: Inquiry, after: Cluster) -> bool:
     return not isinstance(found, Infeasible)
 
 
-def any_loss(inquiry: Inquiry, number: int) -> tuple[str, ...] | None:
-    """So many nodes without which there is no placement; () if there are none, None if unknown."""
+def any_loss(inquiry: Inquiry, lose: int | str) -> tuple[str, ...] | None:
+    """So many nodes, or those with one value of a label, without which there is no placement.
+
+    () if there are none, None if that is not known.
+    """
     inquiry.tell("looking for a placement after each loss")
     problem, end = _problem(inquiry.base, inquiry.base, ()), monotonic() + inquiry.left() / 2
-    found = after_losing(problem, number, lambda: end - monotonic())
+    found = after_losing(problem, lose, lambda: end - monotonic())
     if not isinstance(found.answer, Feasible):
         return found.nodes or None
     inquiry.answer.remarks.append(
-        f"a placement exists after losing any {counted(number, 'node')}; "
+        f"a placement exists {found.when}; "
         "that the scheduler finds one was played for the fullest only"
     )
     return ()

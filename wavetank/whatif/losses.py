@@ -68,6 +68,11 @@ def lose_a_domain(inquiry: Inquiry, label: str) -> None:
     if not domains:
         raise BadInput(f"lose {label}: no node has the label {keys[0]}")
     largest_first = sorted(domains.items(), key=lambda each: -len(each[1]))
+    is_one_label = all(keys[0] in info.node.metadata.labels for info in inquiry.base.snapshot.nodes)
+    if is_one_label and len(inquiry.base.facts.pods) > MOVES_MOST:
+        worst = any_loss(inquiry, keys[0])
+        largest_first.sort(key=lambda each: each[1][0] not in (worst or ()))
+        largest_first = largest_first[:1] if worst == () else largest_first
     _each(inquiry, ((f"{label} {value}", names) for value, names in largest_first), len(domains))
 
 

@@ -12,6 +12,7 @@ from attrs import evolve
 from wavetank.bad_input import BadInput
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.model.api import defaults
+from wavetank.model.api.carried import within
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.node import Node
@@ -109,7 +110,7 @@ def over_quota(facts: Facts, new: Sequence[Pod]) -> Iterator[tuple[Any, int, str
             if pod.metadata.namespace == space and key not in keys and usage.is_about(quota, pod):
                 used.update(usage.usage_of(pod, row))
         hard, each = (
-            usage.amounts_in_quota(quota.spec.rest.get("hard") or {}),
+            usage.amounts_in_quota(within(quota.spec.rest, "hard")),
             usage.usage_of(new[0], row),
         )
         room = [(max(0, hard[n] - used[n]) // each[n], n) for n in hard if each.get(n)]

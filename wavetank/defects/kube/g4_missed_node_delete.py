@@ -4,6 +4,7 @@ from attrs import evolve
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.hunts.scheduler_variants import (
+    MAKERS,
     in_zones,
     web_with,
 )
@@ -31,6 +32,12 @@ DEFECT = Defect(
     layer="kube",
     breaks=("informers_catch_up",),
     faults="none: a node is removed",
-    config=in_zones("ab", web_with(2), wishes=3, rare_wishes=True),
+    config=in_zones(
+        "ab",
+        web_with(2),
+        wishes=3,
+        rare_wishes=True,
+        controllers=(*MAKERS, "pod-garbage-collector"),
+    ),
     replaces=(Replacement("wavetank.model.cluster.informers", "receive", receive),),
 )
