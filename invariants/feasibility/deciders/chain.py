@@ -47,7 +47,7 @@ class Decider:
 CHAIN = (
     Decider("counting", count),
     Decider("greedy", place_greedily),
-    Decider("z3", solve_exactly, 0.2, 1.0, pairs=(0, 30)),
+    Decider("z3", solve_exactly, 0.2, 0.1, pairs=(0, 12)),
     Decider("relaxation", relax, 0.15),
     Decider("patterns", by_patterns, 0.7),
     Decider("parts", by_parts, 0.4, 600, pairs=(0, PAIRS_MAX)),
