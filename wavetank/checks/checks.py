@@ -196,10 +196,7 @@ def static_causes(
 def _placement_causes(manifests: Manifests, config: KubeConfig, ends: float) -> Iterator[Cause]:
     """What the nodes have no room for, now or while something is rolled out."""
     wanted = Wanted(manifests, config.nodes)
-    problem, answer = (
-        wanted.problem,
-        ask(wanted, Question(), lambda: ends - time.monotonic()).answer,
-    )
+    answer = ask(wanted, Question(), lambda: ends - time.monotonic()).answer
     if isinstance(answer, Infeasible):
         for reasons in (answer.reasons, *answer.further):
             yield Cause(
@@ -213,7 +210,7 @@ def _placement_causes(manifests: Manifests, config: KubeConfig, ends: float) -> 
             "placement is undecided", (answer.why,), "try again with more time", Weight.UNDECIDED
         )
     else:
-        yield from rollout_causes(manifests, problem, ends)
+        yield from rollout_causes(wanted, ends)
 
 
 def _on_made_up_nodes(cause: Cause) -> Cause:

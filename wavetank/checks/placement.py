@@ -12,14 +12,13 @@ from wavetank.checks.placing.confirm import confirm
 from wavetank.checks.placing.questions import Question, ask
 from wavetank.checks.placing.remarks import assumptions, not_looked_at
 from wavetank.checks.placing.wanted import Wanted
-from wavetank.checks.workloads import PLACED, Workload
+from wavetank.checks.workloads import PLACED
 from wavetank.extensions import loaded_extensions
 from wavetank.invariants.feasibility import (
     Answer,
     Feasible,
     Infeasible,
     Outcome,
-    PodGroup,
     Problem,
     Undecided,
 )
@@ -50,11 +49,6 @@ LOOKED_AT = (
 def manifest_problem(manifests: Manifests, nodes: Sequence[Node]) -> Problem:
     """All that the manifests want to run on ``nodes``, next to what runs there already."""
     return Wanted(manifests, nodes).problem
-
-
-def group_of(workload: Workload, count: int) -> PodGroup:
-    """So many pods of a workload."""
-    return PodGroup(workload.title, count, workload.namespace, workload.labels, workload.spec)
 
 
 def unseen_workloads(manifests: Manifests, seen: Sequence[str]) -> tuple[str, ...]:

@@ -9,10 +9,17 @@ from attrs import evolve
 
 from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.experiment import Experiment, Step, doing, drain, rollout_of, rounds
-from wavetank.checks.placement import group_of
+from wavetank.checks.placing.wanted import Wanted
 from wavetank.checks.workloads import Workload, behind, workloads
 from wavetank.counted import counted
-from wavetank.invariants.feasibility import Feasible, Infeasible, Problem, Undecided, feasible
+from wavetank.invariants.feasibility import (
+    Feasible,
+    Infeasible,
+    PodGroup,
+    Undecided,
+    feasible,
+)
+from wavetank.invariants.feasibility.problem import affinity_of, anti_affinity_of, spreads_of
 from wavetank.invariants.kube.patience import is_waited_for
 from wavetank.invariants.operations.days import a_service_keeps_a_ready_pod
 from wavetank.invariants.operations.purposes import what_is_asked_for_runs
@@ -22,8 +29,9 @@ from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.same import once
 
 
-def rollout_causes(manifests: Manifests, problem: Problem, ends: float) -> Iterator[Cause]:
+def rollout_causes(wanted: Wanted, ends: float) -> Iterator[Cause]:
     """What is wrong with rollouts when all can be placed; ``ends`` on the monotonic clock."""
+    manifests = wanted.manifests
     tight: list[Workload] = []
     for workload in workloads(manifests):
         if workload.kind != "Deployment" or not workload.replicas:
@@ -36,27 +44,38 @@ def rollout_causes(manifests: Manifests, problem: Problem, ends: float) -> Itera
             yield from _all_at_once(manifests, workload)
         elif steps.max_unavailable == 0:
             tight.append(workload)
-    if len(tight) > 1 and isinstance(_with_one_more(tight, problem, ends), Feasible):
+    if len(tight) > 1 and isinstance(_with_one_more(tight, wanted, ends), Feasible):
         return
     for place, workload in enumerate(tight):
         if time.monotonic() >= ends:
             yield _no_time(tight[place:])
             return
-        yield from _no_room(workload, problem, ends)
+        yield from _no_room(workload, wanted, ends)
 
 
 def _with_one_more(
-    some: Sequence[Workload], problem: Problem, ends: float
+    some: Sequence[Workload], wanted: Wanted, ends: float
 ) -> Feasible | Infeasible | Undecided:
-    """Whether all can be placed with one more pod of each of these.
+    """Whether all can be placed with one more pod of each of these than runs or waits.
 
     What has room for all of them has room for each.
     """
-    titles = {workload.title for workload in some}
-    others = (each for each in problem.groups if each.name not in titles)
-    more = (group_of(workload, workload.replicas + 1) for workload in some)
-    groups = (*others, *more)
+    problem, more = wanted.problem, {workload.title: workload for workload in some}
+    groups = tuple(
+        evolve(each, count=each.count + 1)
+        if _is_one_kind(each) and more.pop(each.name, None)
+        else each
+        for each in problem.groups
+    )
+    groups += tuple(wanted.template(workload, 1, "next") for workload in more.values())
     return feasible(evolve(problem, groups=groups), left=lambda: ends - time.monotonic())
+
+
+def _is_one_kind(group: PodGroup) -> bool:
+    """Whether no rule of theirs tells old pods from new ones."""
+    terms = (*affinity_of(group.spec), *anti_affinity_of(group.spec))
+    spreads = spreads_of(group.spec)
+    return not any(term.rest for term in terms) and not any(s.match_label_keys for s in spreads)
 
 
 def _no_time(some: Sequence[Workload]) -> Cause:
@@ -71,10 +90,10 @@ def _no_time(some: Sequence[Workload]) -> Cause:
     )
 
 
-def _no_room(workload: Workload, problem: Problem, ends: float) -> Iterator[Cause]:
+def _no_room(workload: Workload, wanted: Wanted, ends: float) -> Iterator[Cause]:
     """Its first step needs room that does not exist, while no old pod may go."""
     unavailable = workload.template_of.spec.strategy.max_unavailable
-    answer = _with_one_more((workload,), problem, ends)
+    answer = _with_one_more((workload,), wanted, ends)
     if isinstance(answer, Infeasible):
         yield Cause(
             "a rollout never completes",

@@ -17,6 +17,7 @@ import attrs
 from wavetank.manifests.items import UNREAD, Item, Unusual, items_of_text
 from wavetank.manifests.read import Manifests, check_names, read_manifests, read_manifests_text
 from wavetank.manifests.source import Place
+from wavetank.model.api.causes import REQUIRED, Cause
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.kinds import causes_of_new, find_kind
 from wavetank.model.api.meta import ObjectMeta
@@ -48,7 +49,7 @@ def read_dump(paths: Sequence[str], large: int = LARGE) -> Manifests:
             return False
         return bool(dumps[-1].objects or dumps[-1].skipped)
 
-    found = read_manifests(paths, is_read)
+    found = read_manifests(paths, is_read, _lacks_a_limit)
     if not dumps:
         return found
     objects = (*found.objects, *(obj for dump in dumps for obj in dump.objects))
@@ -90,7 +91,7 @@ class _Dump:
         if kind not in self._unknown:
             marks = min(place.document, place.line - 1) if place.document > 1 else 0
             before = "---\n" * marks + "\n" * (place.line - 1 - marks)
-            found = read_manifests_text([(place.file, before + item.text)])
+            found = read_manifests_text([(place.file, before + item.text)], _lacks_a_limit)
             if found.objects or kind.endswith("List"):
                 self.skipped.update(found.skipped)
                 return found.objects
@@ -141,6 +142,11 @@ class _Dump:
         return self._statuses[key]
 
 
+def _lacks_a_limit(cause: Cause) -> bool:
+    """A server wants one beside each request of an extended resource; a scheduler reads none."""
+    return cause.reason == REQUIRED and cause.field.endswith(".resources.limits")
+
+
 def _is_daemon(meta: dict[str, Any]) -> bool:
     return any(owner["kind"] == "DaemonSet" for owner in meta.get("ownerReferences") or ())
 
@@ -172,6 +178,6 @@ def _object(data: dict[str, Any]) -> Any:
     obj: Any = decode_object(data)
     namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
-    if any(causes_of_new(obj)):
+    if not all(map(_lacks_a_limit, causes_of_new(obj))):
         raise Unusual
     return obj

@@ -32,6 +32,9 @@ from wavetank.model.apiserver.custom import as_defined, custom_causes
 from wavetank.model.apiserver.terms import Terms
 from wavetank.shipped import shipped
 
+Excuse = Callable[[Cause], bool]
+"""Whether something for which an API server refuses an object is let pass."""
+
 SUFFIXES = (".yaml", ".yml", ".json")
 
 _OTHER_KINDS = frozenset(
@@ -108,7 +111,9 @@ class Manifests:
 
 
 def read_manifests(
-    paths: Sequence[str], is_read: Callable[[str, str], bool] | None = None
+    paths: Sequence[str],
+    is_read: Callable[[str, str], bool] | None = None,
+    excused: Excuse | None = None,
 ) -> Manifests:
     """Everything in the files and directories; ``-`` is standard input.
 
@@ -128,14 +133,16 @@ def read_manifests(
                 texts.append((name, text))
             else:
                 passed_over.append(f"{name}: {why}")
-    manifests = evolve(read_manifests_text(texts), passed_over=tuple(passed_over))
+    manifests = evolve(read_manifests_text(texts, excused), passed_over=tuple(passed_over))
     if not manifests.objects and not manifests.skipped and not taken:
         names = ", ".join("standard input" if path == "-" else path for path in paths)
         raise BadInput(f"{names}: no manifests: there is nothing in it but comments or blanks")
     return manifests
 
 
-def read_manifests_text(texts: Sequence[tuple[str, str]]) -> Manifests:
+def read_manifests_text(
+    texts: Sequence[tuple[str, str]], excused: Excuse | None = None
+) -> Manifests:
     """The same for (name of the file, its text)."""
     found = [
         (item, place)
@@ -158,7 +165,7 @@ def read_manifests_text(texts: Sequence[tuple[str, str]]) -> Manifests:
             kind = _qualified(item)
             skipped[kind] = skipped.get(kind, 0) + 1
             continue
-        obj, place = _read(row, item, place, defined)
+        obj, place = _read(row, item, place, defined, excused)
         objects.append(obj)
         places.append(place)
         if _says(item, ("spec", "replicas")) and not obj.metadata.uid:
@@ -320,7 +327,9 @@ def _row_of(item: Located, place: Place, defined: Defined) -> Kind | None:
     return None
 
 
-def _read(row: Kind, item: Located, place: Place, defined: Defined) -> tuple[Any, Place]:
+def _read(
+    row: Kind, item: Located, place: Place, defined: Defined, excused: Excuse | None = None
+) -> tuple[Any, Place]:
     """The object, with its defaults, as the API server would take it; and its place by name."""
     metadata = item.value.get("metadata")
     name = ""
@@ -344,7 +353,8 @@ def _read(row: Kind, item: Located, place: Place, defined: Defined) -> tuple[Any
     namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
     for cause in causes_of_new(obj):
-        raise _complaint(cause, item, place)
+        if excused is None or not excused(cause):
+            raise _complaint(cause, item, place)
     return _as_defined(obj, row, item, place), place
 
 

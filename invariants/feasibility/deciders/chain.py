@@ -16,10 +16,15 @@ from wavetank.invariants.feasibility.deadline import Left, OutOfTime, share
 from wavetank.invariants.feasibility.deciders.counting import count
 from wavetank.invariants.feasibility.deciders.exact import PAIRS_MAX, pairs_of, solve_exactly
 from wavetank.invariants.feasibility.deciders.filters import Filters
-from wavetank.invariants.feasibility.deciders.greedy import place_greedily
+from wavetank.invariants.feasibility.deciders.greedy import (
+    is_plain,
+    place_greedily,
+    place_losers_first,
+)
 from wavetank.invariants.feasibility.deciders.instance import Instance, Plan, Refuted, with_helpers
+from wavetank.invariants.feasibility.deciders.integers import by_integers
 from wavetank.invariants.feasibility.deciders.relaxation import relax
-from wavetank.invariants.feasibility.deciders.repacking import by_parts, by_patterns
+from wavetank.invariants.feasibility.deciders.repacking import by_parts, by_patterns, by_sums_alone
 from wavetank.invariants.feasibility.problem import PODS_MAX, Problem
 from wavetank.invariants.feasibility.words import demand_reason
 
@@ -35,6 +40,7 @@ class Decider:
     """It gets a ``part`` of the time that is left, and at most so many ``seconds``.
 
     ``pairs``: it is asked where there are from so many to so many pairs of a kind and a node.
+    ``is_for_rules``: and only where some rule is more than a sum on each node.
     """
 
     name: str
@@ -42,6 +48,7 @@ class Decider:
     part: float = 1.0
     seconds: float = inf
     pairs: tuple[float, float] = (0, inf)
+    is_for_rules: bool = False
 
 
 CHAIN = (
@@ -50,7 +57,13 @@ CHAIN = (
     Decider("z3", solve_exactly, 0.2, 0.1, pairs=(0, 12)),
     Decider("relaxation", relax, 0.15),
     Decider("patterns", by_patterns, 0.7),
-    Decider("parts", by_parts, 0.4, 600, pairs=(0, PAIRS_MAX)),
+    Decider("z3", solve_exactly, 0.1, 0.2, pairs=(0, 400)),
+    Decider("greedy", place_losers_first, 0.25, is_for_rules=True),
+    Decider("patterns", by_sums_alone, 0.2, is_for_rules=True),
+    Decider("parts", by_parts, 0.2, 600),
+    Decider("z3", solve_exactly, 0.1, 2, pairs=(0, 400)),
+    Decider("integers", by_integers, 0.6, 600, pairs=(0, 100_000), is_for_rules=True),
+    Decider("parts", by_parts, 0.3, 600, pairs=(0, PAIRS_MAX)),
     Decider("z3", solve_exactly, pairs=(0, PAIRS_MAX)),
     Decider("parts", by_parts, pairs=(PAIRS_MAX + 1, inf)),
 )
@@ -64,9 +77,13 @@ Reason = int | str
 
 def decide(instance: Instance, left: Left) -> tuple[Plan | Refuted | None, str]:
     """The first answer, and who gave it."""
-    pairs = pairs_of(instance)
+    pairs, has_rules = pairs_of(instance), not all(map(is_plain, instance.rules))
     for each in CHAIN if sum(instance.counts) <= PODS_MAX else CHAIN[:1]:
-        if each.pairs[0] <= pairs <= each.pairs[1] and left() > 0:
+        if (
+            each.pairs[0] <= pairs <= each.pairs[1]
+            and has_rules >= each.is_for_rules
+            and left() > 0
+        ):
             with suppress(OutOfTime):
                 found = each.decide(instance, share(left, each.part, each.seconds))
                 if found is not None:
@@ -78,9 +95,10 @@ def place(problem: Problem, left: Left, explain: bool) -> tuple[Placed, str] | I
     """As many pods as were placed, and by whom; or why not all can be. Raises ``OutOfTime``."""
     filters = Filters(problem, left)
     instance = Instance(filters, filters.groups, filters.reasons, left)
-    found, by = decide(instance, share(left, 0.9))  # the rest is the checker's
+    for_the_checker = 0.05 + 0.2 * min(problem.pods / 100_000, 1)
+    found, by = decide(instance, share(left, 1 - for_the_checker))
     if not isinstance(found, Refuted):
-        return list(_by_group(instance, instance.best if found is None else found)), by
+        return list(by_group(instance, instance.best if found is None else found)), by
     summary, out = found.summary, _stay_out(instance, found)
     sets: list[tuple[str, ...]] = []
     minimal, wanted = explain, set(filters.groups)
@@ -103,7 +121,8 @@ def place(problem: Problem, left: Left, explain: bool) -> tuple[Placed, str] | I
     return Infeasible(sets[0], tuple(sets[1:]), minimal, summary, max(out, len(sets)), by)
 
 
-def _by_group(instance: Instance, plan: Plan) -> Iterator[tuple[int, str, int]]:
+def by_group(instance: Instance, plan: Plan) -> Iterator[tuple[int, str, int]]:
+    """The plan in groups and names of nodes again."""
     names = [room.name for room in instance.problem.nodes]
     waiting = [group.count for group in instance.problem.groups]
     groups = [own[::-1] for own in instance.groups]

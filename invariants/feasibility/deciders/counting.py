@@ -6,9 +6,9 @@ against places of that size. That it finds nothing proves nothing.
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
-from itertools import chain
+from itertools import chain, product
 
 import numpy as np
 
@@ -19,10 +19,12 @@ from wavetank.invariants.feasibility.deciders.rules import (
     ANY_NUMBER,
     COUNTS,
     OWNS,
+    Apart,
     Array,
     Limit,
     Near,
     Spread,
+    Topology,
     having,
 )
 from wavetank.invariants.feasibility.words import some
@@ -34,7 +36,12 @@ POOLS_MAX = 32
 
 def count(instance: Instance, left: Left) -> Refuted | None:
     """The first count that does not come out."""
-    counts = chain(_kinds(instance, left), _sums(instance, left), _never_first(instance))
+    counts = chain(
+        _kinds(instance, left),
+        _sums(instance, left),
+        _never_first(instance),
+        _enemies(instance, left),
+    )
     return next(counts, None)
 
 
@@ -111,6 +118,39 @@ def _against(
                 f"{counted(places, 'place')} of that size{where}"
             )
             yield Refuted({k: 1 for k in weights if weights[k] >= size}, places, reason, said)
+
+
+def _enemies(instance: Instance, left: Left) -> Iterator[Refuted]:
+    """Kinds of which no two share a domain need more domains together than are open to them."""
+    enemies: dict[Topology, dict[int, set[int]]] = defaultdict(lambda: defaultdict(set))
+    for rule in instance.rules:
+        if isinstance(rule, Apart):
+            go_on(left)
+            for one, other in product(having(rule, OWNS)[:POOLS_MAX], having(rule, COUNTS)):
+                if one != other:
+                    enemies[rule.topologies[0]][one].add(other)
+                    enemies[rule.topologies[0]][other].add(one)
+    for topology, of in enemies.items():
+        needs, open_to = {}, {}
+        for kind in of:
+            go_on(left)
+            fits = topology.sums(instance.fits(kind))
+            for rule in instance.rules_of[kind]:
+                if isinstance(rule, Limit) and rule.topology is topology and rule.roles[kind]:
+                    fits = np.minimum(fits, rule.room // rule.roles[kind])
+            held = np.cumsum(np.append(fits[-1], -np.sort(-fits[:-1])))
+            needs[kind] = int((held < min(instance.needed[kind], ANY_NUMBER)).sum())
+            open_to[kind] = fits[:-1] > 0
+        for first in filter(needs.get, of):
+            go_on(left)
+            clique, domains = {first}, open_to[first]
+            for kind in sorted(filter(needs.get, of[first]), key=lambda k: (-needs[k], k)):
+                if clique <= of[kind]:
+                    clique, domains = clique | {kind}, domains | open_to[kind]
+                    if (asked := sum(needs[each] for each in clique)) > domains.sum():
+                        places = counted(asked, "node" if topology.is_fine else "domain")
+                        said = f"to keep apart they need {places}, and have {domains.sum():,}"
+                        yield Refuted(dict.fromkeys(sorted(clique), 1), summary=said)
 
 
 def _never_first(instance: Instance) -> Iterator[Refuted]:

@@ -28,6 +28,7 @@ from wavetank.invariants.feasibility.deciders.rules import (
     Spread,
     Topology,
     having,
+    only,
 )
 
 Pair = tuple[int, int]
@@ -127,6 +128,12 @@ class Pairs:
                 found[of[pair[1]]].append(pair)
         return found
 
+    def in_domains(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, list[Pair]]:
+        """The same without the nodes that are in no domain."""
+        found = self.by_domain(kinds, topology)
+        found.pop(-1 if topology is None else topology.size, None)
+        return found
+
     def rows(self, limit: Limit) -> Iterator[tuple[int, Row]]:
         """The limit in each domain or class in which it might be broken, in lowest terms."""
         if not self.knows(limit.topologies):
@@ -174,9 +181,8 @@ class Encoding(Solver):
 
     def _pods(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, str]:
         """How many pods of these kinds there are in each domain."""
-        found = self.pairs.by_domain(kinds, topology).items()
-        none = None if topology is None else topology.size
-        return {at: total(map(name_of, pairs)) for at, pairs in found if at != none}
+        found = self.pairs.in_domains(kinds, topology).items()
+        return {at: total(map(name_of, pairs)) for at, pairs in found}
 
     def _limit(self, rule: Limit) -> None:
         shared = rule.shared if self.sort == "Int" else ()
@@ -190,7 +196,7 @@ class Encoding(Solver):
     def _apart(self, rule: Apart) -> None:
         """Of the three roles one alone is in a domain; a limit sees to those that have both."""
         roles = [
-            self._pods((k for k in rule.roles if rule.roles[k] == role), rule.topologies[0])
+            self._pods(only(rule, role), rule.topologies[0])
             for role in (OWNS, COUNTS, OWNS | COUNTS)
         ]
         for one, other in combinations(roles, 2):
@@ -201,7 +207,7 @@ class Encoding(Solver):
         """Where there are owners, one that counts came without the rule; but for the very first."""
         may_begin = not any(each[:-1].any() for each in rule.running)
         for topology, running in zip(rule.topologies, rule.running, strict=True):
-            others = self._pods((k for k in rule.roles if rule.roles[k] == COUNTS), topology)
+            others = self._pods(only(rule, COUNTS), topology)
             first = self._pods(having(rule, OWNS | COUNTS) if may_begin else (), topology)
             begun = []
             for at, owners in self._pods(having(rule, OWNS), topology).items():

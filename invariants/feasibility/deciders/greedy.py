@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 
 from wavetank.invariants.feasibility.deadline import Left, go_on
-from wavetank.invariants.feasibility.deciders.instance import Instance, Plan
+from wavetank.invariants.feasibility.deciders.instance import Instance, Plan, pods_of
 from wavetank.invariants.feasibility.deciders.rules import (
     OWNS,
     Apart,
@@ -24,13 +24,15 @@ from wavetank.invariants.feasibility.deciders.rules import (
     Spread,
 )
 
+TRIES = 60
+
 
 def place_greedily(instance: Instance, left: Left) -> Plan | None:
     """The first of a few ways that places all. The best of the others is kept to go on from."""
-    sizes, least = _sizes(instance), np.inf
+    sizes, least = sizes_of(instance), np.inf
     for order in _orders(instance, sizes):
         for levels in (True, False):
-            filling = _Filling(instance, levels, left)
+            filling = _Filling(instance, np.full(len(order), levels), left)
             filling.fill(order)
             out = [kind for kind in order if filling.waiting[kind] and instance.needed[kind]]
             if not out:
@@ -42,12 +44,32 @@ def place_greedily(instance: Instance, left: Left) -> Plan | None:
     return None
 
 
+def place_losers_first(instance: Instance, left: Left) -> Plan | None:
+    """Again and again, with the kinds that were left out moved ahead, each filled in a way by lot.
+
+    Source: Joslin and Clements, "Squeaky wheel optimization" (1999).
+    """
+    dice, kinds = np.random.default_rng(0), len(instance.kinds)
+    ranks = np.argsort(next(_orders(instance, sizes_of(instance)))) / kinds
+    for _ in range(TRIES):
+        filling = _Filling(instance, dice.random(kinds) < dice.random(), left, dice)
+        filling.fill(np.argsort(ranks, kind="stable").tolist())
+        out = np.minimum(filling.waiting, instance.needed) > 0
+        if not out.any():
+            return filling.plan
+        instance.keep(filling.plan)
+        if all(is_plain(rule) for k in np.flatnonzero(out) for rule in instance.rules_of[k]):
+            instance.start = max(instance.start or [], filling.plan, key=pods_of)
+        ranks = 0.8 * ranks - dice.random(kinds) * (out + 0.2)
+    return None
+
+
 def is_plain(rule: Rule) -> bool:
     """Whether it is a sum on each node, and no more."""
     return isinstance(rule, Limit) and rule.topology is None and not rule.shared
 
 
-def _sizes(instance: Instance) -> list[float]:
+def sizes_of(instance: Instance) -> list[float]:
     """By kind, the largest share of the cluster that a pod takes; what is scarce counts more."""
     sizes = [0.0 for _ in instance.kinds]
     for limit in instance.limits:
@@ -79,7 +101,10 @@ def _orders(instance: Instance, sizes: Sequence[float]) -> Iterator[list[int]]:
 class _Filling:
     """Nodes that fill up, with the ``plan`` so far and the pods of each kind still ``waiting``."""
 
-    def __init__(self, instance: Instance, levels: bool, left: Left) -> None:
+    def __init__(
+        self, instance: Instance, levels: Array, left: Left, dice: np.random.Generator | None = None
+    ) -> None:
+        self.dice = dice
         self.instance, self.levels, self.left = instance, levels, left
         self.states = {rule: rule.start() for rule in instance.rules}
         self.waiting = list(instance.counts)
@@ -99,12 +124,12 @@ class _Filling:
         fits = self.instance.fits(kind, states)
         roomy = np.full(len(fits), 1e18)
         stepwise: list[Rule] = []
-        levels = self.levels
+        levels, keeps_off = self.levels[kind], False
         for rule in rules:
             role = rule.roles[kind]
             if isinstance(rule, Apart):
                 fits = fits * rule.admits(states[rule], kind, slice(None))
-                levels = False  # each domain that it enters is lost for the others
+                keeps_off = True  # each domain that it enters is lost for the others
             elif isinstance(rule, Ordered):
                 stepwise += [rule] if role & OWNS else []
             elif rule.resource:
@@ -112,15 +137,16 @@ class _Filling:
             elif rule.topology is not None or any(kind in who for who, _ in rule.shared):
                 stepwise.append(rule)
         nodes = np.flatnonzero(fits)
-        if stepwise or not levels:
-            nodes = nodes[np.argsort(-roomy[nodes] if levels else roomy[nodes], kind="stable")]
+        if stepwise or keeps_off or not levels:
+            liked = roomy * (1 if self.dice is None else 1 + self.dice.random(len(fits)))
+            nodes = nodes[np.argsort(-liked[nodes] if levels else liked[nodes], kind="stable")]
             for rule in rules:
                 if isinstance(rule, Apart):
-                    nodes = nodes[np.argsort(rule.topologies[0].of[nodes], kind="stable")]
+                    nodes = _by_domain(nodes, rule, np.add(*states[rule]))
         if stepwise:
             nodes = np.array(self._one_by_one(kind, nodes, fits, stepwise), np.int64)
             counts = np.ones_like(nodes)
-        elif levels:
+        elif levels and not keeps_off:
             counts = _levelled(self.waiting[kind], fits[nodes], roomy[nodes])
         else:
             counts = packed(self.waiting[kind], fits[nodes])
@@ -164,11 +190,19 @@ class _Filling:
             if not against:
                 fits[node] -= 1
                 if fits[node]:
-                    (cell.append if self.levels else cell.appendleft)(node)
+                    (cell.append if self.levels[kind] else cell.appendleft)(node)
                 return node
             if all(isinstance(rule, Spread) for rule in against):
                 cell.append(node)
         return None
+
+
+def _by_domain(nodes: Array, rule: Apart, pods: Array) -> Array:
+    """One domain after the other; first those that cost nothing, since friends are there."""
+    of = rule.topologies[0].of[nodes]
+    _, first, inverse = np.unique(of, return_index=True, return_inverse=True)
+    costs = (pods[of] == 0) & (of < rule.topologies[0].size)
+    return np.asarray(nodes[np.lexsort((first[inverse], costs))])
 
 
 def packed(pods: int, fits: Array) -> Array:

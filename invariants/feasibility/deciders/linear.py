@@ -34,7 +34,7 @@ class Program:
     def solve(self, left: Left) -> tuple[Array, Array]:
         """The value of each column and the price of each row. Raises ``OutOfTime``."""
         solution = self._run(left)
-        if not solution.dual_valid:
+        if left() <= 0 or not solution.dual_valid:
             raise OutOfTime
         return np.array(solution.col_value), np.array(solution.row_dual)
 
@@ -50,5 +50,4 @@ class Program:
         go_on(left)
         self.highs.setOptionValue("time_limit", self.highs.getRunTime() + max(left(), 0.001))
         self.highs.run()
-        go_on(left)
         return self.highs.getSolution()

@@ -51,17 +51,17 @@ def _kinds_of_node(instance: Instance, left: Left) -> Array:
     return found
 
 
-def program_of(pairs: Pairs, rows: Sequence[Row], least: Sequence[int], cost: int) -> Program:
+def _most_pods(pairs: Pairs, rows: Sequence[Row]) -> Program:
     """A column for each pair; a row for each kind, then the ``rows``, each scaled to 1."""
-    kinds, column = len(least), {pair: number for number, pair in enumerate(pairs.most)}
+    kinds, column = len(pairs.of_kind), {pair: number for number, pair in enumerate(pairs.most)}
     entries = [(number, pair[0], 1.0) for pair, number in column.items()]
     for at, (terms, room) in enumerate(rows, kinds):
         entries += [(column[pair], at, weight / max(room, 1)) for weight, pair in terms]
-    lower = np.append(least, np.full(len(rows), -np.inf))
+    lower = np.full(kinds + len(rows), -np.inf)
     program = Program(lower, np.append(pairs.instance.needed, np.ones(len(rows))))
     columns, at_rows, values = np.array(entries).reshape(-1, 3).T
     most = np.array(list(pairs.most.values()))
-    program.add(np.full(len(column), cost), columns, at_rows, values, most)
+    program.add(np.full(len(column), -1), columns, at_rows, values, most)
     return program
 
 
@@ -69,7 +69,7 @@ def by_prices(pairs: Pairs, left: Left) -> Refuted | None:
     """At any prices, what is placed is worth no more than the room plus what it underpays."""
     instance = pairs.instance
     rows = [row for limit in instance.limits for _, row in pairs.rows(limit)]
-    _, prices = program_of(pairs, rows, [0 for _ in instance.kinds], -1).solve(left)
+    _, prices = _most_pods(pairs, rows).solve(left)
     worth = {
         kind: int((1 + prices[kind]) * WHOLE)
         for kind in instance.kinds

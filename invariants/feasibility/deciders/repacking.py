@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import suppress
+from copy import copy
 from itertools import count
 from math import gcd
 
@@ -16,7 +17,7 @@ import numpy as np
 
 from wavetank.invariants.feasibility.deadline import Left, OutOfTime, go_on, share
 from wavetank.invariants.feasibility.deciders.encoding import Solver, weighed
-from wavetank.invariants.feasibility.deciders.greedy import is_plain
+from wavetank.invariants.feasibility.deciders.greedy import is_plain, place_greedily
 from wavetank.invariants.feasibility.deciders.instance import Instance, Plan, Refuted, classes_of
 from wavetank.invariants.feasibility.deciders.patterns import Packing, fill
 from wavetank.invariants.feasibility.deciders.rules import Array, Topology
@@ -39,6 +40,15 @@ def by_patterns(instance: Instance, left: Left) -> Plan | Refuted | None:
     is_all = all(map(is_plain, instance.rules))
     found = fill(moving.packing, moving.placed, np.random.default_rng(0), left, refutes=is_all)
     return found if isinstance(found, Refuted) else moving.plan(found)
+
+
+def by_sums_alone(instance: Instance, left: Left) -> Refuted | None:
+    """Whether patterns refute it even without the rules that they do not know."""
+    plain = copy(instance)
+    plain.rules = list(filter(is_plain, instance.rules))
+    plain.rules_of = [list(filter(is_plain, own)) for own in instance.rules_of]
+    found = place_greedily(plain, left) or by_patterns(plain, left)
+    return found if isinstance(found, Refuted) else None
 
 
 def by_parts(instance: Instance, left: Left) -> Plan | None:

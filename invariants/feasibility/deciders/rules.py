@@ -178,3 +178,8 @@ Rule = Limit | Apart | Near | Spread
 def having(rule: Rule, role: int) -> list[int]:
     """The pods that have all bits of the role."""
     return [kind for kind, bits in rule.roles.items() if bits & role == role]
+
+
+def only(rule: Rule, role: int) -> list[int]:
+    """The pods that have this role and no other."""
+    return [kind for kind, bits in rule.roles.items() if bits == role]

@@ -17,6 +17,7 @@ from wavetank.invariants.feasibility.changes import moves
 from wavetank.invariants.feasibility.grouping import PODS_A_NODE
 from wavetank.invariants.feasibility.problem import domain, spreads_of
 from wavetank.invariants.feasibility.words import some
+from wavetank.model.api.container_validation import may_be_overcommitted
 
 
 def _lines(about: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
@@ -100,6 +101,10 @@ def _of_nodes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
 
 def _of_pods(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
     for group in _placed(wanted, question):
+        for container in group.spec.containers:
+            for name in container.requests:
+                if name not in container.limits and not may_be_overcommitted(name):
+                    yield "requests get the equal limits that an API server asks for", name
         if group.spec.rest.get("schedulingGates"):
             yield "scheduling gates will be lifted", group.name
         if question.lose and not question.not_ready and spreads_of(group.spec):

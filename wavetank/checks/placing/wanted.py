@@ -14,7 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.placing.admitted import Admission
-from wavetank.checks.workloads import Workload, daemons, workloads
+from wavetank.checks.workloads import PLACED, Workload, daemons, workloads
 from wavetank.invariants.feasibility import PodGroup, Step, Storage, problem_of
 from wavetank.invariants.feasibility.changes import after
 from wavetank.invariants.feasibility.check import Placing
@@ -31,7 +31,7 @@ from wavetank.invariants.feasibility.problem import (
 )
 from wavetank.invariants.feasibility.words import some
 from wavetank.manifests import Manifests
-from wavetank.model.api.meta import controller_of
+from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.api.selectors import LabelSelector, matches
@@ -57,7 +57,8 @@ class Wanted:
     def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
         self.manifests, self.nodes = manifests, list(map(_with_hostname, nodes))
         self.admission, self.storage = Admission(manifests), Storage(manifests.objects)
-        self.workloads, self.daemons = workloads(manifests), daemons(manifests)
+        self.workloads, self.daemons = workloads(_unowned(manifests)), daemons(manifests)
+        self._named = {(w.kind, w.namespace, w.name): w for w in (*self.workloads, *self.daemons)}
         self.strays: list[str] = []
         self.pods = list(self._pods())
         alike: dict[tuple[str, FrozenMap[str, str]], list[Pod]] = defaultdict(list)
@@ -101,9 +102,14 @@ class Wanted:
 
         def is_own(pod: Pod) -> bool:
             owner = controller_of(pod)
-            if owner is not None and workload.kind == "Deployment":
-                return workload.name in (owner.name, owner.name.rpartition("-")[0])
-            return owner is None or owner.name == workload.name
+            if owner is None:
+                return True
+            space = workload.namespace
+            known = self._named.get((owner.kind, space, owner.name))
+            if known is None and owner.kind == "ReplicaSet" and workload.kind == "Deployment":
+                name = owner.name.rpartition("-")[0]
+                known = self._named.get(("Deployment", space, name), workload)
+            return known is workload
 
         return list(filter(is_own, self.selected(workload.namespace, workload.selector)))
 
@@ -184,6 +190,21 @@ class Wanted:
             f"and {own[0][1]}"
             for name, own in refused.items()
         ]
+
+
+def _unowned(manifests: Manifests) -> Manifests:
+    """What an operator or a CronJob has made wants pods too; a Deployment speaks for its own."""
+    deployments = set(map(key_of, manifests.of_kind("Deployment")))
+
+    def freed(obj: Any) -> Any:
+        owner = controller_of(obj) if obj.kind in PLACED else None
+        if owner is None or (
+            owner.kind == "Deployment" and f"{obj.metadata.namespace}/{owner.name}" in deployments
+        ):
+            return obj
+        return evolve(obj, metadata=evolve(obj.metadata, owner_references=()))
+
+    return Manifests(tuple(freed(obj) for obj in manifests.objects if obj.kind != "Pod"))
 
 
 def _with_hostname(node: Node) -> Node:
