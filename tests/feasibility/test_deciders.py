@@ -30,11 +30,10 @@ def packing(nodes: int, cpu: int, *sizes: tuple[int, int]) -> Problem:
     return whole([node(f"n{i}", cpu, zone="ab"[i % 2]) for i in range(nodes)], groups)
 
 
-def exactly_full(pairs: int) -> Problem:
-    """51 + 26 + 23 and 27 + 27 + 23 + 23, which the largest first do not find."""
-    return packing(
-        3 * pairs, 100, (2 * pairs, 51), (2 * pairs, 27), (2 * pairs, 26), (4 * pairs, 23)
-    )
+def exactly_full(times: int) -> Problem:
+    """50 + 50, 40 + 30 + 30 and 36 + 32 + 32, so many times: no greed finds that."""
+    sizes = ((2, 50), (1, 40), (1, 36), (2, 32), (2, 30))
+    return packing(3 * times, 100, *((pods * times, size) for pods, size in sizes))
 
 
 def only(monkeypatch: pytest.MonkeyPatch, *names: str) -> None:
@@ -81,18 +80,18 @@ def test_the_relaxation_sees_who_can_only_use_the_large_nodes(monkeypatch, for_z
 
 
 @pytest.mark.parametrize(
-    ("name", "pairs"), [("patterns", 100), ("parts", 10), ("integers", 2), ("z3", 1)]
+    ("name", "times"), [("patterns", 100), ("parts", 10), ("integers", 2), ("z3", 1)]
 )
-def test_nodes_are_filled_to_the_brim(monkeypatch, name: str, pairs: int) -> None:
+def test_nodes_are_filled_to_the_brim(monkeypatch, name: str, times: int) -> None:
     only(monkeypatch, "greedy", name)
-    answer = feasible(exactly_full(pairs))
+    answer = feasible(exactly_full(times))
     assert isinstance(answer, Feasible)
     assert answer.by == name
 
 
 def test_patterns_keep_a_spread_over_zones() -> None:
     problem = exactly_full(20)
-    spread = further("g51", 1, spread="zone").spec.topology_spread_constraints
+    spread = further("g50", 1, spread="zone").spec.topology_spread_constraints
     first, *others = problem.groups
     first = evolve(first, spec=evolve(first.spec, topology_spread_constraints=spread))
     answer: Any = feasible(evolve(problem, groups=(first, *others)))
@@ -120,7 +119,7 @@ def test_undecided_says_how_many_fit(monkeypatch) -> None:
     only(monkeypatch, "greedy")
     answer = feasible(exactly_full(10))
     assert isinstance(answer, Undecided)
-    assert 80 <= answer.placed < 100
+    assert 60 <= answer.placed < 80
 
 
 def test_a_check_without_an_answer_makes_no_reason_needed(monkeypatch) -> None:

@@ -91,6 +91,7 @@ class _Dump:
         if kind not in self._unknown:
             marks = min(place.document, place.line - 1) if place.document > 1 else 0
             before = "---\n" * marks + "\n" * (place.line - 1 - marks)
+            before += "--- " if 0 < marks < place.document else ""
             found = read_manifests_text([(place.file, before + item.text)], _lacks_a_limit)
             if found.objects or kind.endswith("List"):
                 self.skipped.update(found.skipped)
