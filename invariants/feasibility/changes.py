@@ -10,6 +10,7 @@ from attrs import evolve
 from wavetank.invariants.feasibility.answers import Step
 from wavetank.invariants.feasibility.grouping import with_running
 from wavetank.invariants.feasibility.problem import (
+    CORDON,
     NodeRoom,
     PodGroup,
     Problem,
@@ -69,10 +70,11 @@ def without_nodes(problem: Problem, names: Collection[str], *, not_ready: bool =
 
 
 def cordoned(problem: Problem, names: Collection[str]) -> Problem:
-    """The nodes take no more pods but those that tolerate it."""
+    """The nodes take no more pods but those that tolerate it; they get the taint for that too."""
 
     def cordon(room: NodeRoom) -> NodeRoom:
-        return evolve(room, node=evolve(room.node, spec=evolve(room.node.spec, unschedulable=True)))
+        spec = evolve(room.node.spec, unschedulable=True, taints=(*room.node.spec.taints, CORDON))
+        return evolve(room, node=evolve(room.node, spec=spec))
 
     return evolve(problem, nodes=tuple(cordon(r) if r.name in names else r for r in problem.nodes))
 

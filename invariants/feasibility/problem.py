@@ -22,6 +22,8 @@ from wavetank.model.frozen_map import FrozenMap
 
 HOSTNAME = "kubernetes.io/hostname"
 
+CORDON = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
+
 PODS_MAX = 10_000_000
 """So many pods are placed at most; counting refutes any number of them."""
 
@@ -213,7 +215,8 @@ def spreads_over(spread: TopologySpreadConstraint, group: PodGroup, node: Node) 
         return False
     if spread.node_affinity_policy == "Honor" and not selector_allows(group, node):
         return False
-    return spread.node_taints_policy != "Honor" or taint_against(group, node) is None
+    honors = spread.node_taints_policy == "Honor"
+    return not honors or first_against(node.spec.taints, group.spec.tolerations) is None
 
 
 def applies(term: PodAffinityTerm, own: str, namespace: str, labels: FrozenMap[str, str]) -> bool:
@@ -239,8 +242,7 @@ def anchors(selector: LabelSelector | None) -> tuple[Label | None, ...]:
 
 def taints_of(node: Node) -> tuple[Taint, ...]:
     """Its taints, with that which stands for a cordon."""
-    cordon = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
-    return (cordon, *node.spec.taints) if node.spec.unschedulable else node.spec.taints
+    return (CORDON, *node.spec.taints) if node.spec.unschedulable else node.spec.taints
 
 
 def taint_against(group: PodGroup, node: Node) -> Taint | None:

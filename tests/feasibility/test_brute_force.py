@@ -135,7 +135,7 @@ def test_drains_with_a_budget_of_one() -> None:
     seen = set()
     for seed in range(20 * TIMES):
         first, *rest = (obj for obj in cluster(seed, waiting=0) if not is_deleting(obj))
-        objects = [evolve(first, spec=evolve(first.spec, unschedulable=True)), *rest]
+        objects = [cordoned(problem([first]), ["n0"]).nodes[0].node, *rest]
         old = {pod.metadata.name for pod in pods(objects, "n0")}
 
         def after(now: list[Any], old: set[str] = old) -> Iterator[list[Any]]:

@@ -27,7 +27,7 @@ def _two_owners(manifests: Manifests) -> Iterator[Cause]:
         if workload.selector is not None and workload.kind != "Job":
             by_selector.setdefault((workload.namespace, workload.selector), workload)
     for owner in by_selector.values():
-        others = [each for each in behind(manifests, owner.template_of) if each is not owner]
+        others = [each for each in behind(manifests, owner.template_of) if each != owner]
         if others:
             yield Cause(
                 "a workload selects the pods of another",

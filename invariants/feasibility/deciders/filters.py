@@ -310,8 +310,7 @@ class Filters:
                 if spread.node_affinity_policy == "Honor":
                     over = over & self.nodes.wanted(group.spec)
                 if spread.node_taints_policy == "Honor":
-                    for _, allowed in self.nodes.untolerated(group.spec):
-                        over = over & allowed
+                    over = over & self.nodes.tolerated(group.spec)
                 same = (group.namespace, *map(group.labels.get, spread.match_label_keys))
                 topology = self.nodes.topology(spread.topology_key, over)
                 owners.setdefault((spread, topology, same), []).append(g)

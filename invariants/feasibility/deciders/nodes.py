@@ -23,6 +23,7 @@ class Nodes:
         self.problem = problem
         self.all: Array = np.ones(len(problem.nodes), bool)
         self._topologies: dict[Hashable, Topology] = {}
+        self._tolerated: dict[Hashable, Array] = {}
         self._reached: dict[Reach, Array] = {(): self.all}
         self._by_value: dict[str | None, dict[str | None, list[int]]] = {}
         tainted: dict[Taint, list[int]] = defaultdict(list)
@@ -65,6 +66,14 @@ class Nodes:
         """Each taint that keeps the pod off, with the nodes that do not have it."""
         pairs = self._untainted.items()
         return [pair for pair in pairs if first_against(pair[:1], spec.tolerations)]
+
+    def tolerated(self, spec: PodSpec) -> Array:
+        """Those whose own taints the pod stands; a cordon without its taint does not count."""
+        stood = spec.tolerations
+        if stood not in self._tolerated:
+            taints = (room.node.spec.taints for room in self.problem.nodes)
+            self._tolerated[stood] = np.array([not first_against(t, stood) for t in taints], bool)
+        return self._tolerated[stood]
 
     def wanted(self, spec: PodSpec) -> Array:
         """Those that node selector and required node affinity let the pod onto."""

@@ -28,7 +28,7 @@ CELLS_MAX = 20_000_000
 ROWS_MAX = 1_500
 """Kinds of pod and of node together up to which one linear program is made of all."""
 
-PARTS = (24, 4, 60, 10, 150)
+PARTS = (300, 24, 300, 4, 80, 10)
 """Nodes that are packed anew together, in turn; the fewest by z3."""
 
 
