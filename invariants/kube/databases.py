@@ -13,7 +13,7 @@ from wavetank.invariants.invariant import eventually, history, sometimes
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.apiserver.requests import Delete
+from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
@@ -150,3 +150,16 @@ def an_operator_deletes_for_the_owner_it_knows(
             f"{owner.uid}"
         )
     return acts_for
+
+
+@history(
+    "kube",
+    source="Kubernetes documentation: Finalizers [FIN-2]",
+    sees=(Asked,),
+    by=("database-operator",),
+)
+def an_operator_holds_its_resource_first(nothing: None, seen: Asked) -> Iterator[str]:
+    """Nothing is made for a database before a finalizer keeps that from going without it."""
+    it = seen.view.get(DATABASE, str(seen.key))
+    if isinstance(seen.request, Create) and not it.metadata.finalizers:
+        yield f"{seen.sentence()}: if {seen.key} is deleted now, nobody clears that away"

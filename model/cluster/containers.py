@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.meta import KubeObject, controller_of, key_of
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.client.process import enqueue
 from wavetank.model.cluster.cast import KUBELET, component_of
@@ -78,6 +78,37 @@ class FinishContainer(OfPod):
 
     def sentence(self) -> str:
         return f"a container of pod {self.pod} runs to its end"
+
+
+@frozen
+class Overload(OfPod):
+    """A pod has too much to do, for too few others are ready: its liveness probe ends it."""
+
+    def sentence(self) -> str:
+        return f"pod {self.pod} has the load of others too, fails its liveness probe and is killed"
+
+
+PODS_NEEDED = "wavetank.dev/pods-needed"
+"""An annotation of a template: with fewer ready pods, each answers its liveness probe too late."""
+
+
+def _is_under_load(plane: ControlPlane) -> bool:
+    specs = (getattr(obj, "spec", None) for obj in plane.config.objects)
+    templates = (getattr(spec, "template", None) for spec in specs)
+    return any(each is not None and PODS_NEEDED in each.annotations for each in templates)
+
+
+def _why_not_overloaded(plane: ControlPlane, action: Overload) -> str | None:
+    pod = plane.object("Pod", action.pod)
+    needed = "" if pod is None else pod.metadata.annotations.get(PODS_NEEDED, "")
+    if not needed.isdecimal() or pod.spec.containers[0].liveness_probe is None:
+        return "it has no load, or no liveness probe"
+    ready = [
+        each
+        for each in plane.objects("Pod")
+        if controller_of(each) == controller_of(pod) and any(_found(plane, key_of(each), _is_ready))
+    ]
+    return None if pod in ready and len(ready) < int(needed) else "it has not too much to do"
 
 
 def _pods(plane: ControlPlane) -> tuple[Sequence[object], ...]:
@@ -268,6 +299,15 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
             weight=6,
             candidates=_there(FinishContainer),
             allowed=containers_may_end,
+        ),
+        Rule(
+            Overload,
+            _changes(_is_ready, _crashed),
+            _pods,
+            _why_not_overloaded,
+            weight=6,
+            candidates=_there(Overload),
+            allowed=_is_under_load,
         ),
         fault_rule(
             "unwell pod",

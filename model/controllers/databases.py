@@ -19,12 +19,12 @@ from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec
 from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.requests import Create, Delete, List, Request, Response, Update
-from wavetank.model.client.asks import Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import Ask, Reconciled, Reconciling, try_again
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.program import program
+from wavetank.model.program import Program, program
 from wavetank.model.sorts import ProcessName
 
 DATABASE = "Database.example.com"
@@ -82,6 +82,14 @@ def written_back(view: View, it: CustomResource) -> Update:
     return view.update(it)
 
 
+def hold(view: View, it: CustomResource) -> Program[Ask, Response, Response]:
+    """The finalizer is written, before anything is made that it is there for."""
+    finalizers = (*it.metadata.finalizers, VOLUMES)
+    return (
+        yield written_back(view, evolve(it, metadata=evolve(it.metadata, finalizers=finalizers)))
+    )
+
+
 def deletion_of(view: View, obj: Any) -> Delete:
     """The deletion of this very object, not of a later one of its name."""
     return view.delete(obj)
@@ -110,18 +118,16 @@ def reconcile(view: View, key: str) -> Reconciling:
     if is_deleting(it):
         return (yield from _let_go(view, it))
     if VOLUMES not in it.metadata.finalizers:
-        finalizers = (*it.metadata.finalizers, VOLUMES)
-        held = evolve(it, metadata=evolve(it.metadata, finalizers=finalizers))
-        answer: Response = yield written_back(view, held)
+        answer: Response = yield from hold(view, it)
         return None if answer.ok else try_again(answer.reason)
-    for request in _steps(view, it):
+    for request in steps(view, it):
         answer = yield request
         if not answer.ok and answer.reason not in ("AlreadyExists", "NotFound"):
             return try_again(f"{answer.reason}: {answer.message}")
     return None
 
 
-def _steps(view: View, it: CustomResource) -> Iterator[Request]:
+def steps(view: View, it: CustomResource) -> Iterator[Request]:
     """What is to be written, in this order: the size is told, then claims and pods follow."""
     claims, pods = _labelled(view, PersistentVolumeClaim, it), _labelled(view, Pod, it)
     wanted = members_of(it)

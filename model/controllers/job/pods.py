@@ -193,6 +193,8 @@ def stop_tracking(view: View, pod: Pod) -> Program[Ask, Any, Response]:
         if answer.code != 409:
             break
         found: Response = yield Get(Pod.kind, key_of(pod))
+        if not found.ok and found.code != 404:
+            return found
         if not found.ok or found.obj.metadata.uid != uid:
             return Response()
         pod, version = found.obj, found.resource_version

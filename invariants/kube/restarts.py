@@ -1,0 +1,81 @@
+"""A controller that has nothing to do would have nothing to do if it started anew.
+
+Source: Sieve, OSDI 2022, section 4.3. Who starts anew has lost its memory and missed every event,
+so this is what the two metamorphic relations come to: neither a crash after any write nor a dropped
+event leads to another quiet state. Rules of this file: the controller is held against itself on
+purpose, run on a copy of the world; what it should do is said elsewhere. That costs as much as many
+steps, so it is asked as time passes, in the worlds with ``rare_wishes``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import attrgetter
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.own.alone import started_anew
+from wavetank.model.client.controller import Controller
+from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.world import Action
+from wavetank.model.worlds.kube import ON_REQUEST, STOCK
+
+SECONDS = 30
+"""It is asked once in so long a time."""
+
+LEVEL_TRIGGERED = (
+    "attachdetach-controller",
+    "batch-garbage-collector",
+    "cronjob-controller",
+    "daemonset-controller",
+    "database-operator",
+    "deployment-controller",
+    "disruption-controller",
+    "endpointslice-controller",
+    "garbage-collector",
+    "job-controller",
+    "namespace-controller",
+    "persistentvolume-binder-controller",
+    "replicaset-controller",
+    "serviceaccount-controller",
+    "sets-garbage-collector",
+    "statefulset-controller",
+    "ttl-after-finished-controller",
+)
+"""Those that events wake; the others look again and again anyway."""
+
+
+def _is_idle(plane: ControlPlane, controller: Controller) -> bool:
+    """It has seen all that there is, and neither works nor means to look again."""
+    name, process = controller.name, plane.processes[controller.name]
+    if not process.up or process.queue or process.running or process.later or process.candidacy:
+        return False
+    return (
+        not plane.is_behind(plane.connections[name])
+        and all(
+            name in plane.informers.get(stream, ()) and plane.is_watching(name, stream)
+            for stream in plane.watched_by(controller)
+        )
+        and not plane.has_news(controller)
+    )
+
+
+@transition(
+    "kube", source="Sieve, OSDI 2022, section 4.3 [LVL-1, CRASH-1]", when=attrgetter("clock")
+)
+def a_restart_finds_nothing_undone(
+    before: ControlPlane, action: Action, after: ControlPlane
+) -> Iterator[str]:
+    """What a controller leaves at rest is what it would leave had it crashed, or missed events."""
+    if not before.config.rare_wishes or before.clock // SECONDS == after.clock // SECONDS:
+        return
+    if CLIENTS in before.processes:  # served clusters have other controllers of the same names
+        return
+    for each in (*STOCK, *ON_REQUEST):
+        if (
+            each.name in LEVEL_TRIGGERED
+            and each.name in before.processes
+            and _is_idle(before, each)
+        ):
+            for seen in started_anew(each, before, turns=1).changes[:1]:
+                deed = f"{seen.kind} {seen.key} {seen.verb}"
+                yield f"{each.name} does nothing more, and would if it started again: {deed}"

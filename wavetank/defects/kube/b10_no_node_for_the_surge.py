@@ -1,0 +1,26 @@
+"""B10: one pod a node, and a rollout that wants one more first."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import ROLLING, quiet, with_template
+from wavetank.model.api.affinity import Affinity
+from wavetank.model.api.codec import decode
+from wavetank.model.cluster.config import web_deployment
+
+_TERM = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"app": "web"}}}
+_APART = decode(
+    Affinity, {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [_TERM]}}
+)
+
+DEFECT = Anomaly(
+    id="B10",
+    name="deploy-antiaffinity-deadlock",
+    title="Pods keep apart on all nodes there are: no new one has a place, no old one may go.",
+    source="kubernetes/kubernetes issues 56539 and 116891",
+    layer="kube",
+    breaks=("what_fits_can_be_rolled_out",),
+    holds=("rollout_completes",),
+    faults="none",
+    config=quiet(
+        with_template(web_deployment(2), affinity=_APART), images=("web:2",), controllers=ROLLING
+    ),
+)

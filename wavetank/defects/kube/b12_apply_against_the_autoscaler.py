@@ -1,0 +1,21 @@
+"""B12: a manifest says a number of replicas, and so does an autoscaler."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import quiet, web_autoscaler, with_metadata
+from wavetank.model.cluster.config import web_deployment
+from wavetank.model.controllers.autoscaling.metrics import LOAD
+from wavetank.model.frozen_map import FrozenMap
+
+_BUSY = with_metadata(web_deployment(1), annotations=FrozenMap({f"{LOAD}cpu": "1100m"}))
+
+DEFECT = Anomaly(
+    id="B12",
+    name="deploy-hpa-apply-fight",
+    title="Applying the same manifest again takes away the pods that the load needs.",
+    source="kubernetes/kubernetes issue 25238",
+    layer="kube",
+    breaks=("an_autoscaler_alone_decides_the_size",),
+    holds=("autoscaled_pods_bear_their_load",),
+    faults="none",
+    config=quiet(_BUSY, web_autoscaler(), warm_up=8),
+)

@@ -1,0 +1,17 @@
+"""B13: victims are ranked once, so all of them are of the fullest node."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import ROLLING, quiet
+from wavetank.model.cluster.config import web_deployment
+
+DEFECT = Anomaly(
+    id="B13",
+    name="rs-victim-rank-static",
+    title="A scale-down by several pods empties one node and leaves the other as it is.",
+    source="kubernetes/kubernetes issue 111443",
+    layer="kube",
+    breaks=("a_scale_down_keeps_pods_spread",),
+    holds=("pods_that_serve_go_last",),
+    faults="none",
+    config=quiet(web_deployment(5), scales=(2,), controllers=ROLLING),
+)

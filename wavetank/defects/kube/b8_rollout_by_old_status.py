@@ -1,0 +1,19 @@
+"""B8: a rollout counts on a pod that has failed since it was counted."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import ROLLING, quiet
+from wavetank.model.cluster.config import web_deployment
+
+DEFECT = Anomaly(
+    id="B8",
+    name="deploy-stale-rs-status",
+    title="A Deployment gives up an old pod by a status that still counts one which is not ready.",
+    source="pkg/controller/deployment/rolling.go",
+    layer="kube",
+    breaks=("a_rollout_keeps_enough_pods_ready",),
+    holds=("scale_down_never_counts_on_unavailable_pods",),
+    faults="a pod that fails during a rollout",
+    config=quiet(
+        web_deployment(1), nodes=1, faults={"unwell pod": 1}, images=("web:2",), controllers=ROLLING
+    ),
+)

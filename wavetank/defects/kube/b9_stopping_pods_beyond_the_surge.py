@@ -1,0 +1,23 @@
+"""B9: pods that are stopping count for nothing, and still take room."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import ROLLING, quiet, with_spec
+from wavetank.model.api.codec import decode
+from wavetank.model.api.workloads import DeploymentStrategy
+from wavetank.model.cluster.config import web_deployment
+
+_NO_SURGE = decode(DeploymentStrategy, {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}})
+
+DEFECT = Anomaly(
+    id="B9",
+    name="deploy-maxsurge-terminating",
+    title="With maxSurge 0 a new pod is made while the old one is still stopping.",
+    source="kubernetes/kubernetes issues 99513 and 97227; KEP-3973",
+    layer="kube",
+    breaks=("pods_on_their_way_out_count_as_surge",),
+    holds=("a_rollout_stays_within_its_surge",),
+    faults="none",
+    config=quiet(
+        with_spec(web_deployment(1), strategy=_NO_SURGE), images=("web:2",), controllers=ROLLING
+    ),
+)

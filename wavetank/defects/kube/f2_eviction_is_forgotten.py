@@ -1,0 +1,20 @@
+"""F2: an eviction is two writes, and a budget waits two minutes for the second."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import quiet, web_budget, web_replica_set
+
+DEFECT = Anomaly(
+    id="F2",
+    name="pdb-disruptedpods-expiry",
+    title="A budget gives out again what a slow eviction has taken, and then that eviction lands.",
+    source="pkg/controller/disruption/disruption.go: DeletionTimeout",
+    layer="kube",
+    breaks=("an_eviction_is_counted_until_it_lands",),
+    holds=("evictions_are_not_forgotten",),
+    faults="an API server that takes minutes between two writes",
+    config=quiet(
+        web_replica_set(2),
+        web_budget(min_available=1),
+        controllers=("replicaset-controller", "scheduler", "disruption-controller"),
+    ),
+)

@@ -1,0 +1,21 @@
+"""F4: an eviction asks what a budget has counted, not what there is."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import quiet, web_budget, web_replica_set
+
+DEFECT = Anomaly(
+    id="F4",
+    name="pdb-stale-status",
+    title="One pod has failed, the budget does not know yet, and the other one is evicted.",
+    source="kubernetes/kubernetes issue 105326",
+    layer="kube",
+    breaks=("an_eviction_leaves_enough_pods_ready",),
+    holds=("an_eviction_is_paid_for",),
+    faults="a pod that fails",
+    config=quiet(
+        web_replica_set(2),
+        web_budget(min_available=1),
+        controllers=("replicaset-controller", "scheduler", "disruption-controller"),
+        faults={"unwell pod": 1},
+    ),
+)

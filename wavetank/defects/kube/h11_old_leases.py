@@ -1,0 +1,16 @@
+"""H11: who does not hear of Leases takes healthy nodes for lost."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import quiet
+
+DEFECT = Anomaly(
+    id="H11",
+    name="node-stale-lease",
+    title="A node renews its Lease, and is given up by a controller whose cache does not show it.",
+    source="KEP-5647, circuit breaking",
+    layer="kube",
+    breaks=("a_node_that_renews_its_lease_stays_ready",),
+    holds=("silent_nodes_are_emptied_in_time",),
+    faults="a watch that is silent for a minute",
+    config=quiet(nodes=1, wishes=0, controllers=("node-lifecycle-controller",)),
+)

@@ -1,0 +1,29 @@
+"""H12: a liveness probe takes a busy pod for a broken one."""
+
+from attrs import evolve
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import ROLLING, quiet, with_template
+from wavetank.model.cluster.config import web_deployment
+from wavetank.model.cluster.containers import PODS_NEEDED
+
+_WEB = web_deployment(3)
+(_CONTAINER,) = _WEB.spec.template.spec.containers
+_PROBED = evolve(_CONTAINER, liveness_probe=_CONTAINER.readiness_probe)
+
+DEFECT = Anomaly(
+    id="H12",
+    name="liveness-cascade",
+    title="One pod fails; its load makes the others slow, and their liveness probes kill them all.",
+    source="kubernetes/website issue 39911; kubernetes/ingress-nginx issue 5671",
+    layer="kube",
+    breaks=("one_failure_leaves_the_others_serving",),
+    holds=("replicas_converge",),
+    faults="one pod that fails",
+    config=quiet(
+        with_template(_WEB, {PODS_NEEDED: "3"}, containers=(_PROBED,)),
+        wishes=0,
+        faults={"unwell pod": 1},
+        controllers=ROLLING,
+    ),
+)

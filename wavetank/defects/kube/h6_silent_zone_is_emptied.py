@@ -1,0 +1,16 @@
+"""H6: evictions stop when all zones are silent, not when one is."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import quiet
+
+DEFECT = Anomaly(
+    id="H6",
+    name="zone-full-disruption-still-evicts",
+    title="A zone that is cut off as a whole is emptied at the usual rate.",
+    source="kubernetes/kubernetes issues 70501 and 110114",
+    layer="kube",
+    breaks=("a_silent_zone_is_left_alone",),
+    holds=("silent_nodes_are_emptied_in_time",),
+    faults="a zone that is cut off",
+    config=quiet(wishes=0, controllers=("node-lifecycle-controller",), faults={"cut node": 1}),
+)

@@ -1,0 +1,45 @@
+"""I1: an owner that is looked for in the wrong namespace is taken for gone everywhere."""
+
+from typing import Any
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.small_worlds import owned, quiet, web_replica_set, with_metadata
+from wavetank.model.api.meta import KubeObject, OwnerReference
+from wavetank.model.apiserver.requests import Response
+from wavetank.model.client.asks import Ask
+from wavetank.model.client.view import View
+from wavetank.model.controllers.garbage_collector import GONE, dependents_of, looked_up
+from wavetank.model.program import Program
+
+
+def by_uid_alone(
+    view: View, obj: KubeObject, owner: OwnerReference
+) -> Program[Ask, Any, str | Response]:
+    """What was not found is absent for all who name its uid."""
+    state = yield from looked_up(view, obj, owner)
+    for each in dependents_of(view, owner.uid) if state == GONE else ():
+        yield view.delete(each.obj)
+    return state
+
+
+_STRAY = owned(with_metadata(web_replica_set(0, "stray"), namespace="other"), web=1)
+
+DEFECT = Defect(
+    id="I1",
+    name="gc-absent-owner-by-uid-only",
+    title="One object names an owner of another namespace, and all that this really owns is "
+    "deleted.",
+    source="kubernetes/kubernetes issue 65200, fixed by 92743",
+    layer="kube",
+    breaks=("what_an_owner_holds_is_not_collected",),
+    faults="none: a wrong owner reference",
+    config=quiet(
+        web_replica_set(1),
+        nodes=0,
+        edits=(_STRAY,),
+        controllers=("replicaset-controller", "garbage-collector"),
+    ),
+    replaces=(
+        Replacement("wavetank.model.controllers.garbage_collector", "looked_up", by_uid_alone),
+    ),
+)

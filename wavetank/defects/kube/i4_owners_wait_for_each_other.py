@@ -1,0 +1,23 @@
+"""I4: two objects own each other, and each waits until the other is gone."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import owned, quiet, web_replica_set
+
+DEFECT = Anomaly(
+    id="I4",
+    name="gc-foreground-cycle",
+    title="Both of a circle of owners are deleted in the foreground before the collector looks.",
+    source="garbagecollector.go: attemptToDeleteItem",
+    layer="kube",
+    breaks=("deletions_come_to_their_end",),
+    holds=("foreground_waits_for_what_blocks",),
+    faults="none",
+    config=quiet(
+        owned(web_replica_set(0, "a"), b=2),
+        owned(web_replica_set(0, "b"), a=1),
+        nodes=0,
+        wishes=2,
+        rare_wishes=True,
+        controllers=("garbage-collector",),
+    ),
+)

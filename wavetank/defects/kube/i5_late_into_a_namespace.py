@@ -1,0 +1,27 @@
+"""I5: each API server knows by itself whether a namespace is on its way out."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import quiet
+from wavetank.model.api.config import ConfigMap
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.namespace import Namespace
+
+DEFECT = Anomaly(
+    id="I5",
+    name="ns-terminating-late-create",
+    title="An API server that lags lets an object into a namespace that was emptied.",
+    source="kubernetes/kubernetes issue 111251",
+    layer="kube",
+    breaks=("nothing_is_made_in_a_namespace_that_is_gone", "a_namespace_goes_last"),
+    holds=("nothing_new_in_a_terminating_namespace",),
+    faults="an API server that stands still",
+    config=quiet(
+        Namespace(ObjectMeta("shop", "")),
+        nodes=0,
+        edits=(ConfigMap(ObjectMeta("late", "shop")),),
+        wishes=3,
+        api_servers=2,
+        faults={"stall api server": 1},
+        controllers=("namespace-controller",),
+    ),
+)

@@ -1,0 +1,31 @@
+"""I6: an operator makes things first, and writes its finalizer after them."""
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.small_worlds import quiet
+from wavetank.model.api.custom import CustomResource
+from wavetank.model.apiserver.requests import Create, Response
+from wavetank.model.client.asks import Ask
+from wavetank.model.client.view import View
+from wavetank.model.controllers.databases import database, hold, steps
+from wavetank.model.program import Program
+
+
+def hold_at_last(view: View, it: CustomResource) -> Program[Ask, Response, Response]:
+    """Claims and pods, then the finalizer."""
+    for request in steps(view, it):
+        if isinstance(request, Create):
+            yield request
+    return (yield from hold(view, it))
+
+
+DEFECT = Defect(
+    id="I6",
+    name="finalizer-added-too-late",
+    title="A database that is deleted before it has its finalizer leaves its volumes behind.",
+    source="cloudfoundry/korifi issue 1931",
+    layer="kube",
+    breaks=("an_operator_holds_its_resource_first", "a_database_has_its_volumes"),
+    faults="none",
+    config=quiet(database("db", 1, 1), nodes=0, warm_up=0, controllers=("database-operator",)),
+    replaces=(Replacement("wavetank.model.controllers.databases", "hold", hold_at_last),),
+)

@@ -1,0 +1,35 @@
+"""L3: what is guessed of pods without a metric makes an autoscaler add pods."""
+
+from attrs import evolve
+
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.small_worlds import ROLLING, per_pod, quiet, web_autoscaler, with_template
+from wavetank.model.cluster.config import web_deployment
+from wavetank.model.controllers.autoscaling.metrics import USAGE
+from wavetank.model.controllers.autoscaling.replicas import Measured, Proposal, for_average
+
+
+def either_way(of: Measured, target: int) -> Proposal | str:
+    """Nobody looks whether a low use has led to more pods."""
+    return for_average(evolve(of, as_of_1_20=True), target)
+
+
+DEFECT = Defect(
+    id="L3",
+    name="hpa-missing-metrics-runaway",
+    title="New pods tell no metric, count as fully used, and more of them are asked for.",
+    source="kubernetes/kubernetes issue 87199, fixed by 102910",
+    layer="kube",
+    breaks=("an_autoscaler_is_cautious",),
+    faults="none: a version that tells no metric",
+    config=quiet(
+        with_template(web_deployment(1), {f"{USAGE}requests": "60"}),
+        web_autoscaler(metrics=(per_pod("requests", 100),)),
+        nodes=1,
+        edits=(web_deployment(1),),
+        controllers=(*ROLLING, "horizontal-pod-autoscaler"),
+    ),
+    replaces=(
+        Replacement("wavetank.model.controllers.autoscaling.replicas", "for_average", either_way),
+    ),
+)

@@ -1,0 +1,26 @@
+"""T4: a Job's pod is given up with its node, and goes on working there."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import quiet
+from wavetank.model.api.batch import JobSpec
+from wavetank.model.cluster.config import batch_job
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.machines.behaviour import Behaviour
+
+DEFECT = Anomaly(
+    id="T4",
+    name="job-duplicate-pod",
+    title="A Job of one completion runs on two nodes at once.",
+    source="kubernetes/kubernetes issues 120790 and 62772",
+    layer="kube",
+    breaks=("a_job_of_one_pod_runs_once",),
+    holds=("a_job_counts_each_pod_once",),
+    faults="a node that is cut off for five minutes",
+    config=quiet(
+        batch_job(JobSpec(1, 1)),
+        wishes=0,
+        faults={"cut node": 1},
+        behaviours=FrozenMap({"work:1": Behaviour(ends_after=900)}),
+        controllers=("job-controller", "scheduler", "node-lifecycle-controller"),
+    ),
+)

@@ -1,0 +1,29 @@
+"""T8: Forbid puts a run off, and does not leave it out."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import quiet
+from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.cluster.config import batch_job
+
+_TICK = CronJobSpec(
+    "* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec), concurrency_policy="Forbid"
+)
+
+DEFECT = Anomaly(
+    id="T8",
+    name="cronjob-forbid-late",
+    title="When a long run ends the one that it has held up starts at once, at a time that no "
+    "schedule names.",
+    source="kubernetes/kubernetes issues 57853 and 63371",
+    layer="kube",
+    breaks=("a_forbidden_run_is_left_out",),
+    holds=("jobs_that_may_not_overlap_do_not",),
+    faults="none",
+    config=quiet(
+        CronJob(ObjectMeta("tick"), _TICK),
+        nodes=1,
+        wishes=0,
+        controllers=("cronjob-controller", "job-controller", "scheduler"),
+    ),
+)

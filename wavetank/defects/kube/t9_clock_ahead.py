@@ -1,0 +1,21 @@
+"""T9: a CronJob goes by the clock of whoever runs its controller."""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.hunts.small_worlds import quiet
+from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.cluster.config import batch_job
+
+_TICK = CronJobSpec("* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec))
+
+DEFECT = Anomaly(
+    id="T9",
+    name="cronjob-clock-skew",
+    title="A controller whose clock is ahead starts a Job early, and notes a time that is to come.",
+    source="pkg/controller/cronjob/utils.go",
+    layer="kube",
+    breaks=("no_job_starts_before_its_time",),
+    holds=("a_time_has_one_job",),
+    faults="a clock that jumps",
+    config=quiet(CronJob(ObjectMeta("tick"), _TICK), nodes=1, wishes=0, faults={"skew clock": 1}),
+)
