@@ -1,4 +1,4 @@
-"""What people believe of budgets, nodes and namespaces, and Kubernetes does not promise.
+"""What people believe of budgets, nodes and probes, and Kubernetes does not promise.
 
 Rules of this file: as those of ``beliefs_of_workloads.py``.
 """
@@ -13,14 +13,12 @@ from wavetank.invariants.kube.pods import is_ready
 from wavetank.invariants.kube.views import machines
 from wavetank.model.api.coordination import NODE_LEASES, Lease
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.apiserver.requests import Evict
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
 ZONE = "topology.kubernetes.io/zone"
@@ -96,17 +94,3 @@ def one_failure_leaves_the_others_serving(plane: ControlPlane) -> Iterator[str]:
     pods = [each for machine in plane.machines.values() for each in machine.pods.values()]
     if len(pods) > 1 and not any(each.ready for each in pods):
         yield f"none of {len(pods)} pods is ready"
-
-
-@transition(
-    "kube", source="kubernetes/kubernetes issue 111251 [NS-1]", sees=(ApiEvent,), anomaly="I5"
-)
-def nothing_is_made_in_a_namespace_that_is_gone(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
-) -> Iterator[str]:
-    """An API server lets nothing into a namespace that was emptied and removed."""
-    for seen in observed:
-        name, cache = seen.obj.metadata.namespace, before.cache_for(ProcessName(seen.by))
-        is_known = cache is not None and name in cache.objects.get(Namespace.kind, ())
-        if seen.verb == "created" and is_known and after.object(Namespace.kind, name) is None:
-            yield f"{seen.sentence()}: namespace {name} is gone, and nobody will clear that away"

@@ -36,8 +36,9 @@ def _pods_of(plane: ControlPlane, owner: Any) -> list[Pod]:
 
 def _staying_ready(plane: ControlPlane, deployment: Deployment) -> int:
     """How many ready pods it has once its ReplicaSets have as few as they are to."""
+    ready = {uid for on in plane.machines.values() for uid, each in on.pods.items() if each.ready}
     return sum(
-        min(rs.spec.replicas, sum(counts(pod) and is_ready(pod) for pod in _pods_of(plane, rs)))
+        min(rs.spec.replicas, sum(pod.metadata.uid in ready for pod in _pods_of(plane, rs)))
         for rs in owned_by(deployment, plane.objects(ReplicaSet.kind))
     )
 

@@ -19,12 +19,14 @@ from wavetank.invariants.selection import selects
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
-from wavetank.model.apiserver.requests import Evict, UpdateStatus
-from wavetank.model.client.observed import Answered, Asked
+from wavetank.model.api.workloads import ReplicaSet
+from wavetank.model.apiserver.requests import Evict, Get, UpdateStatus
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.work import ReceiveAnswer
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
@@ -32,6 +34,10 @@ CONTROLLER = ProcessName("disruption-controller")
 
 AWAITED_SECONDS = 120
 """For so long an evicted pod counts as gone, though it is still there."""
+
+
+Scales = FrozenMap[str, int]
+"""By uid, the replicas of the workloads that the controller has read in this sync."""
 
 
 def guarded(budget: PodDisruptionBudget, pods: Iterable[Pod]) -> list[Pod]:
@@ -239,3 +245,48 @@ def drains_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
 
 def _is_on(pod: Pod, node: str) -> bool:
     return pod.spec.node_name == node
+
+
+@history(
+    "kube",
+    source="disruption.go: getExpectedScale [PDB-2]",
+    start=Scales(),
+    sees=(
+        ReconcileBegan,
+        Asked,
+        Answered,
+    ),
+    by=(CONTROLLER,),
+)
+def a_budget_expects_what_workloads_ask_for(
+    read: Scales, seen: ReconcileBegan | Asked | Answered
+) -> Generator[str, None, Scales]:
+    """A budget expects as many pods as a Deployment wants, whatever it has just now."""
+    if isinstance(seen, ReconcileBegan):
+        return Scales()
+    if isinstance(seen, Answered):
+        obj = seen.response.obj if isinstance(seen.request, Get) and seen.response.ok else None
+        has_size = obj is not None and hasattr(obj.spec, "replicas")
+        return read.set(obj.metadata.uid, obj.spec.replicas) if obj and has_size else read
+    budget, view = getattr(seen.request, "obj", None), seen.view
+    if not isinstance(budget, PodDisruptionBudget) or isinstance(budget.spec.min_available, int):
+        return read
+    sets = {rs.metadata.uid: rs for rs in view.list(ReplicaSet, budget.metadata.namespace)}
+    sizes: dict[str, int | None] = {}
+    for owner in filter(None, map(controller_of, guarded(budget, view.list(Pod)))):
+        rs = sets.get(owner.uid)
+        above = owner if rs is None else controller_of(rs)
+        if rs is not None and (above is None or above.kind != "Deployment"):
+            sizes[owner.uid] = rs.spec.replicas
+        elif above is not None:
+            sizes[above.uid] = read.get(above.uid)
+    wanted, status = sum(size or 0 for size in sizes.values()), budget.status
+    if None in sizes.values():
+        if status.disruptions_allowed:
+            yield f"{seen.sentence()}: it lets pods go, and cannot know how many there should be"
+    elif status.expected_pods != wanted and (
+        budget.spec.min_available,
+        budget.spec.max_unavailable,
+    ) != (None, None):
+        yield f"{seen.sentence()}: it expects {status.expected_pods} pods, {wanted} are wanted"
+    return read

@@ -13,6 +13,7 @@ from attrs import frozen
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.pods import counts_for, has_been_ready_for, is_ready
+from wavetank.invariants.kube.statuses import has_orphans
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
@@ -40,7 +41,7 @@ def a_replica_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[s
     if not isinstance(request, UpdateStatus) or not seen.process.startswith(CONTROLLER):
         return
     rs, view = request.obj, seen.view
-    if not isinstance(rs, ReplicaSet):
+    if not isinstance(rs, ReplicaSet) or has_orphans(view, rs, Pod):
         return
     pods = [pod for pod in view.managed_by(Pod, rs.metadata.uid) if counts_for(rs, pod)]
     ready = [pod for pod in pods if is_ready(pod)]
@@ -97,7 +98,7 @@ def only_surplus_pods_are_deleted(
         waits = seen.memory.get(rs.metadata.uid)
         has_given_up = waits is None or seen.view.now - int(waits.since) > EXPIRY_SECONDS
         return Gone() if has_given_up and gone.uids else gone
-    if not isinstance(seen.request, Delete):
+    if not isinstance(seen.request, Delete) or has_orphans(seen.view, rs, Pod):
         return gone
     there = [pod for pod in seen.view.managed_by(Pod, rs.metadata.uid) if counts_for(rs, pod)]
     uids = gone.uids | {pod.metadata.uid for pod in there if pod_key(pod) == seen.request.key}

@@ -12,7 +12,8 @@ from collections.abc import Generator, Iterable, Iterator
 from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import always, eventually, history
 from wavetank.invariants.kube.patience import rounds_to_rest
-from wavetank.invariants.kube.pods import has_been_ready_for, is_ready
+from wavetank.invariants.kube.pods import counts_for, has_been_ready_for, is_ready
+from wavetank.invariants.kube.rollouts import part_of
 from wavetank.invariants.kube.views import stored
 from wavetank.invariants.kube.wellness import stay_well
 from wavetank.model.api.daemon_set import DaemonSet
@@ -20,11 +21,13 @@ from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import Delete
+from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.client.index import ORPHANS
 from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
 
 CONTROLLER = "daemonset-controller"
 
@@ -105,6 +108,8 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
             name = node.metadata.name
             here = [pod for pod in pods if node_of(pod) == name and pod.status.phase not in _ENDED]
             fewest, most = wants(owner, node)
+            if any(node_of(pod) == name and pod.status.phase == "Failed" for pod in pods):
+                fewest = 0 if plane.processes[ProcessName(CONTROLLER)].later else fewest
             if is_bad and surges and most:
                 most += 1  # the old pod stays until the new one is ready, which it never is
             if not fewest <= len(here) <= most:
@@ -236,3 +241,38 @@ def _most_down(owner: DaemonSet, nodes: int) -> int:
         for said in (update.max_unavailable, update.max_surge)
     ]
     return counts[0] or (0 if counts[1] else 1)
+
+
+@history(
+    "kube",
+    source="DaemonSet documentation: maxSurge [DS-1, DS-2]",
+    start=0,
+    sees=(
+        ReconcileBegan,
+        Asked,
+    ),
+    by=(CONTROLLER,),
+)
+def daemons_surge_within_bounds(
+    made: int, seen: ReconcileBegan | Asked
+) -> Generator[str, None, int]:
+    """A pod is made for a node that wants one; beside one that is up, on maxSurge nodes at most."""
+    if isinstance(seen, ReconcileBegan):
+        return 0
+    view, pod = seen.view, seen.request.obj if isinstance(seen.request, Create) else None
+    owner = view.get(DaemonSet, str(seen.key))
+    if not isinstance(pod, Pod) or owner is None or owner.spec.template.spec.affinity is not None:
+        return made
+    own = [p for p in view.managed_by(Pod, owner.metadata.uid) if counts_for(owner, p)]
+    there = [each for each in own if node_of(each) == node_of(pod)]
+    nodes = [node.metadata.name for node in view.list(Node) if wants(owner, node)[0]]
+    if not there and node_of(pod) not in nodes and not view.managed_by(Pod, ORPHANS):
+        yield f"{seen.sentence()} for node {node_of(pod)}, which wants none"
+    if not any(_is_up(each, owner, view.now) for each in there):
+        return made
+    update = owner.spec.update_strategy.rolling_update
+    most = 0 if update is None else part_of(update.max_surge, len(nodes), up=True)
+    busy = made + sum(_count(own, node) > 1 for node in nodes)
+    if busy >= most:
+        yield f"{seen.sentence()} beside another: {most} nodes may have two, and {busy} have"
+    return made + 1

@@ -87,6 +87,8 @@ def endpoints_converge(plane: ControlPlane) -> Iterator[str]:
             )
         elif not owned:
             yield f"Service {key_of(service)} has no EndpointSlice, not even an empty one"
+        elif len(owned) > 1 and not all(each.endpoints for each in owned):
+            yield f"Service {key_of(service)} keeps an empty EndpointSlice beside others"
 
 
 def _is_of(each: EndpointSlice, service: Service) -> bool:
@@ -131,9 +133,30 @@ def an_endpoint_is_what_its_pod_is(nothing: None, seen: Asked) -> Generator[str,
     if not _is_of(each, service):
         yield f"{seen.sentence()}, which is of an earlier Service of that name"
     pods = pods_behind(service, seen.view.list(Pod, service.metadata.namespace))
+    yield from (f"{seen.sentence()}: {why}" for why in _wrong_ways(service, each, pods))
     shown: dict[tuple[str, str], Conditions] = {
         (pod.metadata.uid, pod.status.pod_ip): conditions_of(service, pod) for pod in pods
     }
     for uid, address, conditions in _told(each.endpoints):
         if shown.get((uid, address)) != conditions:
             yield f"{seen.sentence()} with {address}, which its cache does not show like that"
+
+
+def _wrong_ways(service: Service, each: EndpointSlice, pods: Iterable[Pod]) -> Iterator[str]:
+    """Where a slice leads elsewhere than to the ports, node and name that its pods have."""
+    told = {endpoint.pod: endpoint for endpoint in each.endpoints}
+    for pod in (pod for pod in pods if pod.metadata.name in told):
+        listed = [port for one in reversed(pod.spec.containers) for port in one.ports]
+        numbers = {(port.name, port.protocol): port.container_port for port in listed}
+        ports = {
+            port.name: to if isinstance(to, int) else numbers[to, port.protocol]
+            for port in service.spec.ports
+            if isinstance(to := port.target_port or port.port, int)
+            or (to, port.protocol) in numbers
+        }
+        if ports != {port.name: port.port for port in each.ports}:
+            yield f"{pod.metadata.name} has other ports, {ports}"
+        said, endpoint = pod.spec.rest, told[pod.metadata.name]
+        name = said.get("hostname") if said.get("subdomain") == service.metadata.name else None
+        if (endpoint.node_name, endpoint.rest.get("hostname")) != (pod.spec.node_name, name):
+            yield f"{pod.metadata.name} has another node or hostname"

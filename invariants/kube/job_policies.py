@@ -133,8 +133,9 @@ def _lost(job: Job, pods: tuple[Pod, ...]) -> set[int]:
     most = job.spec.backoff_limit_per_index
     if most is None:
         return set()
-    lost = set()
-    for pod in _failures(pods):
+    lost, waits = set(), job.spec.pod_failure_policy or job.spec.pod_replacement_policy == "Failed"
+    given_up = (p for p in pods if is_deleting(p) and p.status.phase != "Succeeded" and not waits)
+    for pod in (*_failures(pods), *given_up):
         action = action_for(job, pod)
         before = pod.metadata.annotations.get("batch.kubernetes.io/job-index-failure-count", "0")
         if action == "FailIndex" or (action != "Ignore" and int(before) >= most):

@@ -9,10 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
+from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
@@ -46,12 +50,34 @@ def a_new_pod_is_not_taken_for_an_old_one(
             )
 
 
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
+def may_miss_a_pod(
+    owners: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The uids of those who have lost a pod before their controller has seen it as theirs.
+
+    Or to somebody else. A list after a broken watch tells nothing of such a pod.
+    """
+    owner = controller_of(seen.before) if seen.kind == Pod.kind and seen.before else None
+    if owner is None or (seen.verb != "deleted" and controller_of(seen.obj) == owner):
+        return owners
+    informer = before.informers.get(Pod.kind, FrozenMap()).get(
+        ProcessName(f"{owner.kind.lower()}-controller")
+    )
+    shown = None if informer is None else informer.objects.get(seen.key)
+    is_known = seen.verb == "deleted" and shown is not None and controller_of(shown.obj) == owner
+    return owners if is_known else owners | {owner.uid}
+
+
 @eventually(
     "kube",
     source="controller_utils.go: ControllerExpectations [RS-2, GUARD-1]",
     within=SOON,
+    ghosts=(may_miss_a_pod,),
 )
-def nobody_waits_for_what_has_happened(plane: ControlPlane) -> Iterator[str]:
+def nobody_waits_for_what_has_happened(
+    plane: ControlPlane, excused: frozenset[str]
+) -> Iterator[str]:
     """A controller whose cache is up to date waits for no pod to appear there, or to go."""
     uids = {pod.metadata.uid for pod in plane.objects(Pod.kind)}
     for name in EXPECT:
@@ -60,6 +86,6 @@ def nobody_waits_for_what_has_happened(plane: ControlPlane) -> Iterator[str]:
         for uid, entry in (memory or {}).items():
             expected = getattr(entry, "expected", entry)
             gone = [pod for pod in getattr(expected, "deletions", ()) if pod not in uids]
-            if getattr(expected, "creations", 0) > 0 or gone:
+            if uid not in excused and (getattr(expected, "creations", 0) > 0 or gone):
                 waits = f"{expected.creations} pods of {uid} to appear and {len(gone)} to go"
                 yield f"{name} waits for {waits}"

@@ -112,3 +112,22 @@ def _can_be_looked_up(
         served = any((each.group, each.names.kind) == (group, owner.kind) for each in defined)
         return served and bool(obj.metadata.namespace)
     return bool(obj.metadata.namespace) or not kind_named(owner.kind).namespaced
+
+
+@transition(
+    "kube",
+    source="garbagecollector.go: classifyReferences [GC-1, GC-4]",
+    sees=(ApiEvent,),
+    by=COLLECTORS,
+)
+def a_dependent_keeps_the_owners_that_hold_it(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """The garbage collector strikes out only owners that are gone or on their way out."""
+    for seen in observed:
+        if seen.by in COLLECTORS and seen.verb == "updated":
+            kept = {each.uid for each in seen.obj.metadata.owner_references}
+            for each in seen.before.metadata.owner_references:
+                owner = None if each.uid in kept else _owner_there(before, seen.before, each)
+                if owner is not None and not is_deleting(owner):
+                    yield f"{seen.sentence()}: it has lost its owner {key_of(owner)}"

@@ -29,7 +29,6 @@ LEVEL_TRIGGERED = (
     "daemonset-controller",
     "database-operator",
     "deployment-controller",
-    "disruption-controller",
     "endpointslice-controller",
     "garbage-collector",
     "job-controller",
@@ -41,7 +40,8 @@ LEVEL_TRIGGERED = (
     "statefulset-controller",
     "ttl-after-finished-controller",
 )
-"""Those that events wake; the others look again and again anyway."""
+"""Those that events wake. The others look again and again anyway, or read what they do not watch,
+as the disruption controller does."""
 
 
 def _is_idle(plane: ControlPlane, controller: Controller) -> bool:

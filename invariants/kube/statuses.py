@@ -49,7 +49,7 @@ def _own(view: View, owner: Any, kind: type[Obj]) -> list[Obj]:
     return [obj for obj in found if selects(owner.spec.selector, obj.metadata.labels)]
 
 
-def _has_orphans(view: View, owner: Any, kind: type[Any]) -> bool:
+def has_orphans(view: View, owner: Any, kind: type[Any]) -> bool:
     """Whether there is something that the controller may just have taken in."""
     return any(
         selects(owner.spec.selector, obj.metadata.labels) for obj in view.managed_by(kind, ORPHANS)
@@ -67,7 +67,7 @@ def a_deployment_tells_what_there_is(nothing: None, seen: Asked) -> Generator[st
     owner = _told(seen, Deployment)
     if owner is None or owner.status.collision_count != _before(seen, Deployment).collision_count:
         return
-    if is_deleting(owner) or _has_orphans(seen.view, owner, ReplicaSet):
+    if is_deleting(owner) or has_orphans(seen.view, owner, ReplicaSet):
         return
     sets = owned_by(owner, _own(seen.view, owner, ReplicaSet))
     new = [rs for rs in sets if is_of_its_template(rs, owner)]
@@ -105,7 +105,7 @@ def _before(seen: Asked, kind: type[Any]) -> Any:
 def a_stateful_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """A StatefulSet's status has the numbers of its pods, and says when an update is over."""
     owner = _told(seen, StatefulSet)
-    if owner is None or _has_orphans(seen.view, owner, Pod):
+    if owner is None or has_orphans(seen.view, owner, Pod):
         return
     pods, now = _own(seen.view, owner, Pod), seen.view.now
     ready = [pod for pod in pods if pod.status.phase == "Running" and is_ready(pod)]
@@ -165,7 +165,7 @@ def a_daemon_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[st
     if template.affinity is not None or template.node_name:
         return
     view, now, seconds = seen.view, seen.view.now, owner.spec.min_ready_seconds
-    if _has_orphans(view, owner, Pod):
+    if has_orphans(view, owner, Pod):
         return
     nodes = {node.metadata.name: wants(owner, node)[0] for node in view.list(Node)}
     first: dict[str, Pod] = {}

@@ -12,18 +12,20 @@ from typing import Any
 
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.patience import rounds_to_rest
-from wavetank.invariants.kube.rollouts import is_of_its_template, owned_by
+from wavetank.invariants.kube.rollouts import bounds_of, is_of_its_template, owned_by
+from wavetank.invariants.kube.statuses import has_orphans
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.apiserver.requests import Delete
+from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 
 REVISION = "deployment.kubernetes.io/revision"
+CAUSE = "kubernetes.io/change-cause"
 VERSION = "controller-revision-hash"
 DEPLOYMENTS = "deployment-controller"
 OF_SETS: dict[str, type[Any]] = {
@@ -72,11 +74,15 @@ def _out_of_order(deployment: Deployment, there: list[ReplicaSet]) -> Iterator[s
                 )
     empty = [rs for rs in sets if rs not in new and not rs.spec.replicas]
     limit = deployment.spec.revision_history_limit
-    status = deployment.status
-    is_over = status.updated_replicas == status.replicas == deployment.spec.replicas
-    is_over &= status.available_replicas == deployment.spec.replicas
-    if is_over and len(empty) > limit:
+    if _is_complete(deployment) and len(empty) > limit:
         yield f"Deployment {key_of(deployment)} keeps {len(empty)} old versions, not {limit}"
+
+
+def _is_complete(deployment: Deployment) -> bool:
+    status = deployment.status
+    counts = {status.updated_replicas, status.replicas, status.available_replicas}
+    is_seen = status.observed_generation >= deployment.metadata.generation
+    return is_seen and counts == {deployment.spec.replicas}
 
 
 def _kept_too_long(plane: ControlPlane, owner: StatefulSet | DaemonSet) -> Iterator[str]:
@@ -129,13 +135,16 @@ def versions_in_use_are_kept(nothing: None, seen: Asked) -> Generator[str, None,
     if request.kind == ReplicaSet.kind:
         rs = view.get(ReplicaSet, request.key)
         deployment = view.get(Deployment, str(seen.key))
-        if rs is None or deployment is None:
+        if rs is None or deployment is None or has_orphans(view, deployment, ReplicaSet):
             return
         sets = owned_by(deployment, view.list(ReplicaSet, rs.metadata.namespace))
-        old = [each for each in sets if not is_of_its_template(each, deployment)]
+        wanted = next((each for each in sets if is_of_its_template(each, deployment)), None)
+        old = [each for each in sets if each is not wanted]
         younger = [each for each in old if _revision(each) >= _revision(rs)]
         if rs.spec.replicas or rs.status.replicas or rs not in old:
             yield f"{seen.sentence()}, which has pods, or is the one that is wanted"
+        elif not deployment.spec.paused and not _is_complete(deployment):
+            yield f"{seen.sentence()} while a rollout is under way, which may have to go back"
         elif len(younger) <= deployment.spec.revision_history_limit:
             yield f"{seen.sentence()}: only {len(younger)} are as young"
     if request.kind == ControllerRevision.kind:
@@ -147,3 +156,38 @@ def versions_in_use_are_kept(nothing: None, seen: Asked) -> Generator[str, None,
         for pod in view.managed_by(Pod, owner.uid):
             if pod.metadata.labels.get(VERSION) in names and not is_deleting(pod):
                 yield f"{seen.sentence()}, and pod {key_of(pod)} is of that version"
+
+
+@history(
+    "kube",
+    source="deployment/sync.go: scaleReplicaSet, getNewReplicaSet [DEP-5, DEP-6]",
+    sees=(Asked,),
+    by=(DEPLOYMENTS,),
+)
+def a_deployment_notes_what_it_scales_for(nothing: None, seen: Asked) -> Iterator[str]:
+    """A ReplicaSet that is scaled is told for which size; collisions are counted one by one.
+
+    By these notes a later change of size is shared out. A new one has the Deployment's
+    minReadySeconds, and why it was changed.
+    """
+    owner, obj = seen.view.get(Deployment, str(seen.key)), getattr(seen.request, "obj", None)
+    if owner is not None and isinstance(obj, Deployment):
+        more = obj.status.collision_count - owner.status.collision_count
+        if more not in (0, 1):
+            yield f"{seen.sentence()}: it counts {more} collisions at once"
+    if owner is None or not isinstance(obj, ReplicaSet):
+        return
+    was = None if isinstance(seen.request, Create) else seen.view.get(ReplicaSet, key_of(obj))
+    if was is not None and was.spec.replicas == obj.spec.replicas:
+        return
+    notes = obj.metadata.annotations
+    said = [notes.get(f"deployment.kubernetes.io/{each}-replicas") for each in ("desired", "max")]
+    if owner.spec.replicas and said != [str(owner.spec.replicas), str(bounds_of(owner).most)]:
+        yield f"{seen.sentence()} for {owner.spec.replicas} replicas, and notes {said}"
+    if was is None:
+        cause = owner.metadata.annotations.get(CAUSE)
+        if obj.spec.min_ready_seconds != owner.spec.min_ready_seconds or cause not in (
+            None,
+            notes.get(CAUSE),
+        ):
+            yield f"{seen.sentence()}, without what it has from the Deployment"

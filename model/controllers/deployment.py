@@ -280,7 +280,7 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == "Deployment":
         return (event.key,)
     if event.kind == "ReplicaSet":
-        return owner_key("Deployment", event) or keys_for_orphan(view, event, Deployment)
+        return (*owner_key("Deployment", event), *keys_for_orphan(view, event, Deployment))
     return _waiting_for_pods(view, event)
 
 

@@ -152,7 +152,7 @@ def status_of(rs: ReplicaSet, active: list[Pod], now: int) -> ReplicaSetStatus:
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == "ReplicaSet":
         return (event.key,)
-    return owner_key("ReplicaSet", event) or keys_for_orphan(view, event, ReplicaSet)
+    return (*owner_key("ReplicaSet", event), *keys_for_orphan(view, event, ReplicaSet))
 
 
 REPLICA_SET = Controller(

@@ -62,6 +62,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 
 WEB = FrozenMap({"app": "web"})
+OF_JOBS = ("job-controller", "scheduler", "batch-garbage-collector")
 ALONE = ("ReadWriteOnce",)
 """Access modes of a volume that one node has at a time."""
 
@@ -154,6 +155,8 @@ def failures() -> KubeConfig:
             _ending(late, "hangs", HANGS),
             _ending(JobSpec(1, 2), "again", "1 0", restart_policy="OnFailure"),
         ),
+        controllers=OF_JOBS,
+        warm_up=1,
         faults=_faults(unwell_pod=4),
         wishes=6,
         rare_wishes=True,
@@ -183,6 +186,8 @@ def indexes() -> KubeConfig:
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         objects=(first, second, _ending(each, "none", "1")),
         edits=tuple(evolve(job, spec=evolve(job.spec, suspend=True)) for job in (first, second)),
+        controllers=OF_JOBS,
+        warm_up=1,
         faults=_faults(unwell_pod=6),
         wishes=8,
     )

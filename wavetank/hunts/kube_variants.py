@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.hunts import machine_variants, scheduler_variants
+from wavetank.hunts import controller_variants, machine_variants, scheduler_variants
 from wavetank.hunts.kube_rarities import RARITIES
 from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscaler,
@@ -304,6 +304,7 @@ VARIANTS: Mapping[str, KubeConfig] = {
     },
     **machine_variants.VARIANTS,
     **RARITIES,
+    **controller_variants.VARIANTS,
     **scheduler_variants.VARIANTS,
 }
 """All of them, by name."""

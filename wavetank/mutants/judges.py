@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
+from itertools import count
 from random import Random
 from typing import Any
 
@@ -41,6 +42,8 @@ WORLDS = {
     "model/cluster/over_etcd.py": ("full",),
     "model/controllers/progress": ("served",),
     "model/controllers/resource_quota": ("served",),
+    "model/controllers/deployment.py": ("kube", "served"),
+    "model/controllers/hints.py": ("network",),
     "model/services/": ("network",),
     "model/machines/forwarding.py": ("network",),
 }
@@ -53,20 +56,22 @@ ELSE = ("kube",)
 def by_invariants(case: Case, ran: Ran) -> str:
     """Hunt in the worlds that have this file, most where the mistake runs.
 
-    Where it has not run in half the time, it will hardly do so in the other.
+    Where nothing of its file has run in half the time, it will hardly do so in the other.
     """
     with watched():
         walks = [walk for name in worlds_for(case.mutation) for walk in _walks(name, case.seed)]
         began = time.process_time()
-        for number, place in enumerate(_turns(len(walks), ran), 1):
+        runs = [0] * len(walks)
+        for place in _turns(len(walks), ran):
+            runs[place] += 1
             run = next(walks[place])
-            if not run.findings and number % CALM_EVERY == 0:
+            if not run.findings and runs[place] % CALM_EVERY == 0:
                 run.settle()
             if run.findings:
                 found = run.findings[0]
                 return f"{found.invariant.name}: {found.evidence[0]}"
             gone = time.process_time() - began
-            if gone > case.seconds or (gone > case.seconds / 2 and ran.never):
+            if gone > case.seconds or (gone > case.seconds / 2 and ran.never and not ran.near):
                 break
     return ""
 
@@ -88,18 +93,20 @@ def _walks(name: str, seed: int) -> list[Iterator[Any]]:
 
 
 def _turns(walks: int, ran: Ran) -> Iterator[int]:
-    """Which of the walks is next: each at first, then those on which the mistake runs."""
-    times = [0] * walks
-    number = 0
-    while True:
+    """Which of the walks is next: each at first, then those on which the mistake runs.
+
+    While it has run on none, those on which its file does.
+    """
+    times, near = [0] * walks, [0] * walks
+    for number in count():
         here = list(range(walks))
-        if number >= LOOKS * walks and any(times):
-            here = [place for place in here if times[place]]
+        if number >= LOOKS * walks:
+            here = [at for at in here if times[at]] or [at for at in here if near[at]] or here
         place = here[number % len(here)]
-        before = ran.times
+        before = ran.times, ran.near
         yield place
-        times[place] += ran.times - before
-        number += 1
+        times[place] += ran.times - before[0]
+        near[place] += ran.near - before[1]
 
 
 def by_recordings(case: Case, ran: Ran) -> str:

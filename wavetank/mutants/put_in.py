@@ -19,12 +19,17 @@ MARK = "_a_mutant_runs"
 """The function that is called before the statement."""
 
 
+NEAR = "_its_file_runs"
+"""The same at the beginning of each function of the file."""
+
+
 class Ran:
     """How often the statement with the mistake has run; it counts from the start where it is part
-    of no function (``always``)."""
+    of no function (``always``). ``near``: how often any function of its file has."""
 
     def __init__(self, always: bool = False) -> None:
         self.times = 0
+        self.near = 0
         self.always = always
 
     @property
@@ -36,11 +41,16 @@ class Ran:
         """It runs."""
         self.times += 1
 
+    def count_near(self) -> None:
+        """Something else of its file runs."""
+        self.near += 1
+
 
 def put_in(mutation: Mutation, path: Path) -> Ran:
     """From now on an import of ``path`` gives the file with the mistake."""
     ran = Ran()
     setattr(builtins, MARK, ran.count)
+    setattr(builtins, NEAR, ran.count_near)
     path = path.resolve()
     ours: Callable[[SourceFileLoader, str], CodeType | None] = SourceFileLoader.get_code
 
@@ -50,6 +60,9 @@ def put_in(mutation: Mutation, path: Path) -> Ran:
             return ours(loader, name)
         tree = ast.parse(mutation.applied_to(path.read_text(encoding="utf-8")))
         ran.always = not mark(tree, mutation.line)
+        for each in [node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)]:
+            call = ast.copy_location(ast.parse(f"{NEAR}()").body[0], each.body[0])
+            each.body.insert(ast.get_docstring(each) is not None, call)
         code: CodeType = compile(tree, str(file), "exec", dont_inherit=True)
         return code
 

@@ -62,8 +62,15 @@ def calm_down(checker: Checker[W], readings: Readings, world: W) -> CalmVerdict[
     ends: list[int] = []
     shapes: dict[Hashable, tuple[int, W]] = {}
     rounds = 0
+    is_last_look = False
     while stays:
         missing = _look(checker, world, readings, stays)
+        if rounds and not stays and not is_last_look:
+            is_last_look = True
+            missing = _look_again(checker, world, readings, stays)
+            if missing:
+                bounds = {name: rounds + bound for name, bound in checker.bounds(world).items()}
+                shapes = {}
         late = tuple(f for f in missing if bounds[f.invariant.name] <= rounds)
         shape = layer.shape(world)
         if shape in shapes:
@@ -150,6 +157,19 @@ def _look(
         if stay.rounds > reached.invariant.lasting:
             del stays[name]
     return tuple(missing)
+
+
+def _look_again(
+    checker: Checker[W], world: W, readings: Readings, stays: dict[str, _Stay]
+) -> tuple[Finding, ...]:
+    """What is missing again now that the last one is reached; it is waited for once more.
+
+    Much holds at first only because nothing has happened yet: no old version is one too many before
+    a rollout is over.
+    """
+    again = [each for each in checker.reached(world, readings) if each.missing]
+    stays.update({each.invariant.name: _Stay(each.invariant, ended=each.missing) for each in again})
+    return tuple(Finding(each.invariant, each.missing) for each in again)
 
 
 def _moved(before: Hashable, now: Hashable) -> str:

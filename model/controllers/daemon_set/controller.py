@@ -172,7 +172,7 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         case Node.kind:
             return _concerned(view, event)
         case Pod.kind:
-            return owner_key(DaemonSet.kind, event) or keys_for_orphan(view, event, DaemonSet)
+            return (*owner_key(DaemonSet.kind, event), *keys_for_orphan(view, event, DaemonSet))
         case _:
             return ()
 

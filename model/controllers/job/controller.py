@@ -8,6 +8,7 @@ off, then it is a number in the status; so it is counted once, whatever ends in 
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from attrs import frozen
@@ -97,14 +98,14 @@ def reconcile(view: View, key: str) -> Reconciling:
 def sync(view: View, key: str) -> Program[Ask, Any, Reconciled]:
     """Make or delete pods, and count those that have ended."""
     job = view.get(Job, key)
-    if job is None or job.status.start_time is None:
-        yield from _let_go_of_predecessors(view, key, job)
+    for pod in _uncounted_for_ever(view, key, job):
+        answer = yield from stop_tracking(view, pod)
+        if not answer.ok:
+            return try_again(f"{answer.reason}: {answer.message}")
     if job is None:
         return Reconciled(note="it is gone")
     uid = job.metadata.uid
     if is_finished(job):
-        for pod in view.managed_by(Pod, uid):  # made by mistake, from an old cache
-            yield from stop_tracking(view, pod)
         yield from forget(uid)
         return Reconciled(note="it has come to its end")
     known = yield from known_of(uid)
@@ -124,15 +125,20 @@ def sync(view: View, key: str) -> Program[Ask, Any, Reconciled]:
     return Reconciled(min(due, default=None), note)
 
 
-def _let_go_of_predecessors(view: View, key: str, job: Job | None) -> Program[Ask, Any, None]:
-    """Pods of a Job of this name that is gone are waited for by nobody (``syncOrphanPod``)."""
+def _uncounted_for_ever(view: View, key: str, job: Job | None) -> Iterator[Pod]:
+    """Pods that nobody will count (``syncOrphanPod``): their Job of this name is over or gone.
+
+    A pod without an owner is looked at under its own key.
+    """
     namespace, name = names_in_key(key)
-    for pod in view.list(Pod, namespace):
+    counting = None if job is None or is_finished(job) else job.metadata.uid
+    for pod in filter(is_tracked, view.list(Pod, namespace)):
         owner = controller_of(pod)
-        if owner is None or owner.kind != Job.kind or owner.name != name or not is_tracked(pod):
-            continue
-        if job is None or owner.uid != job.metadata.uid:
-            yield from stop_tracking(view, pod)
+        if owner is None:
+            if pod.metadata.name == name:
+                yield pod
+        elif (owner.kind, owner.name) == (Job.kind, name) and owner.uid != counting:
+            yield pod
 
 
 def _manage(view: View, job: Job, of: Tally, known: Known) -> Program[Ask, Any, Managed]:
@@ -312,7 +318,10 @@ def _counted(status: JobStatus, tracked: tuple[str, ...] | set[str]) -> JobStatu
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    return (event.key,) if event.kind == Job.kind else owner_key(Job.kind, event)
+    if event.kind == Job.kind:
+        return (event.key,)
+    is_orphan = controller_of(event.obj) is None and is_tracked(event.obj)
+    return (*owner_key(Job.kind, event), *((event.key,) if is_orphan else ()))
 
 
 JOB = Controller(

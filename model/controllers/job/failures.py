@@ -24,7 +24,7 @@ INDEX_IGNORED = "batch.kubernetes.io/job-index-ignored-failure-count"
 
 def replaces_only_failed(job: Job) -> bool:
     """Whether a pod is replaced only once nothing of it runs any more."""
-    return job.spec.pod_replacement_policy == "Failed"
+    return job.spec.pod_replacement_policy == "Failed" or job.spec.pod_failure_policy is not None
 
 
 def has_failed(job: Job, pod: Pod) -> bool:

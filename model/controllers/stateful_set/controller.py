@@ -291,7 +291,7 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         return (event.key,)
     if event.kind != Pod.kind:
         return ()
-    return owner_key(StatefulSet.kind, event) or keys_for_orphan(view, event, StatefulSet)
+    return (*owner_key(StatefulSet.kind, event), *keys_for_orphan(view, event, StatefulSet))
 
 
 STATEFUL_SET = Controller(

@@ -14,6 +14,11 @@ DEFECT = Anomaly(
     holds=("scale_down_never_counts_on_unavailable_pods",),
     faults="a pod that fails during a rollout",
     config=quiet(
-        web_deployment(1), nodes=1, faults={"unwell pod": 1}, images=("web:2",), controllers=ROLLING
+        web_deployment(1),
+        nodes=1,
+        faults={"unwell pod": 4},
+        wishes=2,
+        images=("web:2",),
+        controllers=ROLLING,
     ),
 )

@@ -12,9 +12,9 @@ DEFECT = Anomaly(
     title="An API server that lags lets an object into a namespace that was emptied.",
     source="kubernetes/kubernetes issue 111251",
     layer="kube",
-    breaks=("nothing_is_made_in_a_namespace_that_is_gone", "a_namespace_goes_last"),
+    breaks=("a_namespace_goes_last",),
     holds=("nothing_new_in_a_terminating_namespace",),
-    faults="an API server that stands still",
+    faults="an API server that lags",
     config=quiet(
         Namespace(ObjectMeta("shop", "")),
         nodes=0,

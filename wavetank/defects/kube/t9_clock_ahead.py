@@ -17,5 +17,11 @@ DEFECT = Anomaly(
     breaks=("no_job_starts_before_its_time",),
     holds=("a_time_has_one_job",),
     faults="a clock that jumps",
-    config=quiet(CronJob(ObjectMeta("tick"), _TICK), nodes=1, wishes=0, faults={"skew clock": 1}),
+    config=quiet(
+        CronJob(ObjectMeta("tick"), _TICK),
+        nodes=1,
+        wishes=0,
+        faults={"skew clock": 1},
+        controllers=("cronjob-controller",),
+    ),
 )

@@ -1,0 +1,173 @@
+"""Small ``kube`` worlds in which few controllers run, so that these come far in few steps.
+
+Rules of this file: as those of ``kube_variants.py``. Most are at rest when a run begins.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.hunts.small_worlds import (
+    ROLLING,
+    owned,
+    per_pod,
+    quiet,
+    web_autoscaler,
+    web_budget,
+    web_replica_set,
+    with_metadata,
+    with_spec,
+    with_template,
+)
+from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.batch import JobSpec
+from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.pod import Container, ContainerPort, Pod, ResourceRequirements
+from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.api.workloads import DeploymentStrategy
+from wavetank.model.cluster.config import KubeConfig, batch_job, web_deployment
+from wavetank.model.controllers.autoscaling.metrics import USAGE
+from wavetank.model.controllers.new_replica_set import ROLLBACK
+from wavetank.model.frozen_map import FrozenMap
+
+FAULTS = {
+    "break watch": 2,
+    "crash process": 2,
+    "lose answer": 2,
+    "refuse write": 6,
+    "unwell pod": 2,
+}
+
+
+def _busy(controllers: tuple[str, ...], *objects: Any, **said: Any) -> KubeConfig:
+    return quiet(
+        *objects, controllers=controllers, faults=FAULTS, wishes=8, rare_wishes=True, **said
+    )
+
+
+def histories() -> KubeConfig:
+    """Versions come, come back and are forgotten, all pods at once or not, under a budget."""
+    web = with_spec(web_deployment(2), revision_history_limit=1)
+    why = FrozenMap({"kubernetes.io/change-cause": "a release"})
+    at_once = with_spec(web, strategy=DeploymentStrategy("Recreate"))
+    return _busy(
+        (*ROLLING, "garbage-collector", "disruption-controller"),
+        with_metadata(at_once, annotations=why),
+        web_budget(max_unavailable="50%"),
+        edits=(
+            with_spec(web, revision_history_limit=0, min_ready_seconds=5),
+            with_metadata(web, annotations=FrozenMap({ROLLBACK: "0"})),
+        ),
+        images=("web:2", "web:3", "web:1"),
+        scales=(1, 3),
+    )
+
+
+def owners() -> KubeConfig:
+    """Objects have several owners, and those have theirs; they go in all ways, with a namespace."""
+    stray = Pod(
+        ObjectMeta("stray", labels=FrozenMap({"app": "web"})), web_replica_set(0).spec.template.spec
+    )
+    return _busy(
+        (
+            "replicaset-controller",
+            "garbage-collector",
+            "namespace-controller",
+            "serviceaccount-controller",
+        ),
+        web_replica_set(0, "a"),
+        owned(web_replica_set(1, "b"), a=1),
+        owned(web_replica_set(4, "c"), a=1, b=2),
+        Namespace(ObjectMeta("shop", "")),
+        with_metadata(stray, namespace="shop"),
+        edits=(stray, ServiceAccount(ObjectMeta("default", "shop"))),
+        nodes=0,
+    )
+
+
+def ports() -> KubeConfig:
+    """A port has one name and two numbers; slices are small, and pods come and go."""
+    web = web_deployment(3)
+    (container,) = web.spec.template.spec.containers
+    old, new = (
+        with_template(
+            web,
+            containers=(
+                evolve(container, ports=(ContainerPort(container_port=number, name="http"),)),
+            ),
+        )
+        for number in (8080, 9090)
+    )
+    both = (ServicePort(80, "http", name="http"), ServicePort(81, name="plain"))
+    return _busy(
+        (*ROLLING, "endpointslice-controller", "garbage-collector", "pod-garbage-collector"),
+        old,
+        Service(ObjectMeta("web"), ServiceSpec(web.spec.template.labels, both)),
+        edits=(new, web),
+        scales=(0, 2, 5),
+        flags=FrozenMap({"max-endpoints-per-slice": 2}),
+    )
+
+
+def metrics() -> KubeConfig:
+    """Pods use much, about enough, little, or do not tell; the pod of somebody else uses more."""
+    web = web_deployment(2)
+    enough, much, little, other = (
+        with_template(web, {f"{USAGE}requests": use}) for use in ("105", "400", "40", "900")
+    )
+    notes = other.spec.template.annotations
+    return _busy(
+        (*ROLLING, "horizontal-pod-autoscaler"),
+        enough,
+        web_autoscaler(metrics=(per_pod("requests", 100),)),
+        edits=(
+            much,
+            little,
+            web,
+            Pod(ObjectMeta("other", annotations=notes), web.spec.template.spec),
+        ),
+        scales=(0, 1, 6),
+        nodes=3,
+    )
+
+
+def cleanups() -> KubeConfig:
+    """A Job is suspended, made smaller, deleted in all ways and made again; or cleared away."""
+    job = batch_job(JobSpec(3, 4, ttl_seconds_after_finished=30))
+    return _busy(
+        ("job-controller", "scheduler", "ttl-after-finished-controller", "batch-garbage-collector"),
+        job,
+        edits=(
+            with_spec(job, suspend=True),
+            with_spec(job, parallelism=1),
+            batch_job(JobSpec(2), "queue"),
+        ),
+        nodes=1,
+        warm_up=1,
+    )
+
+
+def daemons() -> KubeConfig:
+    """A DaemonSet is updated node by node, or is sent to a node that turns its pods away."""
+    web = web_deployment().spec
+    log = DaemonSet(ObjectMeta("log"), DaemonSetSpec(web.selector, web.template))
+    large = Container("web", "web:bad", ResourceRequirements(FrozenMap({"cpu": 9000})))
+    first = FrozenMap({"kubernetes.io/hostname": "n1"})
+    return _busy(
+        ("daemonset-controller", "scheduler", "sets-garbage-collector"),
+        log,
+        edits=(with_template(log, node_name="n1", node_selector=first, containers=(large,)),),
+        images=("web:2", "web:bad"),
+        nodes=3,
+    )
+
+
+VARIANTS: Mapping[str, KubeConfig] = {
+    make.__name__: make() for make in (histories, owners, ports, metrics, cleanups, daemons)
+}
+"""All of them, by name."""
