@@ -167,7 +167,7 @@ def what_should_run_is_started(
             name = f"container {run.name} of {done.sandbox.key}"
             if run.state != "running" and not run.held_up_by and goes_on(done.pod, run):
                 due = runs_again_from(known, f"{done.sandbox.uid}/{run.name}", run)
-                if due <= done.now:
+                if due <= done.now and not done.looks_again_by(done.now):
                     yield f"{name} should run, and does not"
                 elif not done.looks_again_by(due):
                     yield f"{name} is not started when it is due"

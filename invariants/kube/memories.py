@@ -31,7 +31,7 @@ SOON = 20
 
 @transition(
     "kube",
-    source="kubernetes/kubernetes pull request 133565: one name, two uids [ID-1]",
+    source="kubernetes/kubernetes pull request 133565: one name, two uids [ID-1, GUARD-2]",
     sees=(ReconcileRan,),
 )
 def a_new_pod_is_not_taken_for_an_old_one(

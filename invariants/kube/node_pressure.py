@@ -216,7 +216,7 @@ def a_node_that_is_short_evicts(
 
 @transition(
     "kube",
-    source="pkg/kubelet/lifecycle: admission; Node-pressure Eviction [NODE-2]",
+    source="pkg/kubelet/lifecycle: admission; Node-pressure Eviction [NODE-2, NODE-3]",
     sees=(PodStarted, PodRejected),
 )
 def a_node_takes_what_it_has_room_for(

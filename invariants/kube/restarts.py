@@ -11,10 +11,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from operator import attrgetter
+from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.own.alone import started_anew
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.world import Action
 from wavetank.model.worlds.kube import ON_REQUEST, STOCK
@@ -44,10 +46,26 @@ LEVEL_TRIGGERED = (
 as the disruption controller does."""
 
 
+def _means_to_look(plane: ControlPlane, process: Process) -> bool:
+    """Whether it has set itself a time; not the one by which it gives up what it has got since."""
+    if process.name not in ("replicaset-controller", "daemonset-controller"):
+        return bool(process.later)
+    memory: Any = process.memory
+    waits = not all(getattr(each, "fulfilled", False) for each in memory.values())
+    owners = (*plane.objects("ReplicaSet"), *plane.objects("DaemonSet"))
+    return bool(process.later) and (waits or any(each.spec.min_ready_seconds for each in owners))
+
+
 def _is_idle(plane: ControlPlane, controller: Controller) -> bool:
     """It has seen all that there is, and neither works nor means to look again."""
     name, process = controller.name, plane.processes[controller.name]
-    if not process.up or process.queue or process.running or process.later or process.candidacy:
+    if (
+        not process.up
+        or process.queue
+        or process.running
+        or _means_to_look(plane, process)
+        or process.candidacy
+    ):
         return False
     return (
         not plane.is_behind(plane.connections[name])

@@ -7,13 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 
-from wavetank.invariants.invariant import always, eventually, history
+from wavetank.invariants.invariant import always, eventually, history, transition
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
 from wavetank.model.apiserver.ranges import ADDRESSES
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName, Uid
+from wavetank.model.world import Action
 
 SLOWEST = 180
 """Seconds that a Service may take to be made. (A request ends after 60.) Who takes longer may be
@@ -125,3 +126,17 @@ def no_address_is_lost(plane: ControlPlane) -> Iterator[str]:
     for each in plane.objects("RangeAllocation"):
         if each.metadata.name == ADDRESSES["IPv4"] and len(each.given) != len(wanted):
             yield f"{len(each.given)} addresses are given away, and Services have {len(wanted)}"
+
+
+@transition(
+    "kube", source="Service documentation: clusterIP [SVC-4]", sees=(ApiEvent,), of=(Service.kind,)
+)
+def a_service_keeps_its_address(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """No update gives a Service another address; one that becomes an ExternalName has none."""
+    for seen in observed:
+        if seen.kind == Service.kind and seen.verb == "updated":
+            had, has = seen.before.spec.cluster_ip, seen.obj.spec.cluster_ip
+            if had and has and had != has:
+                yield f"{seen.sentence()}: it had {had}, and has {has}"

@@ -140,12 +140,13 @@ def versions_in_use_are_kept(nothing: None, seen: Asked) -> Generator[str, None,
         sets = owned_by(deployment, view.list(ReplicaSet, rs.metadata.namespace))
         wanted = next((each for each in sets if is_of_its_template(each, deployment)), None)
         old = [each for each in sets if each is not wanted]
+        limit = deployment.spec.revision_history_limit
         younger = [each for each in old if _revision(each) >= _revision(rs)]
         if rs.spec.replicas or rs.status.replicas or rs not in old:
             yield f"{seen.sentence()}, which has pods, or is the one that is wanted"
-        elif not deployment.spec.paused and not _is_complete(deployment):
+        elif len(younger) > limit and not (deployment.spec.paused or _is_complete(deployment)):
             yield f"{seen.sentence()} while a rollout is under way, which may have to go back"
-        elif len(younger) <= deployment.spec.revision_history_limit:
+        elif len(younger) <= limit:
             yield f"{seen.sentence()}: only {len(younger)} are as young"
     if request.kind == ControllerRevision.kind:
         revision = view.get(ControllerRevision, request.key)

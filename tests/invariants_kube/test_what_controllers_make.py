@@ -209,11 +209,11 @@ def test_a_claim_goes_with_whom_its_policy_names() -> None:
 
 def test_what_has_happened_is_not_waited_for() -> None:
     plane = KUBE.start(KubeConfig())
-    assert list(memories.nobody_waits_for_what_has_happened(plane)) == []
+    assert list(memories.nobody_waits_for_what_has_happened(plane, frozenset())) == []
     name = ProcessName("replicaset-controller")
     waits = changed(plane.processes[name], memory=FrozenMap({"uid": Expectations(1, ("pod",))}))
     plane = changed(plane, processes=plane.processes.set(name, waits))
-    (sentence,) = memories.nobody_waits_for_what_has_happened(plane)
+    (sentence,) = memories.nobody_waits_for_what_has_happened(plane, frozenset())
     assert "waits for 1 pods of uid to appear and 1 to go" in sentence
 
 
@@ -377,13 +377,16 @@ def test_a_volume_is_where_its_pods_are() -> None:
 def test_versions_in_use_are_kept() -> None:
     monitor = versions.versions_in_use_are_kept
     old = ReplicaSet(ObjectMeta("web-1", uid="web-1", owner_references=(owner_of(WEB),)))
-    keeps_none = evolve(WEB, spec=evolve(WEB.spec, revision_history_limit=0))
+    keeps_none = evolve(WEB, spec=evolve(WEB.spec, revision_history_limit=0, paused=True))
     gone = Delete(old.kind, key_of(old))
     assert said_of(monitor, gone, keeps_none, evolve(old, spec=evolve(old.spec, replicas=0))) == []
     assert (
         "only 1 are as young"
         in said_of(monitor, gone, WEB, evolve(old, spec=evolve(old.spec, replicas=0)))[0]
     )
+    rolling = evolve(keeps_none, spec=evolve(keeps_none.spec, paused=False))
+    empty = evolve(old, spec=evolve(old.spec, replicas=0))
+    assert "under way" in said_of(monitor, gone, rolling, empty)[0]
     busy = evolve(old, spec=evolve(old.spec, replicas=1))
     assert "has pods" in said_of(monitor, gone, keeps_none, busy)[0]
     revision = ControllerRevision(ObjectMeta("db-v2", owner_references=(owner_of(SET),)))

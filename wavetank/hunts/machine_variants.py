@@ -198,6 +198,7 @@ def shortages() -> KubeConfig:
             }
         ),
         wishes=6,
+        warm_up=3,
         faults=FAULTS,
     )
 

@@ -1,7 +1,13 @@
 """B15: a ReplicaSet deletes a pod that is no longer its own."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import quiet, web_replica_set
+from wavetank.hunts.small_worlds import quiet, web_replica_set, with_metadata
+from wavetank.model.controllers.replica_set import new_pod
+from wavetank.model.sorts import Uid
+
+_SET = with_metadata(web_replica_set(0), uid=Uid("uid-0001"))
+_SURPLUS = with_metadata(new_pod(_SET), name="web-1")
+"""It has just been scaled down, and its controller has not looked yet."""
 
 DEFECT = Anomaly(
     id="B15",
@@ -13,9 +19,10 @@ DEFECT = Anomaly(
     holds=("orphans_stay",),
     faults="none: a cache that lags",
     config=quiet(
-        web_replica_set(1),
+        _SET,
+        _SURPLUS,
+        warm_up=0,
         nodes=0,
-        edits=(web_replica_set(0),),
         wishes=3,
         rare_wishes=True,
         controllers=("replicaset-controller", "garbage-collector"),

@@ -1,0 +1,173 @@
+"""One function of a controller is made wrong: its invariant tells, and is silent without that."""
+
+from importlib import import_module
+
+import pytest
+
+from wavetank.defects.bank import put_back
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.extensions import invariant_named
+from wavetank.hunts.kube_variants import VARIANTS
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.kube.services import a_service_keeps_its_address
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.service import Service, ServiceSpec
+from wavetank.model.apiserver.requests import Update
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.rare_wishes import SwitchOff
+from wavetank.model.cluster.users import Apply, DeleteObject, DeletePod, RollOut, Scale
+from wavetank.model.evolve import evolve
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+
+
+def gives(value):
+    return lambda right: lambda *_, **__: value
+
+
+def idles(value=None):
+    """A program that asks nothing."""
+
+    def wrong(*_):
+        yield from ()
+        return value
+
+    return lambda right: wrong
+
+
+def one_by_one(right):
+    def wrong(uid, pods, now):
+        for pod in pods:
+            yield from right(uid, [evolve(pod, spec=evolve(pod.spec, containers=()))], now)
+
+    return wrong
+
+
+def always_holds_none(right):
+    return lambda found, owners: right(found, ())
+
+
+MISTAKES = {
+    "a_restart_finds_nothing_undone": (
+        "daemons",
+        "client.controller.owner_key",
+        gives(()),
+        DeletePod("default/log-1"),
+    ),
+    "a_write_tells_something_new": (
+        "ports",
+        "api.meta.with_condition",
+        lambda right: lambda told, type, status, now: right(told, type, status, 0),
+        Scale("default/web", 5),
+    ),
+    "pods_are_made_slowly_at_first": (
+        "ports",
+        "controllers.expectations.create_pods",
+        one_by_one,
+        Scale("default/web", 5),
+    ),
+    "only_orphans_are_taken_in": (
+        "owners",
+        "controllers.adoption.orphans_of",
+        lambda right: lambda view, *_: view.list("Pod", "shop"),
+        DeletePod("default/b-1"),
+    ),
+    "a_job_tells_what_runs": (
+        "cleanups",
+        "controllers.job.pods.create_pods",
+        idles(),
+        Apply("Job default/queue"),
+    ),
+    "a_job_is_kept_for_its_time": (
+        "cleanups",
+        "controllers.job.time_to_live.seconds_to_live",
+        gives(0),
+        Apply("Job default/queue"),
+    ),
+    "a_job_leaves_nothing_behind": (
+        "cleanups",
+        "controllers.job.controller._uncounted_for_ever",
+        gives(()),
+        DeleteObject("Job default/work"),
+    ),
+    "only_pods_left_over_are_collected": (
+        "ports",
+        "controllers.pod_garbage.surplus",
+        lambda right: lambda pods, most: pods,
+        PassTime(),
+    ),
+    "no_pod_is_left_over": (
+        "ports",
+        "controllers.pod_garbage.remove",
+        idles(False),
+        SwitchOff("n1"),
+    ),
+    "every_namespace_has_its_account": (
+        "owners",
+        "api.meta.is_deleting",
+        lambda right: lambda obj: obj.kind == "Namespace" or right(obj),
+        DeleteObject("ServiceAccount shop/default"),
+    ),
+    "a_static_pod_runs_and_is_seen": (
+        "needs",
+        "kubelet.static_pods.told",
+        lambda right: lambda pod: pod,
+        PassTime(),
+    ),
+    "a_deployment_notes_what_it_scales_for": (
+        "ports",
+        "controllers.new_replica_set.sized",
+        lambda right: lambda notes, _: notes,
+        Scale("default/web", 5),
+    ),
+    "daemons_surge_within_bounds": (
+        "daemons",
+        "controllers.daemon_set.placing.surge",
+        gives(1),
+        RollOut("DaemonSet default/log", "web:2"),
+    ),
+    "a_budget_expects_what_workloads_ask_for": (
+        "histories",
+        "controllers.disruption._scale_of",
+        idles(("somebody", 1)),
+        Scale("default/web", 3),
+    ),
+    "a_dependent_keeps_the_owners_that_hold_it": (
+        "owners",
+        "controllers.garbage_collector._with_owners",
+        always_holds_none,
+        DeleteObject("ReplicaSet default/b"),
+    ),
+}
+"""By invariant: the world, the function, what is made of it, and what somebody does."""
+
+
+def broken(start: Run, action) -> list[str]:
+    run = Run.resume(start)
+    run.step(action)
+    for _ in range(5):
+        if run.follow(KUBE.calm(run.world)):
+            break
+    return [each.invariant.name for each in run.findings or run.settle()]
+
+
+@pytest.mark.parametrize("name", MISTAKES)
+def test_a_mistake_is_told(name: str) -> None:
+    world, place, wrong, action = MISTAKES[name]
+    module, _, function = f"wavetank.model.{place}".rpartition(".")
+    replacement = Replacement(module, function, wrong(getattr(import_module(module), function)))
+    defect = Defect(
+        id="X1", name="", title="", source="", layer="kube", breaks=(), replaces=(replacement,)
+    )
+    start = Run(KUBE, VARIANTS[world], Checker.of(KUBE, (invariant_named(KUBE, name),)))
+    assert broken(start, action) == []
+    with put_back(defect):
+        assert broken(start, action) == [name]
+
+
+def test_an_address_that_changes_is_told() -> None:
+    was, now = (Service(ObjectMeta("web"), ServiceSpec(cluster_ip=f"10.0.0.{n}")) for n in (1, 2))
+    seen = ApiEvent("updated", "Service", "default/web", "", 2, "kubectl", now, was, Update(now), 0)
+    assert list(a_service_keeps_its_address(None, None, None, (seen,)))
+    assert not list(a_service_keeps_its_address(None, None, None, (evolve(seen, obj=was),)))
