@@ -104,6 +104,8 @@ def _looked(
         )
         if cached is None or is_static(machine, str(seen.key)):
             continue
+        if seen.key in process.queue:  # something has happened to the pod while it was looked at
+            continue
         pod = cached.obj
         if is_deleting(pod) is deleted and not has_ended(pod):
             sandbox = machine.pods.get(pod.metadata.uid)
@@ -167,7 +169,7 @@ def what_should_run_is_started(
             name = f"container {run.name} of {done.sandbox.key}"
             if run.state != "running" and not run.held_up_by and goes_on(done.pod, run):
                 due = runs_again_from(known, f"{done.sandbox.uid}/{run.name}", run)
-                if due <= done.now and not done.looks_again_by(done.now):
+                if due <= done.now:
                     yield f"{name} should run, and does not"
                 elif not done.looks_again_by(due):
                     yield f"{name} is not started when it is due"
