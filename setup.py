@@ -13,7 +13,7 @@ setup(
         "wavetank.saved",
     ],
     package_data={
-        "": ["py.typed", "*.html", "*.css", "*.js"],
+        "": ["py.typed", "*.html", "*.css", "*.js", "*.yaml"],
         "wavetank.examples": ["**/*.py", "**/*.yaml"],
         "wavetank.saved": ["*.json"],
     },

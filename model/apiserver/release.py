@@ -74,4 +74,7 @@ V1_20 = Release(
 )
 """Kubernetes 1.20."""
 
-RELEASES = {release.name: release for release in (CURRENT, V1_20)}
+V1_34 = Release("1.34")
+"""Kubernetes 1.34."""
+
+RELEASES = {release.name: release for release in (CURRENT, V1_34, V1_20)}

@@ -16,7 +16,7 @@ from urllib.parse import urlencode
 from attrs import frozen
 
 from wavetank.conform.kubernetes.api_server import OneApiServer
-from wavetank.conform.kubernetes.names import Names
+from wavetank.conform.kubernetes.names import Names, as_recorded_event
 from wavetank.conform.kubernetes.recording import Sequence, Step
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
@@ -77,11 +77,37 @@ def run_sequence(
     sequence: Sequence, release: Release = V1_20, server: Server | None = None
 ) -> tuple[Outcome, ...]:
     """Ask the model all of it, in order; or a ``server`` of this release, which must be new."""
-    server, names = server or OneApiServer(release), Names()
-    for address in _taken_by_others(sequence):
+    outcomes, others = _asked(sequence, OneApiServer(release), None), None
+    first = next((each for each in outcomes if not each.agrees), None)
+    if first is not None and not sequence.release and "resourceVersion" in first.difference():
+        # now and then a real server renews something of its own: is that all that differs?
+        for number in range(first.number - 1, 0, -1):
+            tried = _asked(sequence, OneApiServer(release), number)
+            if all(each.agrees for each in tried):
+                outcomes, others = tried, number
+                break
+    return outcomes if server is None else _asked(sequence, server, others)
+
+
+_ANOTHERS_WRITE = HttpRequest(
+    "POST",
+    "/api/v1/namespaces/kube-system/events",
+    body='{"metadata": {"name": "renewed"}, "involvedObject": {"namespace": "kube-system"}}',
+)
+
+
+def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outcome, ...]:
+    """``others``: the step before which somebody else writes once, None for none."""
+    names = Names()
+    is_managed = any("managedFields" in str(step.answer) for step in sequence.steps[:1])
+    if is_managed:
+        names.left_out = ("selfLink",)
+    for address in () if sequence.release else _taken_by_others(sequence):
         _take(server, address)
     outcomes = []
     for number, step in enumerate(sequence.steps):
+        if number == others:
+            server.answer(_ANOTHERS_WRITE)
         if step.method == COMPACT:
             server.forget()
             continue
@@ -98,7 +124,7 @@ def run_sequence(
                 ours: Any = _answer(seen, names)
             else:
                 events = [{"type": each.type, "object": thaw(each.object)} for each in seen]
-                ours = {"code": 200, "events": [_event(each, names) for each in events]}
+                ours = {"code": 200, "events": [*map(as_recorded_event, names.to_recorded(events))]}
             expected: Any = {"code": step.code, "events": list(step.events)}
             if step.code != 200:
                 expected = {"code": step.code, "body": _comparable(step.answer)}
@@ -109,13 +135,19 @@ def run_sequence(
             if not number:
                 names.base = server.revision
             names.learn(step.answer, thaw(response.body))
-            names.base -= _others_wrote(step, response, names)
+
             ours = _answer(response, names)
             expected = {"code": step.code, "body": _comparable(step.answer)}
-            if _was_written_over(sequence, number) and response.code == 200:
+            if (
+                not sequence.release
+                and _was_written_over(sequence, number)
+                and response.code == 200
+            ):
                 version = {"resourceVersion": ours["body"]["metadata"]["resourceVersion"]}
                 expected["body"]["spec"] = ours["body"]["spec"]
                 expected["body"]["metadata"] = expected["body"]["metadata"] | version
+        if is_managed:
+            expected, ours = _by_manager(expected), _by_manager(ours)
         verb, kind = verb_and_kind(step.method, step.path)
         outcomes.append(Outcome(sequence.name, number + 1, verb, kind, expected, ours))
     return tuple(outcomes)
@@ -132,11 +164,16 @@ def _answer(response: HttpResponse, names: Names) -> dict[str, Any]:
     return {"code": response.code, "body": _comparable(names.to_recorded(thaw(response.body)))}
 
 
-def _event(event: dict[str, Any], names: Names) -> dict[str, Any]:
-    """An event as recordings have it: of the object its kind and metadata, of a Status the code."""
-    found = names.to_recorded(event["object"])
-    kept = ("kind", "code", "reason") if found["kind"] == "Status" else ("kind", "metadata")
-    return {"type": event["type"], "object": {key: found[key] for key in kept}}
+def _by_manager(value: Any, key: str = "") -> Any:
+    """With managed fields in an order that does not depend on the second of each write."""
+    if isinstance(value, dict):
+        return {name: _by_manager(item, name) for name, item in value.items()}
+    if isinstance(value, list) and key == "managedFields":
+        return sorted(value, key=lambda entry: [str(entry.get(each)) for each in _OF_MANAGERS])
+    return [_by_manager(item) for item in value] if isinstance(value, list) else value
+
+
+_OF_MANAGERS = ("operation", "manager", "apiVersion", "subresource")
 
 
 def _put_in_order(*answers: Any) -> None:
@@ -181,22 +218,6 @@ def _was_written_over(sequence: Sequence, number: int) -> bool:
     if step.method != "GET" or not step.path.endswith("/scale") or step.code != 200:
         return False
     return any(next.method == "PUT" and next.path == step.path for next in following)
-
-
-def _others_wrote(step: Step, response: HttpResponse, names: Names) -> int:
-    """How many writes the real server has made for itself since the last one of the sequence.
-
-    Now and then it renews something of its own. It shows where an object is created, which is one
-    write; a Service's address is another, so Services tell nothing.
-    """
-    if step.code != 201 or response.code != 201 or step.path.endswith("/services"):
-        return 0
-    versions = [
-        ((body or {}).get("metadata") or {}).get("resourceVersion")
-        for body in (step.answer, names.to_recorded(thaw(response.body)))
-    ]
-    recorded, ours = (int(each) if each and each.isdecimal() else 0 for each in versions)
-    return max(recorded - ours, 0) if recorded and ours else 0
 
 
 def verb_and_kind(method: str, path: str) -> tuple[str, str]:

@@ -8,14 +8,14 @@ learned where both answer the same request, and put into what follows.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
 from typing import Any
 
 from attrs import define, field
 
-_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z\Z")
-_LEFT_OUT = ("managedFields", "selfLink")
-_GIVEN = ("uid", "clusterIP", "continue")
+SOME_TIME = "<time>"
+TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z\Z")
+_PORTS = ("nodePort", "healthCheckNodePort")
+_GIVEN = ("uid", "clusterIP", "clusterIPs", "continue", *_PORTS)
 
 
 @define
@@ -23,52 +23,63 @@ class Names:
     """What is called how.
 
     ``base``: the model's revision that the recording counts from. ``ours``: the model's name, by
-    the recorded one; ``recorded``: the other way round.
+    the recorded one; ``recorded``: the other way round. ``left_out``: fields that the recording
+    has not. ``now``: the model's time, as it tells it.
     """
 
     base: int = 0
-    ours: dict[str, str] = field(factory=dict)
-    recorded: dict[str, str] = field(factory=dict)
+    ours: dict[Any, Any] = field(factory=dict)
+    recorded: dict[Any, Any] = field(factory=dict)
+    left_out: tuple[str, ...] = ("selfLink", "managedFields")
+    now: str = SOME_TIME
 
-    def learn(self, recorded: Any, ours: Any) -> None:
+    def learn(self, recorded: Any, ours: Any, key: str = "") -> None:
         """Take the names that the server has given from two answers to the same request."""
         if isinstance(recorded, dict) and isinstance(ours, dict):
-            for key in recorded.keys() & ours.keys():
-                left, right = recorded[key], ours[key]
-                if key in _GIVEN and isinstance(left, str) and isinstance(right, str):
-                    self._pair(left, right)
-                else:
-                    self.learn(left, right)
+            for name in recorded.keys() & ours.keys():
+                self.learn(recorded[name], ours[name], name)
+            if "generateName" in recorded:
+                self._pair(recorded.get("name"), ours.get("name"))
         elif isinstance(recorded, list) and isinstance(ours, list):
             for left, right in zip(recorded, ours, strict=False):
-                self.learn(left, right)
+                self.learn(left, right, key)
+        elif key in _GIVEN:
+            self._pair(recorded, ours)
+        elif key == "creationTimestamp" and ours:
+            self.now = ours
 
-    def _pair(self, recorded: str, ours: str) -> None:
-        if recorded not in ("", "None") and ours not in ("", "None"):
+    def _pair(self, recorded: Any, ours: Any) -> None:
+        if all(
+            isinstance(each, str | int) and each not in ("", "None") for each in (recorded, ours)
+        ):
             self.ours[recorded], self.recorded[ours] = ours, recorded
 
     def to_ours(self, value: Any) -> Any:
         """Recorded data as the model would have it: what a client sends."""
-        return _renamed(value, self.ours, lambda version: str(int(version) + self.base))
+        return self._renamed(value, is_sent=True)
 
     def to_recorded(self, value: Any) -> Any:
         """The model's data as the recording would have it."""
-        return _renamed(value, self.recorded, lambda version: str(int(version) - self.base))
+        return self._renamed(value, is_sent=False)
+
+    def _renamed(self, value: Any, is_sent: bool, key: str = "") -> Any:
+        if isinstance(value, dict):
+            kept = (name for name in value if name not in self.left_out)
+            return {name: self._renamed(value[name], is_sent, name) for name in kept}
+        if isinstance(value, list):
+            return [self._renamed(item, is_sent, key) for item in value]
+        names = self.ours if is_sent else self.recorded
+        if not isinstance(value, str):
+            return names.get(value, value) if key in _PORTS else value
+        if key == "resourceVersion" and value.isdecimal():
+            return str(int(value) + (self.base if is_sent else -self.base))
+        if is_sent:
+            return self.now if value == SOME_TIME else names.get(value, value)
+        return SOME_TIME if TIME.match(value) else names.get(value, value)
 
 
-def _renamed(
-    value: Any, names: dict[str, str], version: Callable[[str], str], key: str = ""
-) -> Any:
-    if isinstance(value, dict):
-        return {
-            name: _renamed(item, names, version, name)
-            for name, item in value.items()
-            if name not in _LEFT_OUT
-        }
-    if isinstance(value, list):
-        return [_renamed(item, names, version, key) for item in value]
-    if not isinstance(value, str):
-        return value
-    if key == "resourceVersion" and value.isdecimal():
-        return version(value)
-    return "<time>" if _TIME.match(value) else names.get(value, value)
+def as_recorded_event(event: dict[str, Any]) -> dict[str, Any]:
+    """An event as recordings have it: of the object its kind and metadata, of a Status the code."""
+    found = event["object"]
+    kept = ("kind", "code", "reason") if found["kind"] == "Status" else ("kind", "metadata")
+    return {"type": event["type"], "object": {key: found.get(key) for key in kept}}

@@ -38,11 +38,13 @@ class Sequence:
     """What was asked of a new namespace, one after the other.
 
     ``name``: of the sequence. ``line``: where it stands in the file. ``steps``: in order.
+    ``release``: of the server, where ``--record`` has made it; nobody else has written there.
     """
 
     name: str
     line: int
     steps: tuple[Step, ...]
+    release: str = ""
 
 
 def read_recording(path: Path) -> Iterator[Sequence]:
@@ -55,7 +57,7 @@ def _sequence(data: Any, at: str, number: int) -> Sequence:
     if not isinstance(data, dict) or not isinstance(data.get("steps"), list):
         raise BadInput(f"{at}: expected an object with id and steps")
     steps = tuple(_step(step, f"{at}: steps[{place}]") for place, step in enumerate(data["steps"]))
-    return Sequence(str(data.get("id", number)), number, steps)
+    return Sequence(str(data.get("id", number)), number, steps, str(data.get("release", "")))
 
 
 def _step(data: Any, at: str) -> Step:

@@ -1,0 +1,235 @@
+"""A client that does anything to the objects of one kind, at random, and often with old knowledge.
+
+Rules of this file: one method a verb. It knows of objects only what answers have told it.
+"""
+
+from __future__ import annotations
+
+from random import Random
+from typing import Any
+
+from wavetank.conform.kubernetes.record.tape import JSON, Tape
+from wavetank.conform.kubernetes.record.variants import at, merge_patch_to, varied, ways
+from wavetank.model.api.rows import KINDS
+from wavetank.model.apiserver.json_patch import copied
+from wavetank.model.apiserver.patch import (
+    APPLY_PATCH,
+    JSON_PATCH,
+    MERGE_PATCH,
+    STRATEGIC_MERGE_PATCH,
+)
+
+NOBODY = "11111111-2222-3333-4444-555555555555"
+"""A uid that no object has."""
+_APPS = ("web", "db")
+_SELECTORS = ("app", "app=web", "app in (web,db)", "app!=web", "!app")
+
+
+def collection_of(obj: Any, namespace: str) -> str:
+    """The path to which such objects are sent."""
+    row, version = KINDS.get(obj["kind"]), obj["apiVersion"]
+    inside = f"/namespaces/{namespace}" if row is None or row.namespaced else ""
+    plural = f"{obj['kind'].lower()}s" if row is None else row.plural
+    return f"/{'apis' if '/' in version else 'api'}/{version}{inside}/{plural}"
+
+
+def to_send_again(told: Any) -> Any:
+    """An object as it was told, without the server's times."""
+    obj = copied(told)
+    for key in ("creationTimestamp", "deletionTimestamp", "managedFields", "selfLink"):
+        obj["metadata"].pop(key, None)
+    return obj
+
+
+class Client:
+    """Asks about objects like these ``samples``; ``wide``: with all options and apply, too."""
+
+    def __init__(self, tape: Tape, random: Random, samples: list[Any], *, wide: bool) -> None:
+        self.tape, self.random, self.samples, self.wide = tape, random, samples, wide
+        self.kind = samples[0]["kind"]
+        self.path = collection_of(samples[0], tape.namespace)
+        self.told: dict[str, list[Any]] = {"x": [], "y": []}
+
+    def act(self) -> None:
+        """One more request."""
+        row = KINDS.get(self.kind)
+        has = ("status", "scale") if row is None else row.subresources
+        verbs = [self.create, self.update, self.patch] * 3 + [self.delete] * 2
+        verbs += [self.get, self.list, self.watch, *[self.apply] * 4 * self.wide]
+        verbs += [getattr(self, each) for each in has if hasattr(self, each)] * 2
+        name = self.random.choice("xxy")
+        is_new = not self.told[name] and self._at_times(0.7)
+        (self.create if is_new else self.random.choice(verbs))(name)
+
+    def _at_times(self, share: float) -> bool:
+        return self.random.random() < share
+
+    def _some(self, share: float, **choices: Any) -> dict[str, Any]:
+        """Some of these keys, each with one of its values."""
+        return {k: self.random.choice(v) for k, v in choices.items() if self._at_times(share)}
+
+    def _write(self, method: str, way: str, body: Any, type: str = JSON, **params: str) -> None:
+        if self.wide:
+            params = self._some(0.1, dryRun=["All"]) | self._some(0.5, fieldManager="ab") | params
+        answer = self.tape.ask(method, f"{self.path}/{way}".rstrip("/"), body, type, **params)
+        if answer and answer["kind"] == self.kind and "dryRun" not in params:
+            self.told.setdefault(answer["metadata"]["name"], []).append(to_send_again(answer))
+
+    def _new(self, name: str) -> Any:
+        obj = copied(self.random.choice(self.samples))
+        obj["metadata"] = obj.get("metadata", {}) | {"name": name} | self._about()
+        if not (self.wide and self._at_times(0.2)):
+            obj.pop("status", None)
+        return obj
+
+    def _about(self) -> dict[str, Any]:
+        about = self._some(0.7, labels=[{"app": app} for app in _APPS])
+        held = [["example.com/f"], ["example.com/g"], []]
+        return about | self._some(0.3, finalizers=held, annotations=[{"a": "1"}, {"b": "2"}])
+
+    def _known(self, name: str) -> Any:
+        """The object as it was told last, or earlier; or one that was never told."""
+        told = self.told[name]
+        if not told or self._at_times(0.1):
+            return self._new(name)
+        return copied(self.random.choice(told) if self._at_times(0.15) else told[-1])
+
+    def _changed(self, obj: Any) -> Any:
+        obj = copied(obj)
+        if self._at_times(0.5):
+            obj["metadata"] |= self._about()
+        if self._at_times(0.4):
+            other = self.random.choice(self.samples)
+            for key in sorted(other.keys() - {"metadata", "status"}):
+                is_merged = isinstance(obj.get(key), dict) and self._at_times(0.6)
+                obj[key] = obj[key] | other[key] if is_merged else other[key]
+        if self._at_times(0.2):
+            obj["metadata"].pop("resourceVersion", None)
+        obj["metadata"] |= self._some(0.05, uid=[NOBODY])
+        return obj
+
+    def _version(self, name: str) -> str:
+        return str(self._known(name)["metadata"].get("resourceVersion", ""))
+
+    def _selecting(self) -> dict[str, str]:
+        if "/namespaces/" not in self.path:  # where there are objects of the server's own
+            return self._some(1, labelSelector=_SELECTORS[:3])
+        fields = ["metadata.name=x", "metadata.name!=x"]
+        fields += ["status.phase=Pending", "spec.nodeName=n1"] * (self.kind == "Pod")
+        return self._some(0.3, labelSelector=_SELECTORS, fieldSelector=fields)
+
+    def create(self, name: str) -> None:
+        """POST, now and then with what a new object has not."""
+        obj = self._new(name)
+        obj["metadata"] |= self._some(0.05, name=["Bad_Name"], uid=[NOBODY])
+        obj["metadata"] |= self._some(0.1, resourceVersion=[self._version(name)])
+        self._write("POST", "", obj)
+
+    def get(self, name: str) -> None:
+        """GET of one."""
+        self.tape.ask("GET", f"{self.path}/{name}")
+
+    def list(self, name: str) -> None:
+        """GET of all: in pieces with a write in between, or as they once were."""
+        params = self._selecting() | self._some(0.5 * ("/namespaces/" in self.path), limit="12")
+        version, once = self._version(name), {}
+        if version and self.wide and self._at_times(0.3):
+            once = {"resourceVersion": version, "resourceVersionMatch": "Exact"}
+        token = self.tape.ask("GET", self.path, **params, **once)["metadata"].get("continue")
+        if token:
+            self.patch("y")
+            self.tape.ask("GET", self.path, **params | {"continue": token})
+
+    def watch(self, name: str) -> None:
+        """A watch from the first version that was told of the object."""
+        for first in self.told[name][:1]:
+            version = first["metadata"]["resourceVersion"]
+            since = {} if self.wide and self._at_times(0.2) else {"resourceVersion": version}
+            self.tape.watch(self.path, **self._selecting(), **since)
+
+    def update(self, name: str) -> None:
+        """PUT."""
+        self._write("PUT", name, self._changed(self._known(name)))
+
+    def patch(self, name: str) -> None:
+        """PATCH of one of the three kinds."""
+        old = self._known(name)
+        type = self.random.choice((JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH))
+        if type == JSON_PATCH:
+            places: Any = [(f"/metadata/{each}", "web") for each in ("labels", "labels/app")]
+            places += [(f"/metadata/{key}", {"app": "web"}) for key in ("labels", "annotations")]
+            for way in self.random.choices([*ways(old)] or [("kind",)], k=4 * self.wide):
+                if way[-1] not in ("nodePort", "healthCheckNodePort"):
+                    pointer = "".join("/" + str(key).replace("/", "~1") for key in way)
+                    places.append((pointer, at(old, way)))
+            path, value = self.random.choice(places)
+            op = self.random.choice(("add", "remove", "replace", "test"))
+            self._write("PATCH", name, [{"op": op, "path": path, "value": value}], type)
+            return
+        patch = merge_patch_to(old, self._changed(old))
+        gone = self._some(0.2, finalizers=[None], labels=[{"app": None}])
+        version = self._some(0.2, resourceVersion=[self._version(name)])
+        patch["metadata"] = patch.get("metadata", {}) | gone | version
+        self._write("PATCH", name, patch, type)
+
+    def apply(self, name: str, part: str = "") -> None:
+        """Server-side apply, of all or of less."""
+        obj = self._new(name) | (self._status() if part else {})
+        for _ in range(self.random.randrange(3)):
+            for way in self.random.sample(every := [*ways(obj)], min(len(every), 1)):
+                obj = varied(self.random, obj, way)
+        params = self._some(1, fieldManager="abc") | self._some(0.4, force=["true"])
+        self._write("PATCH", name + part, obj, APPLY_PATCH, **params)
+
+    def delete(self, name: str) -> None:
+        """DELETE of one, seldom of several."""
+        if self._at_times(0.08):
+            self.tape.ask("DELETE", self.path, **self._selecting())
+            return
+        about = self._known(name)["metadata"]
+        meant = [{key: about[key]} for key in ("uid", "resourceVersion") if key in about]
+        options = self._some(
+            0.35,
+            propagationPolicy=("Background", "Foreground", "Orphan"),
+            gracePeriodSeconds=(0, 5, 60),
+            preconditions=[*meant, {"uid": NOBODY}],
+        )
+        self._write("DELETE", name, options or None)
+
+    def _status(self) -> dict[str, Any]:
+        return {"status": self.random.choice(self.samples).get("status", {})}
+
+    def status(self, name: str) -> None:
+        """A write of the status, which tries to change more."""
+        if self.wide and self._at_times(0.3):
+            self.apply(name, "/status")
+        elif self._at_times(0.3):
+            self._write("PATCH", f"{name}/status", self._status(), MERGE_PATCH)
+        else:
+            self._write("PUT", f"{name}/status", self._changed(self._known(name)) | self._status())
+
+    def scale(self, name: str) -> None:
+        """GET, PUT or PATCH of the scale."""
+        about = {"name": name, "namespace": self.tape.namespace}
+        about |= self._some(0.4, resourceVersion=[self._version(name)])
+        body = {"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": about}
+        spec = {"spec": {"replicas": self.random.randrange(-1, 5)}}
+        type = self.random.choice((JSON, JSON, MERGE_PATCH, APPLY_PATCH if self.wide else JSON))
+        self._write("PUT" if type == JSON else "PATCH", f"{name}/scale", body | spec, type)
+        self.tape.ask("GET", f"{self.path}/{name}/scale")
+        self.get(name)
+
+    def binding(self, name: str) -> None:
+        """A pod is given a node."""
+        uid = self._known(name)["metadata"].get("uid", NOBODY)
+        about = {"name": name} | self._some(0.3, uid=[uid])
+        target = {"kind": "Node", "name": self.random.choice(("n1", "n2"))}
+        self._write("POST", f"{name}/binding", {"metadata": about, "target": target})
+
+    def eviction(self, name: str) -> None:
+        """A pod is evicted."""
+        version = "policy/v1beta1" if self.tape.server.release == "1.20" else "policy/v1"
+        body = {"apiVersion": version, "kind": "Eviction", "metadata": {"name": name}}
+        options = [{"gracePeriodSeconds": 0}, {"preconditions": {"uid": NOBODY}}]
+        more = self._some(0.3 * self.wide, deleteOptions=options)
+        self._write("POST", f"{name}/eviction", body | more)

@@ -1,0 +1,125 @@
+"""A real kube-apiserver over a real etcd, on 127.0.0.1, for as long as it is needed.
+
+Rules of this file: it writes nothing of its own accord, so that resourceVersions count a client's
+writes; its ranges are the model's. Who starts it stops it, and nothing is left on disk.
+"""
+
+from __future__ import annotations
+
+import re
+import secrets
+import shutil
+import ssl
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from http.client import HTTPException, HTTPSConnection
+from pathlib import Path
+
+from attrs import frozen
+
+from wavetank.bad_input import BadInput, shortened
+from wavetank.conform.etcd import real_server as etcd
+from wavetank.model.apiserver.ranges import NETWORKS
+
+PATIENCE_S = 120
+
+
+@frozen
+class RealApiServer:
+    """A server that runs: its ``port``, the ``token`` of its administrator, the file with its
+    ``certificate``, and its ``release`` (``1.34``)."""
+
+    port: int
+    token: str
+    certificate: str
+    release: str
+
+    def connect(self) -> HTTPSConnection:
+        """A connection of its own."""
+        context = ssl.create_default_context(cafile=self.certificate)
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # it has made the certificate itself
+        return HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S, context=context)
+
+    @property
+    def headers(self) -> dict[str, str]:
+        """What every request has to say."""
+        return {"Authorization": f"Bearer {self.token}", "Accept": "application/json"}
+
+
+def release_of(binary: str) -> str:
+    """What the program says that it is, ``1.34``. Raises ``BadInput`` when it is none."""
+    if shutil.which(binary) is None:
+        raise BadInput(f"--record {shortened(binary)}: no program of that name can be run")
+    said = subprocess.run([binary, "--version"], capture_output=True, text=True, check=False)
+    found = re.match(r"Kubernetes v(1\.\d+)", said.stdout)
+    if found is None:
+        raise BadInput(f"--record {shortened(binary)}: expected a kube-apiserver")
+    return found[1]
+
+
+@contextmanager
+def running(binary: str) -> Iterator[RealApiServer]:
+    """A new server, from the moment at which it is ready to the end of the block."""
+    release = release_of(binary)
+    if shutil.which("openssl") is None:
+        raise BadInput("--record needs the program openssl, for the key of service accounts")
+    with (
+        tempfile.TemporaryDirectory(prefix="wavetank-apiserver-") as folder,
+        etcd.running(etcd.find_binary(), "--unsafe-no-fsync") as store,
+        Path(folder, "log").open("wb") as log,
+    ):
+        (port,) = etcd.free_ports(1)
+        server = RealApiServer(port, secrets.token_hex(), f"{folder}/apiserver.crt", release)
+        Path(folder, "tokens").write_text(f"{server.token},admin,1,system:masters\n")
+        key = ["openssl", "genrsa", "-out", f"{folder}/key", "2048"]
+        subprocess.run(key, capture_output=True, check=True)
+        command = [binary, *_options(server, folder, store.address)]
+        process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT)
+        try:
+            _wait_until_ready(process, server, Path(log.name))
+            yield server
+        finally:
+            process.kill()
+            process.wait()
+
+
+def _options(server: RealApiServer, folder: str, store: str) -> list[str]:
+    networks = [NETWORKS["IPv4"]] if server.release == "1.20" else NETWORKS.values()
+    return [
+        f"--etcd-servers=http://{store}",
+        "--etcd-compaction-interval=0",
+        "--bind-address=127.0.0.1",
+        "--advertise-address=192.0.2.1",
+        f"--secure-port={server.port}",
+        f"--cert-dir={folder}",
+        f"--token-auth-file={folder}/tokens",
+        "--anonymous-auth=false",
+        f"--service-account-key-file={folder}/key",
+        f"--service-account-signing-key-file={folder}/key",
+        "--service-account-issuer=https://kubernetes.default.svc",
+        f"--service-cluster-ip-range={','.join(networks)}",
+        "--allow-privileged",
+        "--disable-admission-plugins=ServiceAccount",
+        "--enable-priority-and-fairness=false",
+        "--endpoint-reconciler-type=none",
+        "--feature-gates=APIServerIdentity=false",
+    ]
+
+
+def _wait_until_ready(process: subprocess.Popen[bytes], server: RealApiServer, log: Path) -> None:
+    until = time.monotonic() + PATIENCE_S
+    while time.monotonic() < until:
+        if process.poll() is not None:
+            said = log.read_text(errors="replace").strip().splitlines()
+            raise BadInput(f"kube-apiserver ended: {said[-1] if said else process.returncode}")
+        with suppress(OSError, HTTPException):
+            connection = server.connect()
+            connection.request("GET", "/readyz", headers=server.headers)
+            if connection.getresponse().status == 200:
+                time.sleep(1)  # for what it makes once it is ready
+                return
+        time.sleep(0.3)
+    raise BadInput(f"kube-apiserver is not ready after {PATIENCE_S} s")

@@ -1,0 +1,124 @@
+"""One sequence as it is recorded: requests go to the real server, and are kept with its answers.
+
+Rules of this file: what is written has the names that ``names`` reads: uids by their order,
+resourceVersions counted from the namespace's, ``<time>`` for the server's times. A watch is read
+when the sequence is written, and what happened after its place in the sequence is left out.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from http.client import HTTPResponse
+from typing import Any
+from urllib.parse import urlencode
+
+from wavetank.conform.kubernetes.names import SOME_TIME, TIME, as_recorded_event
+from wavetank.conform.kubernetes.record.real_server import RealApiServer
+from wavetank.model.apiserver.patch import MERGE_PATCH
+
+JSON = "application/json"
+_UID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}")
+_OF_CLIENTS = "2020-"
+"""So the times in ``objects.yaml`` begin."""
+
+
+class Tape:
+    """A sequence in a new ``namespace``; ``managed``: ``managedFields`` are kept."""
+
+    def __init__(self, server: RealApiServer, namespace: str, *, managed: bool) -> None:
+        self.server, self.namespace = server, namespace
+        self._left_out = ("selfLink",) if managed else ("selfLink", "managedFields")
+        self._connection = server.connect()
+        self._steps: list[dict[str, Any]] = []
+        self._watches: list[tuple[dict[str, Any], HTTPResponse, int]] = []
+        self._made: dict[str, None] = {}
+        self._uids: dict[str, str] = {}
+        first = self.ask("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
+        self._base = int(first["metadata"]["resourceVersion"])
+
+    def ask(self, method: str, path: str, body: Any = None, type: str = JSON, **params: str) -> Any:
+        """The body of the answer to a request that is recorded; ``type``: of its content."""
+        code, answer = self.unrecorded(method, f"{path}?{urlencode(params)}", body, type)
+        request = {"method": method, "path": path, "body": body, "params": params or None}
+        request["contentType"] = None if type == JSON else type
+        said = {key: value for key, value in request.items() if value is not None}
+        step = {"request": said, "response": {"code": code, "body": answer}}
+        self._steps.append(json.loads(json.dumps(step)))
+        if code == 201 and answer["kind"] not in ("Status", "Namespace"):
+            self._made[f"{path}/{answer['metadata']['name']}" if method == "POST" else path] = None
+        return answer
+
+    def unrecorded(
+        self, method: str, target: str, body: Any = None, type: str = JSON
+    ) -> tuple[int, Any]:
+        """Code and body of an answer; None for a body that is no JSON."""
+        text = None if body is None else json.dumps(body)
+        self._connection.request(method, target, text, self.server.headers | {"Content-Type": type})
+        response = self._connection.getresponse()
+        answer = response.read()
+        return response.status, json.loads(answer) if answer.startswith(b"{") else None
+
+    def watch(self, path: str, **params: str) -> None:
+        """Record what a watch receives of all that has happened so far."""
+        now = self.unrecorded("GET", f"{path}?limit=1")[1]["metadata"].get("resourceVersion", 0)
+        if params.get("resourceVersion", "0") == "0":
+            self.let_caches_follow()
+        connection = self.server.connect()
+        target = f"{path}?watch=true&timeoutSeconds=2&{urlencode(params)}"
+        connection.request("GET", target, headers=self.server.headers | {"Connection": "close"})
+        stream = connection.getresponse()
+        response: dict[str, Any] = {"code": stream.status}
+        request = {"method": "WATCH", "path": path, "params": params}
+        self._steps.append({"request": request, "response": response})
+        self._watches.append((response, stream, int(now)))
+
+    def let_caches_follow(self) -> None:
+        """Wait until the server's watch caches and informers will have seen the last write."""
+        time.sleep(0.08)
+
+    def clean_up(self) -> None:
+        """Remove what later sequences would meet: objects of the cluster, and addresses."""
+        for path in reversed(self._made):
+            if "/namespaces/" not in path or "/services/" in path:
+                self.unrecorded("PATCH", path, {"metadata": {"finalizers": None}}, MERGE_PATCH)
+                self.unrecorded("DELETE", path)
+                while self.unrecorded("GET", path)[0] == 200:
+                    self.let_caches_follow()
+                    self.unrecorded("PATCH", path, {"metadata": {"finalizers": None}}, MERGE_PATCH)
+        self._connection.close()
+
+    def line(self) -> str:
+        """The sequence as a line of a recording; it waits for the end of its watches."""
+        for response, stream, until in self._watches:
+            told = [json.loads(line) for line in stream.read().splitlines()]
+            if response["code"] != 200:
+                response["body"] = told[0]
+                continue
+            response["events"] = [
+                as_recorded_event(each)
+                for each in told
+                if int(each["object"]["metadata"].get("resourceVersion", 0)) <= until
+            ]
+        steps = [
+            {side: self._renamed(step[side], side == "request") for side in step}
+            for step in self._steps
+        ]
+        data = {"id": self.namespace, "release": self.server.release, "steps": steps}
+        return _UID.sub(self._uid, json.dumps(data, separators=(",", ":"))) + "\n"
+
+    def _uid(self, found: re.Match[str]) -> str:
+        return self._uids.setdefault(found[0], f"uid-{len(self._uids) + 1}")
+
+    def _renamed(self, value: Any, is_sent: bool, key: str = "") -> Any:
+        if isinstance(value, dict):
+            kept = (name for name in value if name not in self._left_out)
+            return {name: self._renamed(value[name], is_sent, name) for name in kept}
+        if isinstance(value, list):
+            return [self._renamed(item, is_sent) for item in value]
+        if not isinstance(value, str) or (is_sent and value.startswith(_OF_CLIENTS)):
+            return value
+        if key == "resourceVersion" and value.isdecimal() and value != "0":
+            return str(int(value) - self._base)
+        return SOME_TIME if TIME.match(value) else value

@@ -1,0 +1,149 @@
+"""What sequences are about, and the recording of many.
+
+Rules of this file: a theme is a function that asks; what it asks follows from the seed and from
+the server's answers.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from random import Random
+from typing import Any
+
+from wavetank.conform.kubernetes.record.client import Client, collection_of, to_send_again
+from wavetank.conform.kubernetes.record.real_server import RealApiServer
+from wavetank.conform.kubernetes.record.tape import JSON, Tape
+from wavetank.conform.kubernetes.record.variants import samples, varied, ways
+from wavetank.model.apiserver.patch import MERGE_PATCH
+
+STEPS = 25
+"""About so many requests a sequence has."""
+
+
+def _by_kind(objects: list[Any]) -> list[list[Any]]:
+    found: dict[tuple[str, str], list[Any]] = {}
+    for obj in objects:
+        found.setdefault((obj["apiVersion"], obj["kind"]), []).append(obj)
+    return list(found.values())
+
+
+def _act(tape: Tape, random: Random, kinds: list[list[Any]], *, wide: bool) -> None:
+    clients = [Client(tape, random, each, wide=wide) for each in kinds]
+    for _ in range(STEPS):
+        random.choice(clients).act()
+        if random.random() < 0.006:
+            tape.ask("DELETE", f"/api/v1/namespaces/{tape.namespace}")
+            tape.let_caches_follow()
+    for client in clients:
+        client.watch("x")
+
+
+def lives(tape: Tape, random: Random) -> None:
+    """Small objects of common kinds, from creation to deletion."""
+    objects = samples("small", tape.namespace)
+    for obj in objects:
+        if obj["apiVersion"] == "policy/v1" and tape.server.release == "1.20":
+            obj["apiVersion"] = "policy/v1beta1"
+    every = _by_kind(objects)
+    _act(tape, random, every[:2] if random.random() < 0.2 else [random.choice(every)], wide=False)
+
+
+def kinds(tape: Tape, random: Random) -> None:
+    """All kinds, with server-side apply, managed fields and dry runs."""
+    every = _by_kind(samples("small", tape.namespace) + samples("large", tape.namespace))
+    _act(tape, random, [random.choice(every)], wide=True)
+
+
+def fields(tape: Tape, random: Random) -> None:
+    """Defaults and validation: dry runs of an object in which one field is wrong, or changes."""
+    every = samples("large", tape.namespace) + samples("custom", tape.namespace)
+    (obj,) = random.choices(every, [len([*ways(each)]) + 10 for each in every])
+    if obj["kind"] == "Ship":
+        _define(tape)
+    path, status = collection_of(obj, tape.namespace), obj.pop("status", None)
+    name = obj.setdefault("metadata", {}).setdefault("name", "x")
+
+    def try_out(method: str, path: str, obj: Any, count: int, of_status: bool = False) -> None:
+        found = [way for way in ways(obj) if (way[0] == "status") is of_status]
+        for way in random.sample(found, min(count, len(found))):
+            tape.ask(method, path, varied(random, obj, way, spoiled=True), dryRun="All")
+
+    try_out("POST", path, obj, STEPS)
+    if obj["kind"] != "CustomResourceDefinition":
+        made = to_send_again(tape.ask("POST", path, obj))
+        try_out("PUT", f"{path}/{name}", made, STEPS // 3)
+        if status:
+            try_out("PUT", f"{path}/{name}/status", made | {"status": status}, STEPS // 4, True)
+
+
+def _define(tape: Tape) -> list[Any]:
+    """Objects of a custom kind that is served from now on."""
+    definition, *objects = samples("custom", tape.namespace)
+    tape.ask("POST", collection_of(definition, ""), definition)
+    while tape.unrecorded("GET", collection_of(objects[0], tape.namespace))[0] != 200:
+        tape.let_caches_follow()
+    tape.let_caches_follow()
+    return objects
+
+
+def custom(tape: Tape, random: Random) -> None:
+    """Custom resources with a schema, in two versions."""
+    every = _by_kind(_define(tape))
+    _act(tape, random, every[: random.choice((1, 1, 2))], wide=True)
+
+
+def admission(tape: Tape, random: Random) -> None:
+    """Pods, claims and Services under limits, quotas and classes."""
+    for obj in random.sample(samples("governing", tape.namespace), 4):
+        path = collection_of(obj, tape.namespace)
+        tape.ask("POST", path, obj)
+        if obj["kind"] == "ResourceQuota":
+            hard = obj["spec"]["hard"]
+            status = {"status": {"hard": hard, "used": dict.fromkeys(hard, "0")}}
+            tape.ask("PATCH", f"{path}/{obj['metadata']['name']}/status", status, MERGE_PATCH)
+    for number, obj in enumerate(random.choices(samples("governed", tape.namespace), k=10)):
+        tape.let_caches_follow()
+        named = obj | {"metadata": {"name": f"o{number}"}}
+        tape.ask("POST", collection_of(obj, tape.namespace), named)
+    tape.ask("GET", f"/api/v1/namespaces/{tape.namespace}/resourcequotas")
+
+
+def oddities(tape: Tape, random: Random) -> None:
+    """Wrong paths, options and bodies, and rare ones; none of them writes anything."""
+    for objects in _by_kind(samples("small", tape.namespace)):
+        obj = objects[0] | {"metadata": {"name": "x", "labels": {"app": "web"}}}
+        if obj["kind"] in ("Pod", "ConfigMap", "Deployment"):
+            tape.ask("POST", collection_of(obj, tape.namespace), obj)
+    for line, *more in random.sample(samples("odd", tape.namespace), 2 * STEPS):
+        method, target = line.split(" ", 1)
+        path, _, query = target.partition("?")
+        group = "apis/apps" if path.startswith("deployments") else "api"
+        path = path if path[0] == "/" else f"/{group}/v1/namespaces/{tape.namespace}/{path}"
+        params = dict(each.split("=", 1) for each in query.split("&") if each)
+        if method == "WATCH":
+            tape.watch(path, **params)
+        else:
+            type = f"application/{more[1]}" if more[1:] else JSON
+            dry = {} if method == "GET" else {"dryRun": "All"}
+            tape.ask(method, path, more[0] if more else None, type, **dry | params)
+
+
+THEMES: Mapping[str, Callable[[Tape, Random], None]] = {
+    theme.__name__: theme for theme in (lives, kinds, fields, custom, admission, oddities)
+}
+
+
+def recorded(server: RealApiServer, themes: Sequence[str], seed: int, count: int) -> Iterator[str]:
+    """The lines of so many sequences, whose themes take turns."""
+    waiting: deque[Tape] = deque()  # for the end of their watches
+    for number in range(count):
+        theme = themes[number % len(themes)]
+        name = f"{theme}-{seed}-{number}"
+        tape = Tape(server, name, managed=theme in ("kinds", "custom"))
+        THEMES[theme](tape, Random(name))
+        tape.clean_up()
+        waiting.append(tape)
+        if len(waiting) > 20:
+            yield waiting.popleft().line()
+    yield from map(Tape.line, waiting)

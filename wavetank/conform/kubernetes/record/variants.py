@@ -1,0 +1,98 @@
+"""Objects to send: those of ``objects.yaml``, and others that differ from them in a field.
+
+Rules of this file: JSON data in, a copy out; all choices are the given generator's.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import yaml
+
+from wavetank.model.apiserver.json_patch import copied
+
+Way = tuple[Any, ...]
+"""The keys and indices that lead to a part of an object."""
+
+
+@cache
+def _all() -> Any:
+    return yaml.safe_load(Path(__file__).with_name("objects.yaml").read_text(encoding="utf-8"))
+
+
+def samples(section: str, namespace: str) -> list[Any]:
+    """The objects of a section of the file, for a sequence in this namespace."""
+    return list(json.loads(json.dumps(_all()[section]).replace("NAMESPACE", namespace)))
+
+
+def ways(value: Any, way: Way = ()) -> Iterator[Way]:
+    """To all that is in an object, but what says which one it is."""
+    if isinstance(value, dict | list):
+        for key in list(value) if isinstance(value, dict) else range(len(value)):
+            below = (*way, key)
+            if below not in _IDENTITY:
+                if below != ("metadata",):
+                    yield below
+                yield from ways(value[key], below)
+
+
+_IDENTITY = {("apiVersion",), ("kind",)} | {
+    ("metadata", key) for key in ("name", "namespace", "uid", "resourceVersion", "generation")
+}
+
+
+def at(value: Any, way: Way) -> Any:
+    """The part of an object at the end of a way."""
+    for key in way:
+        value = value[key]
+    return value
+
+
+def varied(random: Random, obj: Any, way: Way, *, spoiled: bool = False) -> Any:
+    """The object without this part, or with another; ``spoiled``: one that is likely wrong."""
+    obj = copied(obj)
+    around, key = at(obj, way[:-1]), way[-1]
+    others = _wrong(around[key]) if spoiled else _near(around[key])
+    if not others or random.random() < 0.25:
+        del around[key]
+    else:
+        around[key] = random.choice(others)
+    return obj
+
+
+def _near(value: Any) -> list[Any]:
+    if isinstance(value, bool):
+        return [not value]
+    if isinstance(value, int):
+        return [value + 1]
+    if isinstance(value, str):
+        return [f"1{value}" if value[:1].isdecimal() else f"{value}2"]
+    return [value[::-1]] if isinstance(value, list) else []
+
+
+def _wrong(value: Any) -> list[Any]:
+    if isinstance(value, bool):
+        return [not value]
+    if isinstance(value, int | float):
+        return [0, -1, 70000]
+    if isinstance(value, str):
+        return [
+            "",
+            "Not Good",
+            *(["0", f"-{value}"] if value[:1].isdecimal() else []),
+            *_near(value),
+        ]
+    return [[], [*value, *value[:1]]] if isinstance(value, list) else [{}]
+
+
+def merge_patch_to(old: Any, new: Any) -> Any:
+    """The merge patch that makes one object of the other."""
+    if not isinstance(old, dict) or not isinstance(new, dict):
+        return new
+    changed = (key for key in old | new if old.get(key) != new.get(key))
+    return {key: merge_patch_to(old.get(key), new.get(key)) for key in changed}
