@@ -72,7 +72,7 @@ def bound(obj: Any) -> Any:
     """A binding's role, and its users and groups, are of the group of roles unless it says."""
     rest = obj.rest
     role = within(rest, "roleRef")
-    if role and not role.get("apiGroup"):
+    if not role.get("apiGroup"):
         rest = rest.set("roleRef", role.set("apiGroup", GROUP))
     subjects = tuple(each for _, each in items_of(rest, "subjects"))
     told = tuple(

@@ -16,7 +16,7 @@ Causes = Iterator[Cause]
 
 def is_none(value: int | str | None) -> bool:
     """Whether it is nothing at all, as a count or as a percentage."""
-    return value in (0, None) or percent_of(value) == 0
+    return not (percent_of(value) if isinstance(value, str) else value)
 
 
 def percent_of(value: int | str | None) -> int | None:

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.codec import encode
 from wavetank.model.api.wire import Rest
 from wavetank.model.frozen_map import FrozenMap
 
@@ -30,6 +31,14 @@ def autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
     for field in ("kind", "name"):
         if not getattr(spec.scale_target_ref, field):
             yield Cause(f"spec.scaleTargetRef.{field}", REQUIRED, "the field is missing")
+    target = encode(spec.scale_target_ref)
+    if (
+        "/" not in (target.get("apiVersion") or "")
+        and target.get("kind") != "ReplicationController"
+    ):
+        yield Cause(
+            "spec.scaleTargetRef.apiVersion", INVALID, "expected one with its group, like apps/v1"
+        )
     said: Rest = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
     for number, metric in items_of(said, "metrics"):
         yield from _metric(metric, f"spec.metrics[{number}]")
@@ -55,13 +64,13 @@ def _metric(metric: Rest, path: str) -> Causes:
     wanted = SOURCES.get(type)
     if not type:
         yield Cause(f"{path}.type", REQUIRED, "must specify a metric source type")
-    elif wanted is None:
+    if wanted is None:
         what = f"expected one of {', '.join(SOURCES)}, found {type!r}"
-        yield Cause(f"{path}.type", NOT_SUPPORTED, what)
+        yield from [Cause(f"{path}.type", NOT_SUPPORTED, what)] * 2  # Kubernetes looks twice
     elif wanted not in given:
         what = "must populate information for the given metric source"
         yield Cause(f"{path}.{wanted}", REQUIRED, what)
-    for field in given if len(given) != 1 or wanted not in given else ():
+    for field in given if len(given) != 1 else ():
         if field != wanted:
             what = "must populate the given metric source only"
             yield Cause(f"{path}.{field}", FORBIDDEN, what)
@@ -79,10 +88,15 @@ def _source(source: Rest, path: str) -> Causes:
     type, share = text_of(target, "type"), target.get("averageUtilization")
     if not type:
         yield Cause(f"{at}.type", REQUIRED, "must specify a metric target type")
-    elif type not in ("Utilization", "Value", "AverageValue"):
+    if type not in ("Utilization", "Value", "AverageValue"):
         yield Cause(f"{at}.type", INVALID, "must be either Utilization, Value, or AverageValue")
     if share is not None and share < 1:
         yield Cause(f"{at}.averageUtilization", INVALID, "must be greater than 0")
+    for key in ("value", "averageValue"):
+        if target.get(key) == "0" or text_of(target, key).startswith("-"):
+            yield Cause(f"{at}.{key}", INVALID, "must be greater than 0")
+    if path.endswith(".pods") and target.get("averageValue") is None:
+        yield Cause(f"{at}.averageValue", REQUIRED, "the field is missing")
     if not is_resource:
         return
     if share is None and target.get("averageValue") is None:

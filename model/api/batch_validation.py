@@ -9,9 +9,9 @@ from collections.abc import Iterator
 
 from wavetank.model.api.batch import CronJob, CronJobSpec, Job, JobSpec
 from wavetank.model.api.carried import items_of, text_of, within
-from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.codec import encode
-from wavetank.model.api.label_validation import not_negative
+from wavetank.model.api.label_validation import among, not_negative
 from wavetank.model.api.names import not_a_qualified_name
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.pod_validation import template_is_good
@@ -46,6 +46,9 @@ def job(obj: Job) -> Causes:
     if obj.spec.selector is None and obj.spec.rest.get("manualSelector") is True:
         yield Cause("spec.selector", REQUIRED, "the field is missing")
 
+    if obj.spec.pod_failure_policy is not None:
+        yield from among(obj.spec.pod_replacement_policy, ("Failed",), "spec.podReplacementPolicy")
+
 
 def _job(spec: JobSpec, path: str) -> Causes:
     carried, template = _said(spec), f"{path}.template"
@@ -62,22 +65,31 @@ def _job(spec: JobSpec, path: str) -> Causes:
         what = "when maxFailedIndexes is specified"
         yield Cause(f"{path}.backoffLimitPerIndex", REQUIRED, what)
     for key in ("backoffLimitPerIndex", "maxFailedIndexes"):
-        if carried.get(key) is not None and not is_indexed:
+        if carried.get(key) is not None and spec.completion_mode == "NonIndexed":
             yield Cause(f"{path}.{key}", INVALID, "requires indexed completion mode")
     if carried.get("successPolicy") is not None and not is_indexed:
         yield Cause(f"{path}.successPolicy", INVALID, "requires indexed completion mode")
+    elif carried.get("successPolicy") is not None:
+        yield from _successes(carried["successPolicy"], spec, f"{path}.successPolicy.rules")
+    if (
+        is_indexed
+        and spec.completions is not None
+        and (spec.max_failed_indexes or 0) > spec.completions
+        and spec.max_failed_indexes is not None
+    ):
+        yield Cause(f"{path}.maxFailedIndexes", INVALID, "must not be more than completions")
     manager = carried.get("managedBy")
     if manager is not None and ("/" not in str(manager) or not_a_qualified_name(str(manager))):
         what = f"must be a domain-prefixed path, found {manager!r}"
         yield Cause(f"{path}.managedBy", INVALID, what)
-    yield from _failures(within(carried, "podFailurePolicy"), f"{path}.podFailurePolicy")
+    yield from _failures(within(carried, "podFailurePolicy"), spec, f"{path}.podFailurePolicy")
     yield from template_is_good(spec.template, template)
     policy = spec.template.spec.restart_policy
     if policy not in ("OnFailure", "Never"):
         what = f"expected OnFailure or Never, found {policy!r}"
         reason = REQUIRED if policy == "Always" else NOT_SUPPORTED
         yield Cause(f"{template}.spec.restartPolicy", reason, what)
-    if carried.get("podFailurePolicy") and policy != "Never":
+    elif carried.get("podFailurePolicy") and policy != "Never":
         what = 'only "Never" is supported when podFailurePolicy is specified'
         yield Cause(f"{template}.spec.restartPolicy", INVALID, what)
 
@@ -85,8 +97,23 @@ def _job(spec: JobSpec, path: str) -> Causes:
 _ACTIONS = ("Count", "FailIndex", "FailJob", "Ignore")
 
 
-def _failures(policy: Rest, path: str) -> Causes:
+def _successes(policy: Rest, spec: JobSpec, path: str) -> Causes:
+    """When enough has succeeded."""
+    if not policy.get("rules"):
+        yield Cause(path, REQUIRED, "expected at least one rule")
+    for number, rule in items_of(policy, "rules"):
+        if not rule:
+            yield Cause(
+                f"{path}[{number}]", REQUIRED, "expected succeededCount or succeededIndexes"
+            )
+        elif not 0 <= rule.get("succeededCount", 0) <= (spec.completions or 0):
+            yield Cause(f"{path}[{number}].succeededCount", INVALID, "expected 0 to completions")
+
+
+def _failures(policy: Rest, spec: JobSpec, path: str) -> Causes:
     """What the failure of a pod means."""
+    pod = spec.template.spec
+    names = (None, *(each.name for each in (*pod.containers, *pod.init_containers)))
     for number, rule in items_of(policy, "rules"):
         at, codes = f"{path}.rules[{number}]", within(rule, "onExitCodes")
         action = text_of(rule, "action")
@@ -96,12 +123,19 @@ def _failures(policy: Rest, path: str) -> Causes:
         if bool(codes) == bool(rule.get("onPodConditions")):
             what = "specifying one of OnExitCodes and OnPodConditions is required"
             yield Cause(at, INVALID, what)
-        if codes and text_of(codes, "operator") not in ("In", "NotIn"):
-            yield Cause(f"{at}.onExitCodes.operator", NOT_SUPPORTED, "expected In or NotIn")
+        yield from among(
+            codes.get("operator") or None, ("In", "NotIn"), f"{at}.onExitCodes.operator"
+        )
+        if codes.get("containerName") not in names:
+            yield Cause(f"{at}.onExitCodes.containerName", INVALID, "the pod has no such container")
         values = codes.get("values") or ()
         if codes and not 1 <= len(values) <= 255:
             yield Cause(f"{at}.onExitCodes.values", INVALID, "must have between 1 and 255 values")
+        if list(values) != sorted(values):
+            yield Cause(f"{at}.onExitCodes.values", INVALID, "expected them ascending")
         for place, value in enumerate(values):
+            if value in values[:place]:
+                yield Cause(f"{at}.onExitCodes.values[{place}]", DUPLICATE, "is given twice")
             if value == 0 and text_of(codes, "operator") == "In":
                 where = f"{at}.onExitCodes.values[{place}]"
                 yield Cause(where, INVALID, "must not be 0 for the In operator")

@@ -11,8 +11,9 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from typing import TypeAlias
 
+from wavetank.model.api.quantity import canonical
 from wavetank.model.api.schema import openapi
-from wavetank.model.api.wire import Json, Rest
+from wavetank.model.api.wire import Json, Rest, thaw
 from wavetank.model.frozen_map import FrozenMap
 
 _MODE: Rest = FrozenMap({"defaultMode": 0o644})
@@ -49,7 +50,7 @@ def completed(said: Rest, defaults: Mapping[str, Json]) -> Rest:
 
 def _volume(volume: Rest) -> Rest:
     """A volume of no source is an empty directory."""
-    return volume if len(volume) > 1 else volume.set("emptyDir", FrozenMap())
+    return volume if volume.discard("name") else volume.set("emptyDir", FrozenMap())
 
 
 def _limits(item: Rest) -> Rest:
@@ -137,6 +138,11 @@ DEFAULTS: Mapping[str, _Defaults] = {
         }
     ),
     "autoscaling/v2/HorizontalPodAutoscalerBehavior": _behavior,
+    "core/v1/PersistentVolumeClaimStatus": FrozenMap({"phase": "Pending"}),
+    "core/v1/LoadBalancerIngress": lambda point: completed(
+        point, {"ipMode": "VIP"} if "ip" in point else {}
+    ),
+    "networking/v1/IngressClassParametersReference": FrozenMap({"scope": "Cluster"}),
     "core/v1/LimitRangeItem": _limits,
     "batch/v1/PodFailurePolicyOnPodConditionsPattern": FrozenMap({"status": "True"}),
     "admissionregistration/v1/ValidatingWebhook": _HOOK,
@@ -154,7 +160,9 @@ def with_defaults(carried: Rest, struct: str) -> Rest:
     """What an object of this struct carries, with the defaults of the structs inside."""
     fields = openapi.struct(struct)
     for key, item in carried.items():
-        if key in fields and isinstance(item, FrozenMap | tuple):
+        if key in fields and (
+            isinstance(item, FrozenMap | tuple) or fields[key].type == "quantity"
+        ):
             now = _filled(item, fields[key].type)
             if now is not item:
                 carried = carried.set(key, now)
@@ -162,6 +170,12 @@ def with_defaults(carried: Rest, struct: str) -> Rest:
 
 
 def _filled(item: Json, type: str) -> Json:
+    if type == "quantity":
+        spelled = canonical(thaw(item))
+        return spelled if isinstance(spelled, str) and spelled != item else item
+    if type == "{}quantity" and isinstance(item, FrozenMap):
+        amounts = FrozenMap({name: _filled(each, "quantity") for name, each in item.items()})
+        return item if amounts == item else amounts
     if type.startswith("[]"):
         if not isinstance(item, tuple):
             return item

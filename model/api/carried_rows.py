@@ -5,7 +5,7 @@ Rules of this file: as in ``rows``, of which these are a part.
 
 from __future__ import annotations
 
-from wavetank.model.api import access, network_policy, runtime_class
+from wavetank.model.api import access, defaults, network_policy, runtime_class
 from wavetank.model.api.kind import row
 from wavetank.model.api.storage import CSINode
 from wavetank.model.api.validation import path_segment_name
@@ -81,6 +81,7 @@ CARRIED = (
         network_policy.IngressClass,
         subresources="",
         gone="networking.k8s.io/v1beta1",
+        defaults=defaults.ingress_class,
         validate=network_policy.ingress_class,
         validate_change=network_policy.ingress_class_change,
         namespaced=False,

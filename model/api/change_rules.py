@@ -10,26 +10,31 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.api import batch_validation, service_validation, workload_validation
+from wavetank.model.api import batch_validation, service_validation
+from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.batch import Job
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
+from wavetank.model.api.codec import decode, encode
 from wavetank.model.api.job_selector import own_selector_is_good
-from wavetank.model.api.pod import Container, Pod
+from wavetank.model.api.node import Node
+from wavetank.model.api.placement_validation import toleration_is_good
+from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.selectors import Toleration, matches
 from wavetank.model.api.service import Service
 from wavetank.model.api.wire import Rest, camel
-from wavetank.model.api.workloads import ReplicaSet
 from wavetank.model.evolve import evolve
 
 
-def replica_set_change(old: ReplicaSet, new: ReplicaSet) -> Iterator[Cause]:
-    """A ReplicaSet that changes."""
-    yield from workload_validation.replica_set(new)
+def node_change(old: Node, new: Node) -> Iterator[Cause]:
+    """A node is given its networks and its machine once."""
+    for key in ("podCIDRs", "providerID"):
+        if old.spec.rest.get(key) and old.spec.rest[key] != new.spec.rest.get(key):
+            yield Cause(f"spec.{key}", FORBIDDEN, "may not change once it is set")
 
 
 def job_change(old: Job, new: Job) -> Iterator[Cause]:
     """A Job that changes: by now it has a selector, and selects its pods."""
-    yield from own_selector_is_good(new)
+    yield from own_selector_is_good(new, old)
     yield from _selects(new)
     yield from batch_validation.job(new)
     yield from _selects(new)
@@ -69,10 +74,15 @@ def pod_change(old: Pod, new: Pod) -> Iterator[Cause]:
     if not all(any(_still(each, now) for now in spec.tolerations) for each in was.tolerations):
         what = "existing toleration can not be modified except its tolerationSeconds"
         yield Cause("spec.tolerations", FORBIDDEN, what)
+
+    elif spec.tolerations != was.tolerations:
+        for number, each in enumerate(spec.tolerations):
+            yield from toleration_is_good(each, f"spec.tolerations[{number}]")
     gates = was.rest.get(_GATES) or ()
-    if any(gate not in gates for gate in spec.rest.get(_GATES) or ()):
-        what = "only deletion is allowed, but found new scheduling gates"
-        yield Cause(f"spec.{_GATES}", FORBIDDEN, what)
+    for number, gate in enumerate(spec.rest.get(_GATES) or ()):
+        if gate not in gates:
+            what = "only deletion is allowed, but found new scheduling gates"
+            yield Cause(f"spec.{_GATES}[{number}].name", FORBIDDEN, what)
     grace = was.termination_grace_period_seconds
     if grace < 0 and spec.termination_grace_period_seconds == 1:
         grace = 1
@@ -84,14 +94,35 @@ def pod_change(old: Pod, new: Pod) -> Iterator[Cause]:
         termination_grace_period_seconds=grace,
         rest=_but(was.rest),
     )
-    if gates and was.node_selector.items() <= spec.node_selector.items():
+    if gates:
+        yield from _narrowed(was, spec)
         may_be = evolve(may_be, node_selector=spec.node_selector)
+        before, after = (
+            evolve(each.affinity or Affinity(), node_affinity=None) for each in (was, spec)
+        )
+        if before == after:
+            may_be = evolve(may_be, affinity=spec.affinity)
     if may_be != evolve(spec, rest=_but(spec.rest)):
         what = "pod updates may not change fields other than images, and may add tolerations"
         yield Cause("spec", FORBIDDEN, what)
 
 
 _DEADLINE, _GATES = "activeDeadlineSeconds", "schedulingGates"
+
+
+def _narrowed(was: PodSpec, now: PodSpec) -> Iterator[Cause]:
+    """A pod behind gates may ask more of its node, and nothing less."""
+    if not was.node_selector.items() <= now.node_selector.items():
+        yield Cause("spec.nodeSelector", INVALID, "labels may only be added")
+    before, after = ((each.affinity or Affinity()).node or () for each in (was, now))
+    at = "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"
+    if before and len(before) != len(after):
+        yield Cause(at, INVALID, "terms may be neither added nor taken away")
+        return
+    for number, (old, new) in enumerate(zip(before, after, strict=False)):
+        pairs = (old.match_expressions, new.match_expressions), (old.match_fields, new.match_fields)
+        if any(longer[: len(first)] != first for first, longer in pairs):
+            yield Cause(f"{at}[{number}]", INVALID, "requirements may only be added")
 
 
 def _but(rest: Rest) -> Rest:
@@ -113,7 +144,13 @@ def _still(old: Toleration, new: Toleration) -> bool:
 
 
 def _with_images(old: tuple[Container, ...], new: tuple[Container, ...]) -> tuple[Container, ...]:
-    return tuple(evolve(each, image=now.image) for each, now in zip(old, new, strict=True))
+    """The old containers with the new images, and with the pull policy that the old ones gave."""
+    return tuple(
+        decode(Container, encode(each) | {"image": now.image})
+        if now.rest != each.rest
+        else evolve(each, image=now.image)
+        for each, now in zip(old, new, strict=True)
+    )
 
 
 def pod_status_change(old: Pod, new: Pod) -> Iterator[Cause]:
@@ -122,7 +159,8 @@ def pod_status_change(old: Pod, new: Pod) -> Iterator[Cause]:
     Models ``ValidatePodStatusUpdate`` and ``ValidateContainerStateTransition``.
     The phase itself may go anywhere: that a pod at its end stays there is up to its kubelet.
     """
-    if new.status.rest.get("qosClass") != old.status.rest.get("qosClass"):
+    was, said = old.status.rest.get("qosClass"), new.status.rest.get("qosClass")
+    if was and said and was != said:
         yield Cause("status.qosClass", INVALID, "field is immutable")
     policy = old.spec.restart_policy
     if policy == "Always":

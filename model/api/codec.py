@@ -20,7 +20,7 @@ from attrs import frozen
 
 from wavetank.model.annotated import without_sort
 from wavetank.model.api.causes import INVALID, REQUIRED, TYPE_INVALID, join, words
-from wavetank.model.api.quantity import NotAQuantity, format_amount, parse_amount
+from wavetank.model.api.quantity import NotAQuantity, canonical, format_amount, parse_amount
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.api.wire import (
     ABSENT,
@@ -226,7 +226,7 @@ def filled(value: Any) -> Any:
             changes[name] = now
     if value.rest:
         kept = _still_said(value)
-        if len(kept) < len(value.rest):
+        if kept != dict(value.rest):
             changes["rest"] = FrozenMap(kept) if kept else NOTHING
     return evolve(value, **changes) if changes else value
 
@@ -243,6 +243,11 @@ def _still_said(value: Any) -> dict[str, Any]:
             kept[slot.key] = said
         if slot.key in kept and not _still_means(slot, said, getattr(value, slot.name)):
             del kept[slot.key]
+        elif slot.encode is _amounts and kept.get(slot.key):
+            spelled = {name: canonical(amount) for name, amount in thaw(said).items()}
+            kept[slot.key] = FrozenMap(spelled)
+            if spelled == _amounts(getattr(value, slot.name), False):
+                del kept[slot.key]
     return kept
 
 
@@ -340,7 +345,7 @@ def _quantities(data: Any, path: str) -> FrozenMap[str, int]:
 
 
 def _amounts(value: FrozenMap[str, int], terse: bool) -> dict[str, str]:
-    return {name: format_amount(name, amount) for name, amount in value.items()}
+    return {name: canonical(format_amount(name, amount)) for name, amount in value.items()}
 
 
 _FORMATS: Mapping[str, tuple[Decode, Encode]] = {

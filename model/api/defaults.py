@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler, cpu_at
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.carried import completed, with_defaults
-from wavetank.model.api.codec import filled
+from wavetank.model.api.codec import decode, encode, filled
 from wavetank.model.api.config import Secret
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.daemon_set import DaemonSet, NodeByNode
@@ -44,6 +44,9 @@ def nothing_more(obj: T) -> T:
 def pod(obj: Pod) -> Pod:
     """A pod requests what it is limited to, where it does not say; its class follows."""
     spec = pod_spec(obj.spec)
+    for field in ("containers", "init_containers"):
+        if any(each.resources.limits for each in getattr(spec, field)):
+            spec = _with(spec, **{field: tuple(map(_requesting, getattr(spec, field)))})
     if spec.rest.get("hostNetwork") is True:
         spec = _with(spec, containers=tuple(map(_on_the_nodes_network, spec.containers)))
     if "enableServiceLinks" not in spec.rest:
@@ -96,6 +99,11 @@ def pod_spec(spec: PodSpec) -> PodSpec:
     containers = tuple(map(_container, spec.containers))
     init_containers = tuple(map(_container, spec.init_containers))
     spec = _with(spec, containers=containers, init_containers=init_containers)
+    if spec.rest.get("serviceAccount"):  # its older name
+        account = spec.rest.get("serviceAccountName") or spec.rest["serviceAccount"]
+        spec = evolve(
+            spec, rest=spec.rest.discard("serviceAccount").set("serviceAccountName", account)
+        )
     return _carrying(spec, "core/v1/PodSpec")
 
 
@@ -106,18 +114,23 @@ def _carrying(value: T, struct: str) -> T:
 
 
 def _container(container: Container) -> Container:
-    """A limit without a request is also the request."""
+
     container = _carrying(container, "core/v1/Container")
     for name in ("readiness_probe", "liveness_probe"):
         probe = getattr(container, name)
         if probe is not None and probe.rest:
             container = _with(container, **{name: _carrying(probe, "core/v1/Probe")})
+    return container
+
+
+def _requesting(container: Container) -> Container:
+    """A limit without a request is also the request; in pods, and not in their templates."""
     resources = container.resources
-    missing = {k: v for k, v in resources.limits.items() if k not in resources.requests}
-    if not missing:
+    if container.requests is resources.requests:
         return container
-    requests = resources.requests.update(missing)
-    return evolve(container, resources=evolve(resources, requests=requests))
+    said = encode(resources)
+    said["requests"] = said["limits"] | (said.get("requests") or {})
+    return evolve(container, resources=decode(type(resources), said))
 
 
 def workload(obj: Workload) -> Workload:
@@ -201,7 +214,12 @@ def service(obj: Service) -> Service:
     spec = _with(obj.spec, ports=ports)
     if spec.rest.get("sessionAffinity") == "ClientIP" and "sessionAffinityConfig" not in spec.rest:
         spec = evolve(spec, rest=spec.rest.set("sessionAffinityConfig", _THREE_HOURS))
-    return _filled(_with(obj, spec=spec))
+    if "sessionAffinityConfig" in spec.rest and spec.rest.get("sessionAffinity", ABSENT) in (
+        ABSENT,
+        None,
+    ):
+        spec = evolve(spec, rest=spec.rest.discard("sessionAffinityConfig"))
+    return _filled(_with(obj, spec=spec, status=_carrying(obj.status, "core/v1/ServiceStatus")))
 
 
 _THREE_HOURS: Rest = FrozenMap({"clientIP": FrozenMap({"timeoutSeconds": 10800})})
@@ -231,6 +249,11 @@ def limit_range(obj: LimitRange) -> LimitRange:
     return _filled(_with(obj, spec=_carrying(obj.spec, "core/v1/LimitRangeSpec")))
 
 
+def ingress_class(obj: Any) -> Any:
+    """Its parameters are of the cluster, where it does not say."""
+    return _filled(_with(obj, spec=_carrying(obj.spec, "networking/v1/IngressClassSpec")))
+
+
 def webhooks(obj: WebhookConfiguration) -> WebhookConfiguration:
     """A webhook says what happens when it does not answer, and how long it has."""
     return _filled(_carrying(obj, f"admissionregistration/v1/{obj.kind}"))
@@ -239,7 +262,7 @@ def webhooks(obj: WebhookConfiguration) -> WebhookConfiguration:
 def definition(obj: CustomResourceDefinition) -> CustomResourceDefinition:
     """A custom kind has all its names, and its versions differ in nothing but their name."""
     names = obj.spec.names
-    rest = completed(names.rest, {"listKind": f"{names.kind}List"})
+    rest = completed(names.rest, {"listKind": names.kind and f"{names.kind}List"})
     names = _with(names, singular=names.singular or names.kind.lower(), rest=rest)
     spec = _with(obj.spec, names=names, rest=completed(obj.spec.rest, _NO_CONVERSION))
     return _filled(_with(obj, spec=spec))
@@ -268,6 +291,11 @@ _TARGET_OF_V1 = "targetCPUUtilizationPercentage"
 
 def node(obj: Node) -> Node:
     """All that there is may be allocated, where it does not say."""
+    first, every = obj.spec.rest.get("podCIDR"), obj.spec.rest.get("podCIDRs") or ()
+    if first or every:  # the older field is the first of the newer, and wins
+        every = (first,) if first and every[:1] != (first,) else every
+        rest = obj.spec.rest.update({"podCIDR": every[0], "podCIDRs": every})
+        obj = _with(obj, spec=_with(obj.spec, rest=rest))
     status = obj.status
     if not status.allocatable and status.capacity:
         obj = evolve(obj, status=evolve(status, allocatable=status.capacity))

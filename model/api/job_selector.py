@@ -65,18 +65,19 @@ def new_selector_is_good(job: Job) -> Iterator[Cause]:
         yield Cause("spec.template.metadata.labels", INVALID, what)
 
 
-def own_selector_is_good(job: Job) -> Iterator[Cause]:
-    """A Job that exists selects its own pods, and no others."""
+def own_selector_is_good(job: Job, old: Job | None = None) -> Iterator[Cause]:
+    """A Job that exists selects its own pods, and no others; ``old``: what it was before."""
     spec = job.spec
     if spec.rest.get("manualSelector") is True or spec.selector is None:
         return
     labels, at = spec.template.labels, "spec.template.metadata.labels"
     expected = {_UID: job.metadata.uid, _NAME: job.metadata.name}
-    for key, value in expected.items():
+    modern = {f"batch.kubernetes.io/{key}": value for key, value in expected.items()}
+    had = (old or job).spec.template.labels
+    for key, value in (expected | {key: modern[key] for key in modern if key in had}).items():
         if key not in labels:
             yield Cause(f"{at}[{key}]", REQUIRED, f"must be {value!r}")
         elif labels[key] != value:
             yield Cause(f"{at}[{key}]", INVALID, f"must be {value!r}")
-    modern = {f"batch.kubernetes.io/{key}": value for key, value in expected.items()}
     if not matches(spec.selector, expected | modern):
         yield Cause("spec.selector", INVALID, "`selector` not auto-generated")

@@ -6,7 +6,7 @@ causes; the cause of a bad label names the map that it is in.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.names import not_a_label_value
@@ -25,15 +25,35 @@ def not_negative(value: int | None, path: str) -> Causes:
 
 def is_supported(value: str, struct: str, field: str, path: str) -> Causes:
     """A word is one of those that the struct's field may be."""
-    known = openapi.struct(struct)[field].values
-    if value not in known:
+    return among(value, openapi.struct(struct)[field].values, path)
+
+
+def among(value: str | None, known: tuple[str, ...], path: str) -> Causes:
+    """A word is one of these, unless it is not given (None)."""
+    if value is not None and value not in known:
         yield Cause(path, NOT_SUPPORTED, f"expected one of {', '.join(known)}, found {value!r}")
+
+
+def named(text: str | None, wrong: Callable[[str], str | None], path: str) -> Causes:
+    """A text has a form of ``names``, unless it is not given (None)."""
+    if isinstance(text, str) and (why := wrong(text)) is not None:
+        yield Cause(path, INVALID, f"{text!r}: {why}")
+
+
+def needed(text: str, path: str, wrong: Callable[[str], str | None] | None = None) -> Causes:
+    """A text is there, and has that form."""
+    if not text:
+        yield Cause(path, REQUIRED, "the field is missing")
+    elif wrong is not None:
+        yield from named(text, wrong, path)
 
 
 def key_is_good(key: str, path: str) -> Causes:
     """The key of a label."""
     if (why := not_a_key(key)) is not None:
         yield Cause(path, INVALID, f"{key!r}: {why}")
+        if not key.rpartition("/")[2]:
+            yield Cause(path, INVALID, f"{key!r}: expected a name like 'app' or 'example.com/app'")
 
 
 def labels_are_good(labels: Mapping[str, str], path: str) -> Causes:
@@ -72,3 +92,5 @@ def requirements_are_good(
             what = f"{each.operator!r} is not a valid selector operator"
             yield Cause(f"{at}.operator", INVALID, what)
         yield from key_is_good(each.key, f"{at}.key")
+        for place, value in enumerate(each.values if each.operator not in ("Gt", "Lt") else ()):
+            yield from named(value, not_a_label_value, f"{at}.values[{place}]")

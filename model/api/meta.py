@@ -78,7 +78,7 @@ class Condition:
     it was never told. ``reason``: a word for programs. ``message``: a sentence for people.
     """
 
-    type: str
+    type: str = wire(absent="")
     status: str = wire("True", absent="")
     last_transition_time: Since | None = wire(None, format="time")
     reason: str = ""

@@ -7,7 +7,7 @@ values). Rules of this file: each function gives None, or what the text has to b
 from __future__ import annotations
 
 import re
-from ipaddress import ip_address
+from ipaddress import ip_address, ip_network
 
 _LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 _SUBDOMAIN = re.compile(rf"{_LABEL}(\.{_LABEL})*\Z")
@@ -119,6 +119,15 @@ def not_an_address(text: str) -> str | None:
         ip_address(text)
     except ValueError:
         return "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
+    return None
+
+
+def not_a_network(text: str) -> str | None:
+    """A network with its length; what is behind that is free."""
+    try:
+        ip_network(text if "/" in text else "", strict=False)
+    except ValueError:
+        return "expected a network like 10.0.0.0/8"
     return None
 
 

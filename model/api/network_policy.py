@@ -16,7 +16,7 @@ from attrs import frozen
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.codec import decode, filled
-from wavetank.model.api.label_validation import selector_is_good
+from wavetank.model.api.label_validation import among, needed, selector_is_good
 from wavetank.model.api.meta import ObjectMeta, Unread
 from wavetank.model.api.names import not_a_port_name, not_a_subdomain
 from wavetank.model.api.selectors import LabelSelector
@@ -70,7 +70,7 @@ def with_directions(obj: NetworkPolicy) -> NetworkPolicy:
 
 def _with_protocols(rule: Rest) -> Rest:
     ports = tuple(
-        each if each.get("protocol") else each.set("protocol", "TCP")
+        each if each.get("protocol") is not None else each.set("protocol", "TCP")
         for _, each in items_of(rule, "ports")
     )
     return rule.set("ports", ports) if ports else rule
@@ -111,8 +111,11 @@ def _port(said: Rest, path: str) -> Causes:
         yield Cause(f"{path}.port", INVALID, "must be between 1 and 65535, inclusive")
     if last is not None and not isinstance(port, int):
         yield Cause(f"{path}.endPort", INVALID, "may only be specified with a numeric `port`")
-    elif last is not None and not port <= last <= 65535:
-        yield Cause(f"{path}.endPort", INVALID, "must be between `port` and 65535")
+    elif last is not None:
+        if last < port:
+            yield Cause(f"{path}.endPort", INVALID, "must not be below `port`")
+        if not 1 <= last <= 65535:
+            yield Cause(f"{path}.endPort", INVALID, "must be between 1 and 65535, inclusive")
 
 
 def _peer(peer: Rest, path: str) -> Causes:
@@ -165,6 +168,12 @@ def ingress_class(obj: IngressClass) -> Causes:
     elif not slash or not place or not_a_subdomain(domain) is not None:
         what = 'must be a domain-prefixed path (such as "acme.io/foo")'
         yield Cause("spec.controller", INVALID, what)
+
+    given = obj.spec.rest.get("parameters")
+    if given is not None:
+        for key in ("kind", "name", *["namespace"] * (given.get("scope") == "Namespace")):
+            yield from needed(text_of(given, key), f"spec.parameters.{key}")
+        yield from among(given.get("scope"), ("Cluster", "Namespace"), "spec.parameters.scope")
 
 
 def ingress_class_change(old: IngressClass, new: IngressClass) -> Causes:

@@ -10,12 +10,13 @@ from collections.abc import Iterator
 
 from wavetank.model.api.address import IPAddress
 from wavetank.model.api.carried import items_of, text_of, within
-from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.container_validation import port_is_good
 from wavetank.model.api.ingress import Ingress
-from wavetank.model.api.label_validation import is_supported
+from wavetank.model.api.label_validation import among, is_supported, named, needed
 from wavetank.model.api.names import (
     not_a_1035_label,
+    not_a_label,
     not_a_port_name,
     not_a_subdomain,
     not_an_address,
@@ -43,9 +44,12 @@ def ingress(obj: Ingress) -> Causes:
             yield Cause(f"{at}.http.paths", REQUIRED, "the field is missing")
         for position, way in items_of(within(rule, "http"), "paths"):
             yield from _way(way, f"{at}.http.paths[{position}]")
+    yield from named(spec.get("ingressClassName"), not_a_subdomain, "spec.ingressClassName")
     for number, secured in items_of(spec, "tls"):
+        at = f"spec.tls[{number}]"
+        yield from named(secured.get("secretName") or None, not_a_subdomain, f"{at}.secretName")
         for place, host in enumerate(secured.get("hosts") or ()):
-            yield from _host(str(host), f"spec.tls[{number}].hosts[{place}]")
+            yield from named(str(host).removeprefix("*."), not_a_subdomain, f"{at}.hosts[{place}]")
 
 
 def _host(host: str, path: str) -> Causes:
@@ -61,9 +65,10 @@ _NOT_IN_PATHS = ("//", "/./", "/../", "%2f", "%2F")
 def _way(way: Rest, path: str) -> Causes:
     """Which requests go where."""
     type, place = text_of(way, "pathType"), text_of(way, "path")
-    if not type:
+    if way.get("pathType") is None:
         yield Cause(f"{path}.pathType", REQUIRED, "pathType must be specified")
-    elif type not in ("Exact", "Prefix", "ImplementationSpecific"):
+        return
+    if type not in ("Exact", "Prefix", "ImplementationSpecific"):
         what = f"expected Exact, Prefix or ImplementationSpecific, found {type!r}"
         yield Cause(f"{path}.pathType", NOT_SUPPORTED, what)
     is_plain = type in ("Exact", "Prefix")
@@ -114,8 +119,18 @@ def ip_address(obj: IPAddress) -> Causes:
 def endpoint_slice(obj: EndpointSlice) -> Causes:
     """An EndpointSlice: at most 1,000 endpoints, each of the slice's own family."""
     at, type = "discovery/v1/EndpointSlice", obj.address_type
-    yield from is_supported(type, at, "addressType", "addressType")
+    yield from (
+        is_supported(type, at, "addressType", "addressType") if type else needed("", "addressType")
+    )
+    for number, port in enumerate(obj.ports):
+        yield from named(port.name or None, not_a_label, f"ports[{number}].name")
+        yield from among(port.protocol, ("SCTP", "TCP", "UDP"), f"ports[{number}].protocol")
+        if any(each.name == port.name for each in obj.ports[:number]):
+            yield Cause(f"ports[{number}].name", DUPLICATE, f"{port.name!r} is given twice")
     for number, endpoint in enumerate(obj.endpoints):
+        at, node = f"endpoints[{number}]", endpoint.node_name or endpoint.rest.get("nodeName")
+        yield from named(node, not_a_subdomain, f"{at}.nodeName")
+        yield from named(endpoint.rest.get("hostname"), not_a_label, f"{at}.hostname")
         path = f"endpoints[{number}].addresses"
         if not endpoint.addresses:
             yield Cause(path, REQUIRED, "must contain at least 1 address")

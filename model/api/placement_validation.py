@@ -48,14 +48,13 @@ def toleration_is_good(toleration: Toleration, path: str) -> Causes:
 
 def spreads_are_good(constraints: Iterable[TopologySpreadConstraint], path: str) -> Causes:
     """How evenly pods have to spread."""
-    seen: set[tuple[str, str]] = set()
-    for number, constraint in enumerate(constraints):
-        yield from _spread(constraint, f"{path}[{number}]")
-        key = (constraint.topology_key, constraint.when_unsatisfiable)
-        if key in seen:
+    every = tuple(constraints)
+    keys = [(each.topology_key, each.when_unsatisfiable) for each in every]
+    for number, key in enumerate(keys):
+        yield from _spread(every[number], f"{path}[{number}]")
+        if key in keys[number + 1 :]:
             what = f"{key[1]} over {key[0]} is given twice"
             yield Cause(f"{path}[{number}].{{topologyKey, whenUnsatisfiable}}", DUPLICATE, what)
-        seen.add(key)
 
 
 def _spread(constraint: TopologySpreadConstraint, path: str) -> Causes:

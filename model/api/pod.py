@@ -71,7 +71,7 @@ class ResourceRequirements:
 def _implied_by_image(container: Any) -> Mapping[str, Any]:
     """What the API server writes into every container; the pull policy depends on the tag."""
     _, _, tag = container.image.rpartition("/")[2].partition(":")
-    latest = "@" not in container.image and tag in ("", "latest")
+    latest = "@" not in container.image and " " not in container.image and tag in ("", "latest")
     return _IMPLIED_LATEST if latest else _IMPLIED_OTHER
 
 
@@ -108,8 +108,16 @@ class Container:
 
     @property
     def requests(self) -> FrozenMap[str, int]:
-        """What is set aside for it, by resource (millicores, bytes)."""
-        return self.resources.requests
+        """What is set aside for it, by resource (millicores, bytes).
+
+        In a template a limit stands for the request that its pods will be given.
+        """
+        requests, limits = self.resources.requests, self.resources.limits
+        return (
+            limits.update(requests)
+            if limits and any(n not in requests for n in limits)
+            else requests
+        )
 
     @property
     def limits(self) -> FrozenMap[str, int]:

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from wavetank.model.api.carried import items_of, text_of
+from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.container_validation import container_is_good, resource_is_good
-from wavetank.model.api.label_validation import is_supported, labels_are_good
+from wavetank.model.api.label_validation import is_supported, key_is_good, labels_are_good
 from wavetank.model.api.names import not_a_label, not_a_qualified_name, not_a_subdomain
 from wavetank.model.api.placement_validation import (
     affinity_is_good,
@@ -20,7 +20,7 @@ from wavetank.model.api.placement_validation import (
     toleration_is_good,
 )
 from wavetank.model.api.pod import PodSpec, PodTemplate
-from wavetank.model.api.struct_rules import carried_is_good
+from wavetank.model.api.struct_rules import carried_is_good, struct_is_good
 from wavetank.model.api.wire import Rest
 
 Causes = Iterator[Cause]
@@ -66,7 +66,11 @@ def _containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
         yield Cause(f"{path}.containers", REQUIRED, "expected at least one container")
     volumes = None
     if whole:
-        volumes = frozenset(text_of(each, "name") for _, each in items_of(spec.rest, "volumes"))
+        volumes = frozenset(
+            text_of(each, "name")
+            for _, each in items_of(spec.rest, "volumes")
+            if not any(struct_is_good(each, "core/v1/Volume", ""))
+        )
     names: set[str] = set()
     for field, several in (
         ("containers", spec.containers),
@@ -75,6 +79,11 @@ def _containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
         for number, container in enumerate(several):
             at = f"{path}.{field}[{number}]"
             yield from container_is_good(container, volumes, at, first=field == "initContainers")
+            for hook in within(container.rest, "lifecycle") if container.rest else ():
+                seconds = within(container.rest, "lifecycle", hook, "sleep").get("seconds")
+                if seconds and not 0 <= seconds <= spec.termination_grace_period_seconds:
+                    what = f"expected 0 to terminationGracePeriodSeconds, found {seconds}"
+                    yield Cause(f"{at}.lifecycle.{hook}.sleep", INVALID, what)
             if container.name in names:
                 yield Cause(f"{at}.name", DUPLICATE, f"the name {container.name!r} is given twice")
             names.add(container.name)
@@ -144,8 +153,7 @@ def _gates(carried: Rest, path: str) -> Causes:
     gates: set[str] = set()
     for number, gate in items_of(carried, "schedulingGates"):
         name = text_of(gate, "name")
-        if (why := not_a_qualified_name(name)) is not None:
-            yield Cause(f"{path}[{number}]", INVALID, f"{name!r}: {why}")
+        yield from key_is_good(name, f"{path}[{number}]")
         if name in gates:
             yield Cause(f"{path}[{number}]", DUPLICATE, f"{name!r} is given twice")
         gates.add(name)

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import re
 from fractions import Fraction
+from functools import lru_cache
+from typing import Any
 
 _FORM = re.compile(
     r"(?P<sign>[+-]?)(?P<number>\d+(\.\d*)?|\.\d+)"
@@ -49,6 +51,30 @@ def parse_quantity(text: str, units: int = 1) -> int:
     amount = exact * units
     whole = -(-amount.numerator // amount.denominator)
     return -whole if found["sign"] == "-" else whole
+
+
+def canonical(said: Any) -> Any:
+    """A quantity as Kubernetes writes it: ``500m`` for 0.5, ``1536Mi`` for ``1.5Gi``.
+
+    A whole number with the largest suffix of the sort that was used. What is no quantity stays.
+    """
+    return _canonical(said) if type(said) in (str, int, float) else said
+
+
+@lru_cache(maxsize=1024, typed=True)
+def _canonical(said: str | float) -> str | float:
+    try:
+        text = str(said)
+        number, power = parse_quantity(text, 10**9), -9
+    except ValueError:
+        return said
+    if not number or (text.endswith("i") and not number % 10**9 and abs(number) >= 1024 * 10**9):
+        return format_bytes(number // 10**9)
+    while not number % 1000:
+        number, power = number // 1000, power + 3
+    if power and re.search(r"[eE][+-]?\d", text):
+        return f"{number}e{power}"
+    return f"{number}{next(suffix for suffix, each in _DECIMAL.items() if each == power)}"
 
 
 def format_cpu(millicores: int) -> str:

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.api.carried import items_of, text_of, within
-from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, Cause
+from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, Cause
+from wavetank.model.api.label_validation import among, key_is_good
 from wavetank.model.api.quantity import NotAQuantity, parse_quantity
 from wavetank.model.api.quota import LimitRange, PriorityClass, ResourceQuota
 from wavetank.model.api.wire import Rest
@@ -41,6 +42,22 @@ def quota(obj: ResourceQuota) -> Causes:
         elif amount % 1000 and (name == "pods" or name.startswith("count/")):
             yield Cause(f"spec.hard[{name}]", INVALID, "must be an integer")
 
+    for scope in obj.spec.rest.get("scopes") or ():
+        if scope not in _SCOPES:
+            yield Cause("spec.scopes", INVALID, f"expected one of {', '.join(_SCOPES)}: {scope!r}")
+
+
+_SCOPES = (
+    *("BestEffort", "NotBestEffort", "Terminating", "NotTerminating"),
+    *("CrossNamespacePodAffinity", "PriorityClass", "VolumeAttributesClass"),
+)
+
+
+def quota_change(old: ResourceQuota, new: ResourceQuota) -> Causes:
+    """What a quota is about stays."""
+    if set(old.spec.rest.get("scopes") or ()) != set(new.spec.rest.get("scopes") or ()):
+        yield Cause("spec.scopes", INVALID, "field is immutable")
+
 
 def limit_range(obj: LimitRange) -> Causes:
     """A LimitRange: what is least is not more than what is given by default, nor that than most."""
@@ -50,17 +67,42 @@ def limit_range(obj: LimitRange) -> Causes:
         if type in seen:
             yield Cause(f"{at}.type", DUPLICATE, f"{type!r} is given twice")
         seen.add(type)
-        rising = ("min", "defaultRequest", "default", "max")
-        for name in sorted({name for field in rising for name in within(item, field)}):
-            last, of = None, ""
-            for field in rising:
-                amount = _milli(within(item, field), name)
-                if amount is None:
-                    continue
-                if last is not None and amount < last:
-                    what = f"{of} value of {name} is greater than {field} value"
-                    yield Cause(f"{at}.{of}[{name}]", INVALID, what)
-                last, of = amount, field
+        yield from key_is_good(type, f"{at}.type")
+        if type.isalnum() and type not in ("Pod", "Container", "PersistentVolumeClaim"):
+            yield Cause(f"{at}.type", INVALID, "expected Pod, Container or PersistentVolumeClaim")
+        if type == "PersistentVolumeClaim" and "storage" not in (
+            *within(item, "min"),
+            *within(item, "max"),
+        ):
+            yield Cause(f"{at}.limits", REQUIRED, "expected a min or a max of storage")
+        yield from _in_order(item, at)
+
+
+_ORDER = (
+    ("min", "max", "min"),
+    ("min", "defaultRequest", "defaultRequest"),
+    ("defaultRequest", "max", "defaultRequest"),
+    ("defaultRequest", "default", "defaultRequest"),
+    ("min", "default", "default"),
+    ("default", "max", "default"),
+)
+"""The field that is less, the one that is more, and which of them is blamed."""
+
+
+def _in_order(item: Rest, path: str) -> Causes:
+    for less, more, blamed in _ORDER:
+        for name in within(item, less):
+            low, high = _milli(within(item, less), name), _milli(within(item, more), name)
+            if low is not None and high is not None and low > high:
+                what = f"{less} value of {name} is greater than {more} value"
+                yield Cause(f"{path}.{blamed}[{name}]", INVALID, what)
+    key = "maxLimitRequestRatio"
+    for name in within(item, key):
+        ratio, low, high = (_milli(within(item, each), name) for each in (key, "min", "max"))
+        if (ratio or 0) < 1000:
+            yield Cause(f"{path}.{key}[{name}]", INVALID, "must be at least 1")
+        if ratio and low and high is not None and ratio > 1000 * high // low:
+            yield Cause(f"{path}.{key}[{name}]", INVALID, "must be at most max divided by min")
 
 
 def priority_class(obj: PriorityClass) -> Causes:
@@ -71,6 +113,8 @@ def priority_class(obj: PriorityClass) -> Causes:
     if name.startswith("system-"):
         what = "priority class names with 'system-' prefix are reserved for system use only"
         yield Cause("metadata.name", FORBIDDEN, what)
+    policy = obj.rest.get("preemptionPolicy")
+    yield from among(policy, ("PreemptLowerPriority", "Never"), "preemptionPolicy")
     if obj.value > HIGHEST:
         what = f"maximum allowed value of a user defined priority is {HIGHEST}"
         yield Cause("value", FORBIDDEN, what)

@@ -32,6 +32,7 @@ from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.event import Event
+from wavetank.model.api.event_validation import event
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.kind import Kind as Kind
 from wavetank.model.api.kind import row
@@ -62,7 +63,6 @@ ROWS = (
         gone="apps/v1beta2 extensions/v1beta1",
         defaults=defaults.workload,
         validate=workload_validation.replica_set,
-        validate_change=change_rules.replica_set_change,
         validate_status=workload_validation.replica_set_status,
         immutable="spec.selector",
         has_generation=True,
@@ -92,6 +92,7 @@ ROWS = (
         gone="apps/v1beta1 apps/v1beta2",
         defaults=defaults.stateful_set,
         validate=workload_validation.stateful_set,
+        validate_new=workload_validation.new_stateful_set,
         validate_change=workload_validation.stateful_set_change,
         has_generation=True,
         acted_on=True,
@@ -115,6 +116,7 @@ ROWS = (
         subresources="",
         owners="StatefulSet DaemonSet",
         gone="apps/v1beta1 apps/v1beta2",
+        validate=workload_validation.controller_revision,
         immutable="data",
         acted_on=True,
     ),
@@ -143,6 +145,7 @@ ROWS = (
         "no",
         defaults=defaults.node,
         validate=validation.node,
+        validate_change=change_rules.node_change,
         node_of=lambda node: str(node.metadata.name),
         keeps_status=True,
         namespaced=False,
@@ -222,6 +225,7 @@ ROWS = (
         ResourceQuota,
         "quota",
         validate=quota_validation.quota,
+        validate_change=quota_validation.quota_change,
         acted_on=True,
         returns_deleted=True,
     ),
@@ -243,7 +247,7 @@ ROWS = (
         "ev",
         subresources="",
         served="events.k8s.io/v1",
-        validate=validation.event,
+        validate=event,
         made_by_update=True,
         uncollected=True,
     ),
@@ -330,6 +334,7 @@ ROWS = (
         gone="storage.k8s.io/v1beta1",
         validate=storage_validation.storage_class,
         validate_change=storage_validation.storage_class_change,
+        returns_deleted=True,
         namespaced=False,
     ),
     row(
@@ -386,6 +391,7 @@ ROWS = (
             gone="admissionregistration.k8s.io/v1beta1",
             defaults=defaults.webhooks,
             validate=webhooks,
+            conditional=True,
             namespaced=False,
             has_generation=True,
         )

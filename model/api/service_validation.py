@@ -20,9 +20,10 @@ from wavetank.model.api.causes import (
     Cause,
 )
 from wavetank.model.api.container_validation import port_is_good
-from wavetank.model.api.label_validation import is_supported, labels_are_good
+from wavetank.model.api.label_validation import is_supported, key_is_good, labels_are_good, named
 from wavetank.model.api.names import (
     not_a_label,
+    not_a_network,
     not_a_qualified_name,
     not_a_subdomain,
     not_an_address,
@@ -104,7 +105,9 @@ def _ports(ports: tuple[ServicePort, ...]) -> Causes:
         names.add(port.name)
         yield from port_is_good(port.port, f"{at}.port")
         yield from is_supported(port.protocol, "core/v1/ServicePort", "protocol", f"{at}.protocol")
-        if port.target_port:
+        if isinstance(port.rest.get("appProtocol"), str):
+            yield from key_is_good(port.rest["appProtocol"], f"{at}.appProtocol")
+        if port.target_port or not port.port:
             yield from port_or_name(port.target_port, f"{at}.targetPort")
 
 
@@ -173,15 +176,6 @@ def _addresses(spec: ServiceSpec) -> Causes:
 _NEARNESS = ("PreferClose", "PreferSameNode", "PreferSameZone")
 
 
-def _is_network(text: str) -> bool:
-    """Whether this is a network with its length, as 10.0.0.0/8 is; what is behind that is free."""
-    try:
-        ip_network(text, strict=False)
-    except ValueError:
-        return False
-    return "/" in text
-
-
 def _of_type(spec: ServiceSpec) -> Causes:
     """What only some types of Services can say."""
     carried, only = spec.rest, "may only be used when `type` is 'LoadBalancer'"
@@ -194,9 +188,8 @@ def _of_type(spec: ServiceSpec) -> Causes:
             yield Cause("spec.loadBalancerClass", FORBIDDEN, only)
     else:
         for number, network in enumerate(carried.get("loadBalancerSourceRanges") or ()):
-            if not _is_network(str(network).strip()):
-                at = f"spec.LoadBalancerSourceRanges[{number}]"
-                yield Cause(at, INVALID, f"expected a network like 10.0.0.0/8, found {network!r}")
+            at = f"spec.LoadBalancerSourceRanges[{number}]"
+            yield from named(str(network).strip(), not_a_network, at)
         name = carried.get("loadBalancerClass")
         if name is not None and (why := not_a_qualified_name(str(name))) is not None:
             yield Cause("spec.loadBalancerClass", INVALID, f"{name!r}: {why}")
@@ -224,6 +217,9 @@ def service_change(old: Service, new: Service) -> Causes:
     classes = [each.spec.rest.get("loadBalancerClass") for each in (old, new)]
     if types == ("LoadBalancer", "LoadBalancer") and classes[0] != classes[1]:
         yield Cause("spec.loadBalancerClass", INVALID, "may not change once set")
+    checked = [each.spec.rest.get("healthCheckNodePort") for each in (old, new)]
+    if all(checked) and checked[0] != checked[1]:
+        yield Cause("spec.healthCheckNodePort", FORBIDDEN, "field is immutable")
     if "ExternalName" in types:
         return
     was, now = addresses_of(old.spec), addresses_of(new.spec)

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.model.api.carried import within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.codec import decode
 from wavetank.model.api.names import not_a_qualified_name, not_a_subdomain
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.api.struct_rules import carried_is_good
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.wire import Rest, thaw
 from wavetank.model.evolve import evolve
 
 Causes = Iterator[Cause]
@@ -45,7 +47,7 @@ def volume(obj: PersistentVolume) -> Causes:
     yield from _access_modes(spec.rest)
     if not spec.capacity:
         yield Cause("spec.capacity", REQUIRED, "expected the size, as storage")
-    elif list(spec.capacity) != ["storage"]:
+    if list(spec.capacity) != ["storage"]:
         yield Cause("spec.capacity", NOT_SUPPORTED, "expected the size, as storage")
     elif spec.capacity["storage"] <= 0:
         yield Cause("spec.capacity[storage]", INVALID, "must be greater than zero")
@@ -56,6 +58,13 @@ def volume(obj: PersistentVolume) -> Causes:
     for field in given[1:]:
         yield Cause(f"spec.{field}", FORBIDDEN, "may not specify more than 1 volume type")
     yield from _class_name(spec.storage_class_name)
+    near = spec.rest.get("nodeAffinity")
+    if near is None and "local" in given:
+        yield Cause("spec.nodeAffinity", REQUIRED, "a local volume says on which node it is")
+    elif near is not None and near.get("required") is None:
+        yield Cause("spec.nodeAffinity.required", REQUIRED, "the field is missing")
+    elif near is not None and not near["required"].get("nodeSelectorTerms"):
+        yield Cause("spec.nodeAffinity.required.nodeSelectorTerms", REQUIRED, "expected a term")
 
 
 def _sources() -> Iterator[str]:
@@ -72,6 +81,16 @@ def volume_change(old: PersistentVolume, new: PersistentVolume) -> Causes:
         yield Cause("spec.persistentvolumesource", FORBIDDEN, what)
     if old.spec.rest.get("volumeMode") != new.spec.rest.get("volumeMode"):
         yield Cause("volumeMode", INVALID, "field is immutable")
+
+    if old.spec.rest.get("nodeAffinity") not in (None, new.spec.rest.get("nodeAffinity")):
+        yield Cause("nodeAffinity", INVALID, "field is immutable")
+
+
+def claim_template(template: Rest, path: str) -> Causes:
+    """What claims are made from."""
+    made = decode(PersistentVolumeClaim, {"metadata": {}, "spec": thaw(within(template, "spec"))})
+    for cause in claim(made):
+        yield evolve(cause, field=f"{path}.{cause.field}")
 
 
 def claim(obj: PersistentVolumeClaim) -> Causes:
@@ -100,6 +119,8 @@ def claim_change(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Caus
     if was != now:
         what = "spec is immutable after creation except resources.requests for bound claims"
         yield Cause("spec", FORBIDDEN, what)
+    if was.rest.get("volumeMode") != now.rest.get("volumeMode"):
+        yield Cause("volumeMode", INVALID, "field is immutable")
     if after < before:
         what = "field can not be less than status.capacity"
         yield Cause("spec.resources.requests.storage", FORBIDDEN, what)

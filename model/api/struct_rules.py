@@ -13,7 +13,7 @@ from typing import Any, TypeAlias
 
 from wavetank.model.api.carried import text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, join
-from wavetank.model.api.label_validation import requirements_are_good
+from wavetank.model.api.label_validation import key_is_good, labels_are_good, requirements_are_good
 from wavetank.model.api.names import (
     not_a_config_key,
     not_a_label,
@@ -33,6 +33,7 @@ Causes = Iterator[Cause]
 StructRule: TypeAlias = Callable[[Rest, str], Causes]
 
 MISSING = "the field is missing"
+_TOLD_OTHERWISE = ("core/v1/PodSchedulingGate", "batch/v1/PodFailurePolicyOnPodConditionsPattern")
 
 
 def carried_is_good(carried: Rest, struct: str, path: str) -> Causes:
@@ -67,7 +68,13 @@ def struct_is_good(value: Rest, struct: str, path: str) -> Causes:
             yield Cause(cause.field.replace("[0]", path, 1), cause.reason, cause.message)
         return
     for key, field in openapi.struct(struct).items():
-        if field.required and field.type == "string" and key != "value" and not value.get(key):
+        if (
+            field.required
+            and field.type == "string"
+            and key != "value"
+            and not value.get(key)
+            and struct not in _TOLD_OTHERWISE
+        ):
             yield Cause(join(path, key), REQUIRED, MISSING)
     rule = RULES.get(struct)
     if rule is not None:
@@ -286,6 +293,12 @@ _KEY = _named("key", not_a_config_key)
 _NAME = _named("name", not_a_subdomain, needed=True)
 
 
+def _groups(value: Rest, path: str) -> Causes:
+    for number, group in enumerate(value.get("supplementalGroups") or ()):
+        if not 0 <= group <= _OWNERS:
+            yield Cause(f"{path}.supplementalGroups[{number}]", INVALID, f"expected 0 to {_OWNERS}")
+
+
 def _key_of(value: Rest, path: str) -> Causes:
     """A key of a ConfigMap or a Secret, which has a name."""
     name = text_of(value, "name")
@@ -351,7 +364,15 @@ RULES: Mapping[str, StructRule] = {
     "core/v1/HostAlias": _host_alias,
     "core/v1/PodDNSConfig": _dns,
     "core/v1/SecurityContext": _allowed,
-    "core/v1/PodSecurityContext": _IDS,
+    "core/v1/PodSecurityContext": _all(_IDS, _groups),
+    "core/v1/SecretProjection": _named("name", lambda _: None, needed=True),
+    "core/v1/ConfigMapProjection": _named("name", lambda _: None, needed=True),
+    "meta/v1/LabelSelector": lambda said, at: labels_are_good(
+        within(said, "matchLabels"), f"{at}.matchLabels"
+    ),
+    "batch/v1/PodFailurePolicyOnPodConditionsPattern": lambda said, at: key_is_good(
+        text_of(said, "type"), f"{at}.type"
+    ),
     "core/v1/PodReadinessGate": _named("conditionType", not_a_qualified_name),
     "core/v1/PodResourceClaim": _named("name", not_a_label),
     "core/v1/ClientIPConfig": _between(1, 86400, "timeoutSeconds"),

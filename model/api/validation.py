@@ -23,13 +23,15 @@ from wavetank.model.api.causes import (
 )
 from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.coordination import Lease
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.ephemeral_containers import ephemeral_containers_are_good
-from wavetank.model.api.event import Event
 from wavetank.model.api.json_text import json_value
 from wavetank.model.api.label_validation import (
     is_supported,
+    key_is_good,
     labels_are_good,
+    named,
+    needed,
     not_negative,
     selector_is_good,
 )
@@ -39,6 +41,7 @@ from wavetank.model.api.names import (
     not_a_config_key,
     not_a_label,
     not_a_label_value,
+    not_a_network,
     not_a_qualified_name,
     not_a_subdomain,
     not_an_address,
@@ -77,9 +80,9 @@ def metadata_is_good(obj: KubeObject, not_a_name: NameRule) -> Causes:
         yield Cause("metadata.annotations", "FieldValueTooLong", what)
     yield from _owners(metadata.owner_references)
     for number, finalizer in enumerate(metadata.finalizers):
-        wrong = not_a_finalizer if is_built_in(obj) else not_a_qualified_name
-        if (why := wrong(finalizer)) is not None:
-            yield Cause(f"metadata.finalizers[{number}]", INVALID, f"{finalizer!r}: {why}")
+        yield from key_is_good(finalizer, "metadata.finalizers")
+        if is_built_in(obj):
+            yield from named(finalizer, not_a_finalizer, f"metadata.finalizers[{number}]")
     if {"orphan", "foregroundDeletion"} <= set(metadata.finalizers):
         what = "finalizer orphan and foregroundDeletion cannot be both set"
         yield Cause("metadata.finalizers", INVALID, what)
@@ -182,16 +185,23 @@ def node(obj: Node) -> Causes:
     """A Node."""
     taints = obj.spec.taints
     for number, taint in enumerate(taints):
-        if (why := not_a_qualified_name(taint.key)) is not None:
-            yield Cause(f"spec.taints[{number}].key", INVALID, f"{taint.key!r}: {why}")
+        yield from key_is_good(taint.key, f"spec.taints[{number}].key")
         if any((each.key, each.effect) == (taint.key, taint.effect) for each in taints[:number]):
             what = f"{taint.key} with {taint.effect} is given twice"
             yield Cause(f"spec.taints[{number}]", DUPLICATE, what)
         if (why := not_a_label_value(taint.value)) is not None:
             yield Cause(f"spec.taints[{number}].value", INVALID, f"{taint.value!r}: {why}")
-        yield from is_supported(
-            taint.effect, "core/v1/Taint", "effect", f"spec.taints[{number}].effect"
+        at = f"spec.taints[{number}].effect"
+        yield from (
+            is_supported(taint.effect, "core/v1/Taint", "effect", at)
+            if taint.effect
+            else needed("", at)
         )
+    networks = obj.spec.rest.get("podCIDRs") or ()
+    for number, network in enumerate(networks):
+        yield from named(network, not_a_network, f"spec.podCIDRs[{number}]")
+    if len({":" in network for network in networks}) < len(networks):
+        yield Cause("spec.podCIDRs", INVALID, "expected at most one network of each family")
     for name, amount in obj.status.allocatable.items():
         if amount < 0:
             what = f"expected at least 0, found {amount}"
@@ -287,25 +297,6 @@ def lease(obj: Lease) -> Causes:
             "spec.leaseDurationSeconds", INVALID, f"must be greater than 0, found {seconds}"
         )
     yield from not_negative(obj.spec.lease_transitions, "spec.leaseTransitions")
-
-
-def event(obj: Event) -> Causes:
-    """An Event is in the namespace of what it is about, or in the default one."""
-    own, about = obj.metadata.namespace, obj.involved_object.namespace
-    if own != about if about else own not in ("", "default"):
-        yield Cause("involvedObject.namespace", INVALID, "does not match event.namespace")
-
-
-def definition(obj: CustomResourceDefinition) -> Causes:
-    """A CustomResourceDefinition."""
-    wanted = f"{obj.spec.names.plural}.{obj.spec.group}"
-    if obj.metadata.name != wanted:
-        what = f"expected spec.names.plural, a dot and spec.group, {wanted!r}"
-        yield Cause("metadata.name", INVALID, what)
-    if sum(version.storage for version in obj.spec.versions) != 1:
-        yield Cause("spec.versions", INVALID, "expected one version with storage: true")
-    if len({version.name for version in obj.spec.versions}) < len(obj.spec.versions):
-        yield Cause("spec.versions", INVALID, "must contain unique version names")
 
 
 def nothing(obj: Any) -> Causes:

@@ -14,6 +14,8 @@ from attrs import frozen
 
 from wavetank.model.api.carried import items_of, text_of
 from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.container_validation import port_is_good
+from wavetank.model.api.label_validation import among, needed
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.wire import NOTHING, Rest
 
@@ -76,3 +78,40 @@ def webhooks(obj: WebhookConfiguration) -> Iterator[Cause]:
         client = hook.get("clientConfig") or NOTHING
         if ("url" in client) == ("service" in client):
             yield Cause(f"{at}.clientConfig", REQUIRED, "exactly one of url or service is required")
+        elif "service" in client:
+            yield from _service(client["service"], f"{at}.clientConfig.service")
+        yield from _reviews(
+            hook.get("admissionReviewVersions") or (), f"{at}.admissionReviewVersions"
+        )
+        for place, rule in items_of(hook, "rules"):
+            yield from _rule(rule, f"{at}.rules[{place}]")
+
+
+def _service(service: Rest, path: str) -> Iterator[Cause]:
+    for key in ("name", "namespace"):
+        yield from needed(text_of(service, key), f"{path}.{key}")
+    yield from port_is_good(service.get("port", 443), f"{path}.port")
+    if text_of(service, "path")[:1] not in ("", "/"):
+        yield Cause(f"{path}.path", INVALID, "expected one that begins with /")
+
+
+def _reviews(versions: tuple[str, ...], path: str) -> Iterator[Cause]:
+    for number, version in enumerate(versions):
+        if version in versions[:number] or not version.isalnum():
+            yield Cause(f"{path}[{number}]", INVALID, f"{version!r}: expected each version once")
+    if versions and "v1" not in versions and "v1beta1" not in versions:
+        yield Cause(path, INVALID, "expected v1 or v1beta1 among them")
+
+
+def _rule(rule: Rest, path: str) -> Iterator[Cause]:
+    """About which requests a webhook is asked."""
+    for key in ("operations", "apiGroups", "apiVersions", "resources"):
+        if not rule.get(key):
+            yield Cause(f"{path}.{key}", REQUIRED, "the field is missing")
+        for number, each in enumerate(rule.get(key) or ()):
+            at = f"{path}.{key}[{number}]"
+            if key == "operations":
+                yield from among(each, ("*", "CONNECT", "CREATE", "DELETE", "UPDATE"), at)
+            elif key != "apiGroups":
+                yield from needed(each, at)
+    yield from among(rule.get("scope"), ("*", "Cluster", "Namespaced"), f"{path}.scope")

@@ -9,13 +9,17 @@ from collections.abc import Iterator
 from typing import TypeAlias
 
 from wavetank.model.api.amount_validation import count_or_percent, is_none
+from wavetank.model.api.carried import text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
+from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet, NodeByNode
-from wavetank.model.api.label_validation import not_negative, selector_is_good
+from wavetank.model.api.label_validation import named, needed, not_negative, selector_is_good
+from wavetank.model.api.names import not_a_label
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.pod_validation import template_is_good
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy
+from wavetank.model.api.storage_validation import claim_template
 from wavetank.model.api.wire import ABSENT
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 
@@ -27,13 +31,19 @@ MISMATCH = "`selector` does not match template `labels`"
 
 def _selects_its_template(obj: Workload) -> Causes:
     spec, at = obj.spec, "spec.selector"
-    if spec.rest.get("selector") is ABSENT or spec == type(spec)():
+    if spec.rest.get("selector") is ABSENT or (
+        not spec.template.spec.containers and spec.selector == LabelSelector()
+    ):
         if not isinstance(obj, DaemonSet):
             yield Cause(at, REQUIRED, "the field is missing")
         yield Cause("spec.template.metadata.labels", INVALID, MISMATCH)
         return
-    yield from selector_is_good(spec.selector, at)
-    if not spec.selector.match_labels and not spec.selector.match_expressions:
+    wrong = tuple(selector_is_good(spec.selector, at))
+    yield from wrong
+    if wrong:
+        if not isinstance(obj, DaemonSet):
+            yield Cause(at, INVALID, "is no selector, so nobody knows what it selects")
+    elif not spec.selector.match_labels and not spec.selector.match_expressions:
         yield Cause(at, INVALID, "expected at least one label to select")
     elif not matches(spec.selector, spec.template.labels):
         yield Cause("spec.template.metadata.labels", INVALID, _apart(spec.selector, spec.template))
@@ -121,8 +131,29 @@ def stateful_set(obj: StatefulSet) -> Causes:
     yield from not_negative(spec.replicas, "spec.replicas")
     yield from not_negative(spec.min_ready_seconds, "spec.minReadySeconds")
     yield from not_negative(spec.start, "spec.ordinals.start")
+    for number, each in enumerate(spec.volume_claim_templates):  # as the volumes that they become
+        at, name = (
+            f"spec.template.spec.volumes[{number}]",
+            text_of(within(each, "metadata"), "name"),
+        )
+        yield from needed(name, f"{at}.name", not_a_label)
+        yield from needed(name, f"{at}.persistentVolumeClaim.claimName")
     yield from _workload(obj)
     yield from not_negative(spec.revision_history_limit, "spec.revisionHistoryLimit")
+
+
+def new_stateful_set(obj: StatefulSet) -> Causes:
+    """What is asked of new StatefulSets only, since older ones were not asked."""
+    yield from named(obj.spec.service_name or None, not_a_label, "spec.serviceName")
+    for number, each in enumerate(obj.spec.volume_claim_templates):
+        yield from claim_template(each, f"spec.volumeClaimTemplates[{number}]")
+
+
+def controller_revision(obj: ControllerRevision) -> Causes:
+    """A ControllerRevision."""
+    yield from not_negative(obj.revision, "revision")
+    if obj.data is None:
+        yield Cause("data", REQUIRED, "the field is missing")
 
 
 def _replaced_in_order(strategy: StatefulSetUpdateStrategy, path: str) -> Causes:

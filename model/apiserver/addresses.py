@@ -89,8 +89,8 @@ def give_to(service: Service, before: Service | None, terms: Terms) -> Part:
         causes = tuple(_two_of_one(spec))
         if causes:
             return invalid(service.kind, key, causes)
-        if spec.cluster_ip == "None" or terms.dry_run:
-            spec = _said(spec, _IPS, addresses_of(spec)) if spec.cluster_ip else spec
+        if spec.cluster_ip == "None":
+            spec = _said(spec, _IPS, addresses_of(spec))
         else:
             given = yield from _addresses_for(evolve(service, spec=spec), _own(before), terms)
             if isinstance(given, Cause):
@@ -99,10 +99,11 @@ def give_to(service: Service, before: Service | None, terms: Terms) -> Part:
     service = evolve(service, spec=spec)
     ports = yield from _ports_for(spec, () if before is None else node_ports(before.spec), terms)
     if isinstance(ports, Cause):
-        if before is None:
-            yield from give_addresses_back(service, _own(service), terms.release)
+        if not terms.dry_run:
+            fresh = tuple(each for each in _own(service) if each not in _own(before))
+            yield from give_addresses_back(service, fresh, terms.release)
         return invalid(service.kind, key, (ports,))
-    return evolve(service, spec=evolve(spec, ports=ports))
+    return evolve(service, spec=ports)
 
 
 def with_families(spec: ServiceSpec, release: Release) -> ServiceSpec:
@@ -140,7 +141,9 @@ def _addresses_for(service: Service, own: tuple[str, ...], terms: Terms) -> Part
     given: list[str] = []
     for place, family in enumerate(service.spec.rest.get(_FAMILIES) or FAMILIES[:1]):
         address = said[place] if place < len(said) else ""
-        if address not in own:
+        if terms.dry_run:
+            address = address or address_at(0, family)
+        elif address not in own:
             number = number_of(address, family) if address else None
             taken = None
             if number is not None or not address:
@@ -158,24 +161,53 @@ def _addresses_for(service: Service, own: tuple[str, ...], terms: Terms) -> Part
 
 
 def _ports_for(spec: ServiceSpec, own: tuple[int, ...], terms: Terms) -> Part:
-    """The Service's ports, each with a node port where it has to have one; or what is wrong."""
-    if not has_node_ports(spec) or terms.dry_run:
-        return spec.ports
+    """The spec with all the node ports that it has to have, taken one by one; or what is wrong."""
+    if not has_node_ports(spec):
+        return spec
+    fresh: list[int] = []
+
+    def taken(said: int, path: str) -> Part:
+        if said in own:
+            return said
+        numbers = None
+        if (not said or said in NODE_PORTS) and terms.dry_run:
+            numbers = (said or NODE_PORTS.stop + 1 + len(fresh),)
+        elif not said or said in NODE_PORTS:
+            numbers = yield from take(PORTS, (said,) if said else (), not said)
+        if numbers is None:
+            yield from _give_ports_back(() if terms.dry_run else tuple(fresh))
+            what = f"{said} is already allocated, or not in {NODE_PORTS.start} to {NODE_PORTS[-1]}"
+            return Cause(path, INVALID, what)
+        fresh.extend(numbers)
+        return numbers[0]
+
+    by_port: dict[int, int] = {}  # ports that differ in their protocol alone share one
+    ports = list(spec.ports)
     for place, port in enumerate(spec.ports):
-        said = node_port(port)
-        if said and said not in NODE_PORTS:
-            what = f"{said} is not in the range of {NODE_PORTS.start} to {NODE_PORTS.stop - 1}"
-            return Cause(f"spec.ports[{place}].nodePort", INVALID, what)
-    wanted = tuple(port for port in node_ports(spec) if port not in own)
-    missing = sum(not node_port(port) for port in spec.ports)
-    taken = yield from take(PORTS, wanted, missing)
-    if taken is None:
-        return Cause("spec.ports[0].nodePort", INVALID, "provided port is already allocated")
-    chosen = iter(taken[len(wanted) :])
-    return tuple(
-        port if node_port(port) else evolve(port, rest=port.rest.set("nodePort", next(chosen)))
-        for port in spec.ports
-    )
+        number = node_port(port) or by_port.get(port.port, 0)
+        if not number and spec.rest.get("allocateLoadBalancerNodePorts") is False:
+            continue
+        if number != by_port.get(port.port):
+            number = yield from taken(number, f"spec.ports[{place}].nodePort")
+            if isinstance(number, Cause):
+                return number
+        by_port[port.port] = number
+        ports[place] = evolve(port, rest=port.rest.set("nodePort", number))
+    spec = evolve(spec, ports=tuple(ports))
+    if not is_health_checked(spec):
+        return spec
+    checked = yield from taken(health_check_port(spec), "spec.healthCheckNodePort")
+    return checked if isinstance(checked, Cause) else _said(spec, "healthCheckNodePort", checked)
+
+
+def is_health_checked(spec: ServiceSpec) -> bool:
+    """Whether load balancers ask each node if it has pods of the Service."""
+    return spec.type == "LoadBalancer" and spec.rest.get("externalTrafficPolicy") == "Local"
+
+
+def _give_ports_back(numbers: tuple[int, ...]) -> Part:
+    for number in numbers:
+        yield from put_back(PORTS, (number,))
 
 
 def give_addresses_back(service: Service, addresses: tuple[str, ...], release: Release) -> Part:
@@ -193,4 +225,4 @@ def give_back(service: Service, release: Release, after: Service | None = None) 
     left = tuple(each for each in _own(service) if each not in _own(after))
     yield from give_addresses_back(service, left, release)
     still = () if after is None else node_ports(after.spec)
-    yield from put_back(PORTS, tuple(n for n in node_ports(service.spec) if n not in still))
+    yield from _give_ports_back(tuple(n for n in node_ports(service.spec) if n not in still))

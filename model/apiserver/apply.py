@@ -93,14 +93,18 @@ def apply(
     schema: Schema,
     now: str,
     subresource: str = "",
+    *,
+    resets: bool = True,
 ) -> dict[str, Any] | Conflicts:
     """The object after the manager has applied its configuration, with ``managedFields``.
 
     ``live``: the object before, None when there is none. ``force``: take fields from others. The
     result has no defaults for what is new. Raises ``Unpatchable`` where the configuration is none.
+    ``resets``: false for a kind whose status is written with the rest.
     """
-    said = _configuration(live, applied, schema, subresource)
-    result = _apply(live, said, manager, force, schema, now, subresource)
+    part = subresource if resets else None
+    said = _configuration(live, applied, schema)
+    result = _apply(live, said, manager, force, schema, now, part)
     if manager != KUBECTL:
         return result
     if isinstance(result, Conflicts) and live is not None:
@@ -108,7 +112,7 @@ def apply(
         left = tuple(each for each in result.fields if each[1] not in its_own)
         if left:
             return Conflicts(left)
-        result = _apply(live, said, manager, True, schema, now, subresource)
+        result = _apply(live, said, manager, True, schema, now, part)
     return result if isinstance(result, Conflicts) else with_last_applied(result, applied)
 
 
@@ -119,14 +123,14 @@ def _apply(
     force: bool,
     schema: Schema,
     now: str,
-    subresource: str,
+    subresource: str | None,
 ) -> dict[str, Any] | Conflicts:
     shape = shape_of(schema)
-    managed = _managed_before(live, schema, now, subresource)
-    owner = owner_of(applied, APPLY, manager, subresource)
+    managed = _managed_before(live, schema, now, subresource or "")
+    owner = owner_of(applied, APPLY, manager, subresource or "")
     before = managed.get(owner)
     last = NO_FIELDS if before is None else before.fields
-    wants = without_reset(fields_of(applied, shape), subresource)
+    wants = without_reset(fields_of(applied, shape), subresource, schema)
     version = str(applied.get("apiVersion", ""))
     managed[owner] = Owned(wants, version, now)
     new = applied if live is None else merged(_bare(live), applied, shape)
@@ -137,8 +141,12 @@ def _apply(
         return Conflicts(conflicts)
     managed = disowned(managed, comparison.written | comparison.removed, but=owner)
     new = _settled(new, live)
-    if live is not None and before is not None and same_json(_bare(live), new):
-        now = before.time or now
+    if live is not None and same_json(_bare(live), new):
+        now = "" if before is None else before.time
+    for element in () if subresource is None else RESET.get(subresource, ()):
+        key = element.removeprefix("f:")
+        new = {name: item for name, item in new.items() if name != key}
+        new |= {key: live[key]} if live is not None and key in live else {}
     managed[owner] = Owned(wants - UNOWNED, version, now)
     if not managed[owner].fields:
         del managed[owner]
@@ -146,7 +154,7 @@ def _apply(
 
 
 def _configuration(
-    live: dict[str, Any] | None, applied: dict[str, Any], schema: Schema, subresource: str
+    live: dict[str, Any] | None, applied: dict[str, Any], schema: Schema
 ) -> dict[str, Any]:
     """What counts of an applied configuration."""
     if not isinstance(applied, dict):
@@ -164,7 +172,7 @@ def _configuration(
             f"Specified patch version: {version}, expected: {live.get('apiVersion')}"
         )
     if isinstance(schema, str):
-        causes = openapi.check(applied, schema, strict=False)
+        causes = openapi.check(_settled(applied, None), schema, strict=False)
     else:
         causes = openapi.check(metadata, "meta/v1/ObjectMeta", "metadata", strict=False)
         for path in undeclared(applied, schema or {}):
@@ -178,8 +186,7 @@ def _configuration(
     if metadata.get("creationTimestamp", "") is None:
         metadata = {key: each for key, each in metadata.items() if key != "creationTimestamp"}
         applied = {**applied, "metadata": metadata}
-    reset = RESET.get(subresource)
-    return {key: each for key, each in applied.items() if reset is None or f"f:{key}" != reset[0]}
+    return applied
 
 
 def _managed_before(

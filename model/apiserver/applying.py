@@ -8,25 +8,25 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.job_selector import as_read
-from wavetank.model.api.objects import as_stored
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.apply import Conflicts, apply
 from wavetank.model.apiserver.asks import Part
 from wavetank.model.apiserver.creation import create
 from wavetank.model.apiserver.custom import merged_by
+from wavetank.model.apiserver.errors import conflict
 from wavetank.model.apiserver.options import flag_in
-from wavetank.model.apiserver.reading import Unreadable, parse, read_object
+from wavetank.model.apiserver.reading import parse, read_object
 from wavetank.model.apiserver.rendering import refusal
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.apiserver.rewriting import Wanted, rewrite
 from wavetank.model.apiserver.verbs import (
     Call,
     answered,
+    as_addressed,
     data_found,
-    in_namespace,
     no_namespace,
     said_version,
+    to_store,
 )
 from wavetank.model.etcd.requests import KeyValue
 
@@ -39,7 +39,7 @@ def apply_object(call: Call) -> Part:
         wanted = _applied(call, data_found(found, call), applied)
         if isinstance(wanted, Response):
             return wanted
-        return Wanted(as_stored(as_read(_read(call, wanted))), said_version(wanted))
+        return Wanted(to_store(_read(call, wanted)), said_version(wanted))
 
     answer = yield from rewrite(route.row.name, route.key, make, call.terms, route.subresource)
     if answer.code != 404 or route.subresource:
@@ -55,7 +55,12 @@ def _apply_to_nothing(call: Call, applied: Any) -> Part:
     wanted = _applied(call, None, applied)
     if isinstance(wanted, Response):
         return refusal(call.route, wanted)
+    if call.route.row.keeps_status and "status" in applied:
+        wanted["status"] = applied["status"]
     new = Create(_read(call, wanted))
+    if new.obj.metadata.uid:
+        why = f"it is not there, with uid {new.obj.metadata.uid} or any other"
+        return refusal(call.route, conflict(new.obj.kind, call.route.key, why))
     return answered(call, (yield from create(new, call.now, call.terms)))
 
 
@@ -65,7 +70,9 @@ def _applied(call: Call, live: dict[str, Any] | None, applied: Any) -> dict[str,
     force = flag_in(call.query, "force")
     schema = merged_by(row, call.route.api_version)
     now, subresource = format_time(call.now), call.route.subresource
-    result = apply(live, applied, call.manager, force, schema, now, subresource)
+    result = apply(
+        live, applied, call.manager, force, schema, now, subresource, resets=not call.terms.whole
+    )
     if isinstance(result, Conflicts):
         return Response(result.code, result.reason, result.message, causes=result.causes)
     return result
@@ -73,6 +80,4 @@ def _applied(call: Call, live: dict[str, Any] | None, applied: Any) -> dict[str,
 
 def _read(call: Call, data: dict[str, Any]) -> Any:
     obj, _ = read_object(data, call.route, call.unknown)
-    if obj.metadata.name not in ("", call.route.name):
-        raise Unreadable("metadata.name does not match the name on the URL")
-    return in_namespace(obj, call.route)
+    return as_addressed(obj, call.route)

@@ -12,17 +12,21 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause
+from wavetank.model.api.event_validation import STRICT, strictly
 from wavetank.model.api.kinds import causes_of_change, kind_named
 from wavetank.model.api.meta import ObjectMeta, key_of, with_condition
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.objects import as_stored
 from wavetank.model.api.pod import Pod, is_gated
+from wavetank.model.api.status_validation import status_refused
 from wavetank.model.apiserver.admission.chain import weighed
 from wavetank.model.apiserver.asks import Handler, Part
-from wavetank.model.apiserver.custom import custom_causes
+from wavetank.model.apiserver.custom import as_in_storage, custom_causes
 from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
+from wavetank.model.apiserver.managed_fields import but_for_times
 from wavetank.model.apiserver.requests import Bind, Response, Update, UpdateStatus
+from wavetank.model.apiserver.strategies import prepared_for_status, prepared_for_update
 from wavetank.model.apiserver.terms import IN_WORLDS, Terms
 from wavetank.model.apiserver.transaction import Prepared, put_over, remove
 from wavetank.model.etcd.requests import KeyValue
@@ -80,16 +84,27 @@ def replaced(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepare
     """The transaction that writes the object as it is to be, if it may become that."""
     stored = found.value
     causes = (
-        *metadata_refused(stored.metadata, changed.metadata),
+        *metadata_refused(stored, changed),
         *causes_of_change(stored, changed),
         *custom_causes(changed, stored, terms),
+        *(strictly(stored, changed) if terms.api_version == STRICT else ()),
     )
     if causes:
+        if stored.kind in terms.release.validated_twice:
+            causes = (*causes, *kind_named(stored.kind).validate(changed))
         return invalid(stored.kind, key_of(stored), causes)
-    if changed == stored:
+    return _written(found, changed, terms)
+
+
+def _written(found: KeyValue, changed: Any, terms: Terms) -> Prepared | Response:
+    """The transaction that writes a valid object, if there is anything to write."""
+    stored = found.value
+    if terms.in_full:
+        changed = as_in_storage(changed, terms)
+    if changed == stored or (terms.in_full and but_for_times(changed) == but_for_times(stored)):
         return Response(obj=stored, resource_version=found.mod_revision)
     if may_be_removed(changed.metadata) and not is_held(changed):
-        return remove(found, changed)
+        return remove(found, changed, by_update=True)
     return put_over(found, changed)
 
 
@@ -107,22 +122,28 @@ def status_updated(
 def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:
     """The transaction that writes the object with another status, if it may have that."""
     stored = found.value
-    if stored.kind == "Pod" and "qosClass" in stored.status.rest.keys() - changed.status.rest:
+    guards = terms.release.guards_statuses
+    if terms.in_full:
+        changed = prepared_for_status(stored, changed, terms.now)
+    if (
+        guards
+        and stored.kind == "Pod"
+        and "qosClass" in stored.status.rest.keys() - changed.status.rest
+    ):
         # Not to name the class is not to change it (podStatusStrategy.PrepareForUpdate).
         rest = changed.status.rest.set("qosClass", stored.status.rest["qosClass"])
         changed = evolve(changed, status=evolve(changed.status, rest=rest))
     if stored == changed:
         return Response(obj=stored, resource_version=found.mod_revision)
     causes = (
-        *metadata_refused(stored.metadata, changed.metadata),
+        *metadata_refused(stored, changed, status=True),
+        *(status_refused(stored, changed, of_jobs=guards) if terms.in_full else ()),
         *kind_named(stored.kind).validate_status(stored, changed),
         *custom_causes(changed, stored, terms, status=True),
     )
     if causes:
         return invalid(stored.kind, key_of(stored), causes)
-    if may_be_removed(changed.metadata) and not is_held(changed):
-        return remove(found, changed)
-    return put_over(found, changed)
+    return _written(found, changed, terms)
 
 
 def bound(
@@ -173,15 +194,24 @@ def _expected(found: KeyValue, uid: str, resource_version: int | None) -> str | 
     return None
 
 
-def metadata_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
-    """What of the metadata may not become what is wanted.
+def metadata_refused(old: Any, new: Any, *, status: bool = False) -> Iterator[Cause]:
+    """What of an object's metadata may not become what is wanted; ``status``: by way of that.
 
-    The real server looks twice, for every kind and then for the kind itself, and tells each cause
-    twice; so does this one.
+    The real server looks twice, for every kind and then for most kinds themselves, and tells each
+    cause twice; so does this one.
     """
+    stored, wanted = old.metadata, new.metadata
     found = (*finalizers_refused(stored, wanted), *_identity_refused(stored, wanted))
     yield from found
-    yield from found
+    if old.kind not in (_STATUS_LOOKED_AT_ONCE if status else _LOOKED_AT_ONCE):
+        yield from found
+
+
+_STATUS_LOOKED_AT_ONCE = ("CronJob", "PodDisruptionBudget")
+_LOOKED_AT_ONCE = (
+    *("Event", "LimitRange", "PersistentVolume", "PodDisruptionBudget", "ServiceAccount"),
+    *("EndpointSlice", "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
+)
 
 
 def finalizers_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
@@ -240,6 +270,11 @@ def with_servers_part(stored: Any, obj: Any, terms: Terms = IN_WORLDS) -> Any:
     same = evolve(changed, metadata=was) == stored
     if same and terms.in_full and row.counts_annotations:
         same = changed.metadata.annotations == was.annotations
+    if terms.in_full:
+        changed = prepared_for_update(stored, changed)
+        if stored.kind == "EndpointSlice":
+            same = same and changed.metadata.labels == was.labels
+        same = same or stored.kind == "PriorityClass" or not row.has_generation
     if same or not was.generation:
         return changed
     return evolve(changed, metadata=evolve(changed.metadata, generation=was.generation + 1))

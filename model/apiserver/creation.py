@@ -12,6 +12,7 @@ from typing import Any
 
 from wavetank.model.api.batch import Job
 from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.event_validation import STRICT, strictly
 from wavetank.model.api.job_selector import new_selector_is_good, with_own_selector
 from wavetank.model.api.kinds import causes_of_new, kind_named, store_key_of
 from wavetank.model.api.meta import Condition, key_of
@@ -21,11 +22,12 @@ from wavetank.model.api.service import Service
 from wavetank.model.apiserver.addresses import give_back, give_to
 from wavetank.model.apiserver.admission.about import CREATE, About
 from wavetank.model.apiserver.admission.chain import admitted, refused
-from wavetank.model.apiserver.asks import Handler, NewName, NewUid, read
-from wavetank.model.apiserver.custom import custom_causes
-from wavetank.model.apiserver.definitions import established
+from wavetank.model.apiserver.asks import Handler, NewName, NewUid, Part, read
+from wavetank.model.apiserver.custom import as_in_storage, custom_causes
+from wavetank.model.apiserver.definitions import establish, unaccepted
 from wavetank.model.apiserver.errors import already_exists, invalid
 from wavetank.model.apiserver.requests import Create, Response
+from wavetank.model.apiserver.strategies import prepared_for_create
 from wavetank.model.apiserver.terms import IN_WORLDS, Terms
 from wavetank.model.apiserver.transaction import put_new, respond
 from wavetank.model.etcd.requests import TxnReply, ranges_in
@@ -50,8 +52,47 @@ def create(
     obj = yield from admitted(about, terms)
     if isinstance(obj, Response):
         return obj
+    if isinstance(obj, Service) and terms.in_full:
+        return (yield from _with_addresses(evolve(about, obj=obj), key, now, terms, version))
+    obj = yield from _found_good(about, obj, key, now, terms)
+    if isinstance(obj, Response):
+        return obj
+    is_definition = isinstance(obj, CustomResourceDefinition) and terms.in_full
+    answer: Response = yield from _stored(unaccepted(obj) if is_definition else obj, terms, version)
+    if is_definition and answer.ok and not terms.dry_run:
+        yield from establish(key_of(obj), now, terms)
+    return answer
+
+
+def _with_addresses(about: About, key: str, now: Moment, terms: Terms, version: int) -> Handler:
+    """A Service is given its addresses, of late even one that is then refused, for that moment."""
+    causes = tuple(causes_of_new(about.obj))
+    is_early = any(cause.field.startswith(("spec.ip", "spec.clusterIP")) for cause in causes)
+    if is_early or (causes and terms.release.looks_at_services_first):
+        return invalid(Service.kind, key, causes)
+    said = about.obj.metadata
+    name = said.name or (said.generate_name and (yield NewName(said.generate_name)))
+    asking = evolve(about.obj, metadata=evolve(said, name=name, creation_timestamp=now))
+    given = yield from give_to(asking, None, terms)
+    if isinstance(given, Response):
+        return given
+    good = yield from _found_good(about, given, key, now, terms)
+    answer = good if isinstance(good, Response) else (yield from _stored(good, terms, version))
+    if not answer.ok and not terms.dry_run:
+        yield from give_back(given, terms.release)
+    return answer
+
+
+def _found_good(about: About, obj: Any, key: str, now: Moment, terms: Terms) -> Part:
+    """The object as it begins, if it is valid and nobody refuses it; else the refusal."""
     metadata = obj.metadata
+    name = metadata.name
     causes = (*causes_of_new(obj), *custom_causes(obj, None, terms))
+    for cause in causes:
+        if cause.field == "metadata.generateName":  # and so is the name that was made of it
+            causes = (*causes, evolve(cause, field="metadata.name"))
+    if terms.api_version == STRICT:
+        causes = (*causes, *strictly(None, obj))
     if causes:
         return invalid(obj.kind, key, causes)
     if not metadata.name:
@@ -64,17 +105,7 @@ def create(
     why: Response | None = yield from refused(evolve(about, obj=obj), terms)
     if why is not None:
         return why
-    if isinstance(obj, Service) and terms.in_full:
-        given = yield from give_to(obj, None, terms)
-        if isinstance(given, Response):
-            return given
-        obj = given
-    if isinstance(obj, CustomResourceDefinition) and terms.in_full:
-        obj = established(obj, now)
-    answer: Response = yield from _stored(obj, terms, version)
-    if not answer.ok and isinstance(obj, Service) and terms.in_full and not terms.dry_run:
-        yield from give_back(obj, terms.release)
-    return answer
+    return as_in_storage(prepared_for_create(obj, now), terms) if terms.in_full else obj
 
 
 HAS_VERSION = "resourceVersion should not be set on objects to be created"
@@ -82,11 +113,15 @@ HAS_VERSION = "resourceVersion should not be set on objects to be created"
 
 def _stored(obj: Any, terms: Terms, version: Revision) -> Handler:
     """Put the object where nothing is yet."""
-    if version:
+    if version and not terms.dry_run:
         return Response(500, "", HAS_VERSION)
     if terms.dry_run:
         there = yield from read(store_key_of(obj))
-        return Response(201, obj=obj) if there is None else exists(obj, there.value)
+        return (
+            Response(201, obj=obj, resource_version=version)
+            if there is None
+            else exists(obj, there.value)
+        )
     prepared = put_new(obj)
     result: TxnReply = yield prepared.txn
     if result.succeeded:
@@ -117,7 +152,9 @@ def as_created(obj: Any, name: str, uid: str, now: Moment, terms: Terms = IN_WOR
         obj.metadata,
         name=name,
         uid=uid,
-        generation=1 if counted else 0,
+        generation=1
+        if counted
+        else obj.metadata.generation * (terms.in_full and not row.has_generation),
         creation_timestamp=now,
         deletion_timestamp=None,
         deletion_grace_period_seconds=None,

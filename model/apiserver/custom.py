@@ -21,6 +21,7 @@ from wavetank.model.api.structural.rules import NOWHERE, broken, unlooked
 from wavetank.model.api.structural.schema import PRESERVES, Schema
 from wavetank.model.api.wire import ABSENT
 from wavetank.model.apiserver.asks import Part, SomeFromCache
+from wavetank.model.apiserver.scaling import SPEC, scaled
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.evolve import evolve
 
@@ -67,6 +68,14 @@ def as_defined(obj: CustomResource, row: Kind) -> CustomResource:
     return evolve(made, api_version=obj.api_version)
 
 
+def as_in_storage(obj: Any, terms: Terms) -> Any:
+    """A custom resource as the schema of the version that is stored leaves it."""
+    row = terms.row
+    if row is None or row.schema is None or row.schema.stored is None:
+        return obj
+    return as_defined(obj, evolve(row, schema=row.schema.stored))
+
+
 def custom_causes(obj: Any, old: Any, terms: Terms, *, status: bool = False) -> tuple[Cause, ...]:
     """What the schema has against an object; ``old``: None for a new one. ``status``: only that
     is written."""
@@ -81,6 +90,11 @@ def custom_causes(obj: Any, old: Any, terms: Terms, *, status: bool = False) -> 
     else:
         found = check(data, schema.root, "", was)
     causes = tuple(found)
+    if schema.scale:
+        size = scaled(obj, schema)
+        for key, count in ((SPEC, size.wanted or 0), ("statusReplicasPath", size.replicas)):
+            if count < 0:
+                causes = (*causes, Cause(schema.scale[key], INVALID, "expected at least 0"))
     if not schema.has_rules:
         return causes
     if any(cause.reason in BLOCKING for cause in causes):

@@ -49,6 +49,23 @@ def established(definition: CustomResourceDefinition, now: Moment) -> CustomReso
     return served_as_defined(evolve(definition, status=Unread(status)))
 
 
+def unaccepted(definition: CustomResourceDefinition) -> CustomResourceDefinition:
+    """The definition as its maker is told it: nobody has looked at its names yet."""
+    status = served_as_defined(definition).status
+    none = FrozenMap({"kind": "", "plural": ""})
+    return evolve(definition, status=Unread(status.rest.set("acceptedNames", none)))
+
+
+def establish(name: str, now: Moment, terms: Terms) -> Handler:
+    """The write by which a new definition is established; clients watch for it."""
+    return guaranteed_update(
+        CustomResourceDefinition.kind,
+        name,
+        lambda found: put_over(found, established(found.value, now)),
+        terms,
+    )
+
+
 def served_as_defined(definition: CustomResourceDefinition) -> CustomResourceDefinition:
     """The definition with its names accepted, and all versions that its objects were kept in."""
     status = definition.status.rest

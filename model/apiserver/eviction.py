@@ -12,6 +12,8 @@ from wavetank.model.api.meta import Condition, condition, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import matches
+from wavetank.model.api.times import format_time
+from wavetank.model.api.wire import Json, freeze
 from wavetank.model.apiserver.asks import Handler, Part, read, read_all
 from wavetank.model.apiserver.deletion import delete, precondition_failed
 from wavetank.model.apiserver.errors import conflict, forbidden, not_found, too_many_requests
@@ -27,17 +29,17 @@ MAX_DISRUPTED_PODS = 2000
 
 
 def evict(
-    request: Evict, now: Moment, terms: Terms = IN_WORLDS, grace: int | None = None
+    request: Evict, now: Moment, terms: Terms = IN_WORLDS, how: Delete | None = None
 ) -> Handler:
     """Spend the budget that guards the pod, then delete the pod; or say why not.
 
-    ``grace``: seconds that the pod is given, None for its own.
+    ``how``: the deletion with the client's options, None for none.
     """
     found = yield from read(store_key(Pod.kind, request.key))
     if found is None:
         return not_found(Pod.kind, request.key)
     pod: Pod = found.value
-    whatever = Delete(Pod.kind, request.key, grace_period_seconds=grace, propagation=None)
+    whatever = how or Delete(Pod.kind, request.key, propagation=None)
     as_found = evolve(whatever, resource_version=found.mod_revision)
     if can_ignore_budgets(pod):
         is_going = pod.metadata.deletion_timestamp is not None
@@ -55,7 +57,10 @@ def evict(
             return too_many_requests(budget.kind, budget.metadata.name, NOT_PROCESSED)
         return answer
     spending = yield from guaranteed_update(
-        budget.kind, key_of(budget), lambda each: spent(each, pod, now), terms
+        budget.kind,
+        key_of(budget),
+        lambda each: spent(each, pod, now, terms.in_full and terms.release.marks_evicted),
+        terms,
     )
     if not spending.ok:
         return spending
@@ -114,7 +119,7 @@ def may_go_unready(budget: PodDisruptionBudget) -> bool:
     return budget.status.current_healthy >= budget.status.desired_healthy > 0
 
 
-def spent(found: KeyValue, pod: Pod, now: Moment) -> Prepared | Response:
+def spent(found: KeyValue, pod: Pod, now: Moment, in_full: bool = False) -> Prepared | Response:
     """The transaction that takes one disruption, for this pod, from the budget; or its refusal."""
     budget: PodDisruptionBudget = found.value
     refused = disruption_refused(budget)
@@ -126,7 +131,19 @@ def spent(found: KeyValue, pod: Pod, now: Moment) -> Prepared | Response:
         disruptions_allowed=status.disruptions_allowed - 1,
         disrupted_pods=status.disrupted_pods.set(pod.metadata.name, now),
     )
+    if in_full and not left.disruptions_allowed:
+        left = evolve(left, rest=left.rest.set("conditions", (_none_left(budget, now),)))
     return put_over(found, evolve(budget, status=left))
+
+
+def _none_left(budget: PodDisruptionBudget, now: Moment) -> Json:
+    """The condition of a budget whose last disruption was taken."""
+    told = {"type": "DisruptionAllowed", "status": "False", "reason": "InsufficientPods"}
+    when = {
+        "observedGeneration": budget.status.observed_generation,
+        "lastTransitionTime": format_time(now),
+    }
+    return freeze({**told, **when, "message": ""})
 
 
 def can_ignore_budgets(pod: Pod) -> bool:

@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping
 
 from attrs import frozen
 
-from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.rows import Kind
 from wavetank.model.apiserver.admission.config import Admission
@@ -21,11 +21,13 @@ from wavetank.model.apiserver.applying import apply_object
 from wavetank.model.apiserver.asks import Ask, FromCache, Part
 from wavetank.model.apiserver.converting import unconverted
 from wavetank.model.apiserver.options import Refused, check_write_options, flag_in, query_of
+from wavetank.model.apiserver.patch import APPLY_PATCH, patch_types
 from wavetank.model.apiserver.pod_parts import PARTS
 from wavetank.model.apiserver.reading import Unreadable
 from wavetank.model.apiserver.release import CURRENT, Release
 from wavetank.model.apiserver.rendering import HttpResponse as HttpResponse
-from wavetank.model.apiserver.rendering import failure
+from wavetank.model.apiserver.rendering import failure, refusal
+from wavetank.model.apiserver.requests import Response
 from wavetank.model.apiserver.routes import Place, Route, route_of, served_rows, take_apart
 from wavetank.model.apiserver.subresources import (
     bind_pod,
@@ -35,7 +37,7 @@ from wavetank.model.apiserver.subresources import (
     path_of_binding,
     write_scale,
 )
-from wavetank.model.apiserver.unpatchable import Unpatchable
+from wavetank.model.apiserver.unpatchable import Unpatchable, unsupported_media_type
 from wavetank.model.apiserver.verbs import (
     Call,
     create_object,
@@ -138,21 +140,27 @@ def _served(request: HttpRequest, now: Moment, release: Release, admission: Admi
     if request.method == "POST" and request.path.endswith("/bindings"):
         request = evolve(request, path=path_of_binding(request.path, request.body))
     route = yield from find_route(request.path, release)
+    if route is None and request.path.endswith(("/status", "/scale")):
+        whole = yield from find_route(request.path.rpartition("/")[0], release)
+        if whole is not None and whole.row.cls is CustomResource:  # which has no such part
+            return refusal(whole, Response(404, "NotFound"))
     if route is None:
         return failure(404, "the server could not find the requested resource")
     verb = _verb(request.method, route, release)
-    if verb is patch_object and request.content_type.startswith("application/apply-patch"):
+    media_type = request.content_type.partition(";")[0].strip()
+    if verb is patch_object and media_type == APPLY_PATCH:
         verb = apply_object
     if verb is None:
         return failure(405, "the server does not allow this method on the requested resource")
-    if request.body and request.method != "PATCH":
-        media_type = request.content_type.partition(";")[0].strip()
-        if media_type not in ("application/json", ""):
-            what = "the body of the request was in an unknown format - accepted media types include"
-            return failure(415, f"{what}: application/json")
+    if request.method == "PATCH":
+        accepted = patch_types(is_custom=route.row.cls is CustomResource)
+        if media_type not in accepted:
+            raise unsupported_media_type(accepted)
+    elif request.body and media_type not in ("application/json", ""):
+        raise unsupported_media_type(("application/json",))
     query = FrozenMap(query_of(request.query))
     if request.method in ("POST", "PUT", "PATCH"):
-        check_write_options(request.method, query, applies=verb is apply_object)
+        check_write_options(request.method, query, applies=media_type == APPLY_PATCH)
     manager = query.get("fieldManager") or request.user_agent.partition("/")[0] or "unknown"
     kind = request.content_type
     call = Call(route, query, request.body, kind, now, release, manager, admission)
@@ -166,7 +174,7 @@ def _verb(method: str, route: Route, release: Release) -> Verb | None:
         return _OF_SUBRESOURCES.get(route.subresource, {}).get(method)
     if route.name:
         return _OF_OBJECTS.get(method)
-    if method == "POST" and route.row.namespaced and not route.namespace:
+    if method != "GET" and route.row.namespaced and not route.namespace:
         return None
     if method == "DELETE" and route.row.kind in ("Namespace", *release.deleted_one_by_one):
         return None

@@ -32,7 +32,9 @@ def complete(data: dict[str, Any]) -> None:
     status = data.get("status") or {}
     if data["kind"] == "Pod" and status.get("startTime"):
         _complete_pod(data["spec"], status)
-    elif data["kind"] == "Node" and any(c["type"] == "Ready" for c in _of(status, "conditions")):
+    elif data["kind"] == "Node" and any(
+        c.get("type") == "Ready" for c in _of(status, "conditions")
+    ):
         status.setdefault("capacity", status.get("allocatable", {}))
         status.setdefault("nodeInfo", _NODE_INFO)
         hostname = {"type": "Hostname", "address": data["metadata"]["name"]}
@@ -45,13 +47,11 @@ def _of(status: Mapping[str, Any], key: str) -> Iterable[dict[str, Any]]:
 
 
 def _complete_pod(spec: Mapping[str, Any], status: dict[str, Any]) -> None:
-    if status.get("podIP"):
-        status["podIPs"] = [{"ip": status["podIP"]}]
     for key in ("initContainerStatuses", "containerStatuses"):
         for each in _of(status, key):
             each["started"] = "running" in each.get("state", {})
     since, has_ended = status["startTime"], status.get("phase") in ENDED
-    told = {each["type"]: each for each in _of(status, "conditions")}
+    told = {each.get("type"): each for each in _of(status, "conditions")}
     unready = [each["name"] for each in _of(status, "containerStatuses") if not each["ready"]]
     why: dict[str, Any] = {}
     if unready or has_ended:
@@ -59,9 +59,9 @@ def _complete_pod(spec: Mapping[str, Any], status: dict[str, Any]) -> None:
         if why["reason"] == _NOT_READY:
             why["message"] = f"containers with unready status: [{' '.join(unready)}]"
     ready = told.pop("Ready", None) or _condition("Ready", False, since)
-    if ready["status"] == "False":
+    if ready.get("status") == "False":
         ready = why | ready
-    inner = _condition("ContainersReady", not why, ready["lastTransitionTime"] or since) | why
+    inner = _condition("ContainersReady", not why, ready.get("lastTransitionTime") or since) | why
     is_begun = all(map(_is_done, _of(status, "initContainerStatuses"))) or has_ended
     scheduled = told.pop("PodScheduled", None) or _condition("PodScheduled", True, since)
     own = [

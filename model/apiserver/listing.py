@@ -25,6 +25,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Revision
 
 TOO_NEW = "Too large resource version: {wanted}, current: {now}"
+_TOO_LARGE = Cause("", "ResourceVersionTooLarge", "Too large resource version")
 TOO_OLD = "The resourceVersion for the provided list is too old."
 TOKEN_TOO_OLD = (
     "The provided continue parameter is too old to display a consistent list result. You can start "
@@ -65,6 +66,10 @@ def listed(route: Route, options: ListOptions) -> Part:
     first, last = prefixed(prefix)
     reply: RangeReply | Refused = yield Range(first, last, revision=options.version or 0)
     if isinstance(reply, Refused):
+        newest: RangeReply = yield Range(first)
+        if (options.version or 0) > newest.revision:
+            message = TOO_NEW.format(wanted=options.version, now=newest.revision)
+            return failure(504, message, causes=(_TOO_LARGE,))
         return failure(410, TOKEN_TOO_OLD if options.start else TOO_OLD)
     return _piece(reply, options)
 
@@ -81,9 +86,9 @@ def too_new(wanted: Revision, cache: WatchCache) -> HttpResponse | None:
     """The refusal of a read at least as new as ``wanted`` by a cache that is older, else None."""
     if wanted <= cache.revision:
         return None
-    cause = Cause("", "ResourceVersionTooLarge", "Too large resource version")
+
     message = TOO_NEW.format(wanted=wanted, now=cache.revision)
-    return failure(504, message, details={"retryAfterSeconds": 1}, causes=(cause,))
+    return failure(504, message, details={"retryAfterSeconds": 1}, causes=(_TOO_LARGE,))
 
 
 def _piece(reply: RangeReply, options: ListOptions) -> Listed:
@@ -116,6 +121,8 @@ def list_all(request: List) -> Handler:
 def list_data(route: Route, found: Listed, release: Release) -> dict[str, Any]:
     """The list as JSON data."""
     metadata: dict[str, Any] = {"resourceVersion": str(found.revision)}
+    if route.row.schema is not None:
+        metadata["continue"] = ""
     if found.next:
         metadata["continue"] = token_of(found.revision, found.next)
     if found.remaining is not None:

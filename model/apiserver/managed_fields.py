@@ -16,6 +16,7 @@ from attrs import frozen
 
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.schema.shapes import Schema, shape_of
+from wavetank.model.api.schema.unset import unset
 from wavetank.model.apiserver.by_shape import Comparison, compare
 from wavetank.model.apiserver.field_paths import Fields, Path, fields_in, tree_of
 from wavetank.model.evolve import evolve
@@ -143,18 +144,17 @@ def changes(
     ``subresource``: None for one to which everything does.
     """
     found = compare(as_written(live or {}, schema), as_written(new, schema), shape_of(schema))
-    return Comparison(
-        without_reset(found.added, subresource),
-        without_reset(found.modified, subresource),
-        without_reset(found.removed, subresource),
-    )
+    sets = (found.added, found.modified, found.removed)
+    return Comparison(*(without_reset(each, subresource, schema) for each in sets))
 
 
-def without_reset(fields: Fields, subresource: str | None) -> Fields:
+def without_reset(fields: Fields, subresource: str | None, schema: Schema) -> Fields:
     """The fields that a write to that subresource can change."""
     kept = None if subresource is None else KEPT.get(subresource)
     if kept is not None:
         return frozenset(path for path in fields if any(_is_below(path, each) for each in kept))
+    if subresource == "status" and schema == "apps/v1/Deployment":
+        fields = frozenset(path for path in fields if path[:2] != ("f:metadata", "f:labels"))
     reset = None if subresource is None else RESET.get(subresource)
     return frozenset(path for path in fields if reset is None or path[: len(reset)] != reset)
 
@@ -249,7 +249,10 @@ def _always(struct: str) -> tuple[tuple[str, str, Any], ...]:
     found: list[tuple[str, str, Any]] = []
     for name, field in openapi.struct(struct).items():
         is_struct = "/" in field.type and field.type[0] not in "[{"
-        if is_struct and name in WRITTEN_EMPTY and not openapi.is_atomic(field.type):
+        is_there = name in WRITTEN_EMPTY or field.type == "core/v1/VolumeResourceRequirements"
+        if name in unset(struct):
+            found.append((name, "", unset(struct)[name]))
+        elif is_struct and is_there and not openapi.is_atomic(field.type):
             found.append((name, field.type, {}))
         elif field.required:
             found.append((name, "", _ZEROS.get(field.type)))
@@ -315,6 +318,13 @@ def with_managed(obj: dict[str, Any], managed: Managed) -> dict[str, Any]:
         order = sorted(managed, key=lambda owner: (owner.operation, managed[owner].time, owner))
         metadata["managedFields"] = [_entry(owner, managed[owner]) for owner in order]
     return {**obj, "metadata": metadata}
+
+
+def but_for_times(obj: Any) -> Any:
+    """What counts of a typed object for whether it is written: not when its managers last came."""
+    rest = obj.metadata.rest
+    entries = frozenset(each.discard("time") for each in rest.get("managedFields") or ())
+    return entries, evolve(obj, metadata=evolve(obj.metadata, rest=rest.discard("managedFields")))
 
 
 def _entry(owner: Owner, owned: Owned) -> dict[str, Any]:

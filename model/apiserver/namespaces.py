@@ -11,7 +11,7 @@ from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.admission.chain import weighed_deletion
 from wavetank.model.apiserver.asks import Handler
 from wavetank.model.apiserver.change import may_be_removed
-from wavetank.model.apiserver.deletion import ORPHAN, precondition_failed
+from wavetank.model.apiserver.deletion import FOREGROUND, ORPHAN, precondition_failed
 from wavetank.model.apiserver.errors import conflict, forbidden
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
 from wavetank.model.apiserver.requests import Delete, Response
@@ -26,27 +26,30 @@ IMMORTAL = ("default", "kube-system", "kube-public")
 
 def delete_namespace(request: Delete, now: Moment, terms: Terms) -> Handler:
     """Begin the end of a namespace, or finish it when nobody holds it any longer."""
-    return guaranteed_update(
-        Namespace.kind,
-        request.key,
-        lambda found: weighed_deletion(found, terminated(found, request, now), terms),
-        terms,
+    if request.key in IMMORTAL:
+        return forbidden(Namespace.kind, request.key, "this namespace may not be deleted")
+    return (
+        yield from guaranteed_update(
+            Namespace.kind,
+            request.key,
+            lambda found: weighed_deletion(found, terminated(found, request, now), terms),
+            terms,
+        )
     )
 
 
 def terminated(found: KeyValue, request: Delete, now: Moment) -> Prepared | Response:
     """The transaction that marks the namespace or removes it, or why it cannot."""
     namespace: Namespace = found.value
-    if request.key in IMMORTAL:
-        return forbidden(Namespace.kind, request.key, "this namespace may not be deleted")
     why = precondition_failed(found, request)
     if why is not None:
         return conflict(Namespace.kind, request.key, why)
     metadata = namespace.metadata
     if metadata.deletion_timestamp is None:
         finalizers = metadata.finalizers
-        if request.propagation == "Orphan" and ORPHAN not in finalizers:
-            finalizers = (*finalizers, ORPHAN)
+        wanted = {"Orphan": ORPHAN, "Foreground": FOREGROUND}.get(request.propagation or "")
+        if wanted is not None and wanted not in finalizers:
+            finalizers = (*finalizers, wanted)
         marked = evolve(metadata, deletion_timestamp=now, finalizers=finalizers)
         status = evolve(namespace.status, phase="Terminating")
         return put_over(found, evolve(namespace, metadata=marked, status=status))

@@ -32,6 +32,7 @@ from wavetank.model.apiserver.selecting import (
 from wavetank.model.sorts import Uid
 
 EXACT, NOT_OLDER = "Exact", "NotOlderThan"
+_MATCHES = ("", EXACT, NOT_OLDER)
 
 
 class Refused(ValueError):
@@ -68,7 +69,7 @@ def flag_in(query: Mapping[str, str], key: str) -> bool:
 def version_of(text: Any, field: str, code: int = 400) -> int:
     """A resourceVersion as a number, 0 for none. Raises :class:`Unreadable` with the code.
 
-    Only a list knows what to answer to one that is no number: other reads say 422, writes 500.
+    Only a list knows what to answer to one that is no number: all others say 500.
     """
     if text in (None, ""):
         return 0
@@ -119,15 +120,16 @@ def list_options(query: Mapping[str, str], kind: str) -> ListOptions:
     version = version_of(said, "resourceVersion") if said else None
     token = query.get("continue", "")
     at = "resourceVersionMatch"
-    if match and token:
-        raise Refused("ListOptions", Cause(at, FORBIDDEN, "is forbidden together with continue"))
-    if match and version is None:
-        raise Refused("ListOptions", Cause(at, FORBIDDEN, "is forbidden unless resourceVersion is"))
-    if match not in ("", EXACT, NOT_OLDER):
-        what = f"expected {EXACT} or {NOT_OLDER}, found {match[:40]!r}"
-        raise Refused("ListOptions", Cause(at, NOT_SUPPORTED, what))
-    if match == EXACT and version == 0:
-        raise Refused("ListOptions", Cause(at, FORBIDDEN, "Exact is forbidden for version 0"))
+    number_in(query, "timeoutSeconds")
+    wrong = {
+        Cause(at, FORBIDDEN, "is forbidden together with continue"): match and token,
+        Cause(at, FORBIDDEN, "is forbidden unless resourceVersion is"): match and version is None,
+        Cause(at, NOT_SUPPORTED, f"expected {EXACT} or {NOT_OLDER}"): match not in _MATCHES,
+        Cause(at, FORBIDDEN, "Exact is forbidden for version 0"): match == EXACT and version == 0,
+        Cause("sendInitialEvents", FORBIDDEN, "is for watches"): "sendInitialEvents" in query,
+    }
+    if any(wrong.values()):
+        raise Refused("ListOptions", *(cause for cause, is_so in wrong.items() if is_so))
     if token:
         if version:
             raise Unreadable("specifying resource version is not allowed when using continue")
@@ -217,7 +219,7 @@ def delete_options(query: Mapping[str, str], body: Any) -> DeleteOptions:
         if "orphanDependents" in query:
             body["orphanDependents"] = flag_in(query, "orphanDependents")
     if not isinstance(body, dict) or body.get("kind", "DeleteOptions") != "DeleteOptions":
-        raise Unreadable("expected DeleteOptions")
+        raise Unreadable("expected DeleteOptions", 400 if isinstance(body, dict) else 500)
     grace, policy = body.get("gracePeriodSeconds"), body.get("propagationPolicy")
     orphan, wanted = body.get("orphanDependents"), body.get("preconditions") or {}
     if not (grace is None or type(grace) is int) or not isinstance(wanted, dict):

@@ -38,8 +38,12 @@ def patched(
         return merge_patch(data, patch)
     if media_type == STRATEGIC_MERGE_PATCH and struct is not None:
         return strategic_merge_patch(data, patch, struct)
-    strategic = (STRATEGIC_MERGE_PATCH,) if struct is not None else ()
-    raise unsupported_media_type((JSON_PATCH, MERGE_PATCH, *strategic, APPLY_PATCH))
+    raise unsupported_media_type(patch_types(is_custom=struct is None))
+
+
+def patch_types(*, is_custom: bool) -> tuple[str, ...]:
+    """The content types of the patches that a kind takes."""
+    return (JSON_PATCH, MERGE_PATCH, *(() if is_custom else (STRATEGIC_MERGE_PATCH,)), APPLY_PATCH)
 
 
 def patched_to_nonsense(why: str) -> Unpatchable:

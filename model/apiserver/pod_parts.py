@@ -61,7 +61,7 @@ def with_part(found: KeyValue, wanted: Pod, subresource: str, terms: Terms) -> P
         changed = evolve(changed, metadata=_with_managers_of(pod, wanted))
     changed = with_servers_part(pod, changed, terms)
     causes = (
-        *metadata_refused(pod.metadata, changed.metadata),
+        *metadata_refused(pod, changed),
         *causes_of(changed),
         *part.refused(pod, changed),
     )

@@ -39,9 +39,9 @@ NODE_PORTS = range(30000, 32768)
 _CHOSEN = {
     ADDRESSES["IPv4"]: range(17, 255),
     ADDRESSES["IPv6"]: range(257, 65536),
-    PORTS: NODE_PORTS,
+    PORTS: NODE_PORTS[86:],
 }
-"""What is chosen from; addresses below are left to those who ask for one themselves (KEP-3070)."""
+"""What is chosen from; numbers below are left to those who ask for one (KEP-3070, KEP-3668)."""
 
 
 @frozen

@@ -11,14 +11,18 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from wavetank.model.api.causes import UNKNOWN
-from wavetank.model.api.codec import Undecodable
+from wavetank.model.api.codec import Undecodable, same_json
 from wavetank.model.api.conversion import to_kept
 from wavetank.model.api.json_text import json_value, repeated_keys
 from wavetank.model.api.objects import decode_object
+from wavetank.model.api.quantity import canonical
 from wavetank.model.api.schema.omitted import is_written
 from wavetank.model.api.schema.openapi import check, struct, struct_of
+from wavetank.model.api.schema.unset import unset
 from wavetank.model.api.structural import reading as schemas
 from wavetank.model.apiserver.routes import Route
+from wavetank.model.apiserver.spelling import as_kept
+from wavetank.model.evolve import evolve
 
 MOST = 3 * 1024 * 1024
 """Characters of a body (the real limit is 3 MiB)."""
@@ -53,7 +57,8 @@ def read_object(
     if not isinstance(data, dict):
         raise Unreadable("expected an object with apiVersion, kind and metadata")
     row = route.row
-    data = {"apiVersion": route.api_version, "kind": row.kind, "metadata": {}} | data
+    head = {"apiVersion": route.api_version, "kind": row.kind, "metadata": {}}
+    data = data | {key: usual for key, usual in head.items() if data.get(key) in (None, "")}
     if data["apiVersion"] != route.api_version:
         raise Unreadable(
             f"the API version in the data ({data['apiVersion']}) does not match the expected API "
@@ -68,6 +73,10 @@ def read_object(
     if row.schema is None:
         name = struct_of(route.api_version, row.kind) or struct_of(row.api_version, row.kind)
     if row.schema is not None:
+        data["metadata"] = _walk(data["metadata"], "meta/v1/ObjectMeta", _said)
+        for cause in check(data["metadata"], "meta/v1/ObjectMeta", "metadata", strict=False):
+            if cause.reason != UNKNOWN:
+                raise Unreadable(f"{cause.field}: {cause.message}")
         data, unknown_fields = schemas.read(data, row.schema)
         warnings += [f'unknown field "{path}"' for path in unknown_fields]
     if name is not None:
@@ -89,7 +98,10 @@ def read_object(
         raise Unreadable(
             f'{row.kind} in version "{row.version}" cannot be handled as a {row.kind}: {error}'
         ) from None
-    return obj, tuple(warnings) if unknown == "Warn" else ()
+    owners = tuple(dict.fromkeys(obj.metadata.owner_references))
+    if owners != obj.metadata.owner_references:
+        obj = evolve(obj, metadata=evolve(obj.metadata, owner_references=owners))
+    return as_kept(obj), tuple(warnings) if unknown == "Warn" else ()
 
 
 Fields = Callable[[dict[str, Any], str], Iterator[tuple[str, Any]]]
@@ -103,6 +115,8 @@ def _walk(data: Any, type: str, fields: Fields) -> Any:
         if type == "{}string":
             return {key: "" if item is None else item for key, item in data.items()}
         return {key: _walk(item, type[2:], fields) for key, item in data.items()}
+    if type == "quantity":
+        return canonical(data)
     if "/" not in type or type[0] in "[{" or not isinstance(data, dict):
         return data
     known = struct(type)
@@ -114,9 +128,11 @@ def _walk(data: Any, type: str, fields: Fields) -> Any:
 
 def _said(data: dict[str, Any], name: str) -> Iterator[tuple[str, Any]]:
     """Fields that Kubernetes would write too, and those that it does not know."""
-    known = struct(name)
+    known, nothing = struct(name), unset(name)
     for key, value in data.items():
         field = known.get(key)
+        if key in nothing and same_json(value, nothing[key]):
+            continue
         if field is None or is_written(value, name, key, field):
             yield key, value
 

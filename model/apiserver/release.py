@@ -26,6 +26,13 @@ class Release:
     managed fields. ``marks_evicted``: an evicted pod is told so in its conditions.
     ``keeps_ip_addresses``: there is an IPAddress for each address of a Service.
     ``warns``: of what is valid and hardly wanted.
+    ``validated_twice``: kinds of whose changed objects each cause is told twice.
+    ``numbers_owners``: the cause of a wrong owner says which one it is.
+    ``tells_removal``: what a deletion answers with has the resourceVersion of the removal.
+    ``compares_with_nothing``: an update of what is not there conflicts if it names a uid.
+    ``shares_grace``: pods deleted by the collection get the grace period of the one before.
+    ``guards_statuses``: a pod keeps its QoS class, and a Job's counts only grow.
+    ``misses_scales``: what is not found is called the scale, not its workload.
     ``lacks``: subresources that only later releases have; ``untold``: fields, as kind and path.
     """
 
@@ -42,6 +49,16 @@ class Release:
     marks_evicted: bool = True
     keeps_ip_addresses: bool = True
     warns: bool = True
+    validated_twice: tuple[str, ...] = (
+        *("ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"),
+        *("NetworkPolicy", "Node", "PersistentVolume", "PersistentVolumeClaim"),
+    )
+    numbers_owners: bool = True
+    tells_removal: bool = True
+    compares_with_nothing: bool = False
+    shares_grace: bool = False
+    guards_statuses: bool = True
+    misses_scales: bool = False
     lacks: tuple[str, ...] = ()
     untold: tuple[tuple[str, ...], ...] = ()
 
@@ -62,6 +79,13 @@ V1_20 = Release(
     marks_evicted=False,
     keeps_ip_addresses=False,
     warns=False,
+    validated_twice=(*CURRENT.validated_twice, "ReplicaSet"),
+    numbers_owners=False,
+    tells_removal=False,
+    compares_with_nothing=True,
+    shares_grace=True,
+    guards_statuses=False,
+    misses_scales=True,
     lacks=("ephemeralcontainers", "resize"),
     untold=(
         ("Namespace", "metadata", "labels", "kubernetes.io/metadata.name"),
@@ -69,12 +93,13 @@ V1_20 = Release(
         ("Job", "spec", "completionMode"),
         ("Job", "spec", "podReplacementPolicy"),
         ("Job", "spec", "suspend"),
+        ("Job", "spec", "manualSelector"),
         ("StatefulSet", "spec", "persistentVolumeClaimRetentionPolicy"),
     ),
 )
 """Kubernetes 1.20."""
 
-V1_34 = Release("1.34")
+V1_34 = Release("1.34", numbers_owners=False)
 """Kubernetes 1.34."""
 
 RELEASES = {release.name: release for release in (CURRENT, V1_34, V1_20)}

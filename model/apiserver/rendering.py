@@ -8,19 +8,18 @@ kind nor version. What is refused is a Status, with the same code as the respons
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from functools import cache, lru_cache
+from functools import lru_cache
 from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.api.causes import Cause
+from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.conversion import told_in
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.job_selector import as_read
 from wavetank.model.api.node import Node
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.schema.openapi import struct, struct_of
 from wavetank.model.api.structural.reading import read
 from wavetank.model.api.structural.schema import Schema
 from wavetank.model.api.wire import NOTHING, Json, freeze
@@ -28,6 +27,8 @@ from wavetank.model.apiserver.kubelets_part import complete
 from wavetank.model.apiserver.release import Release
 from wavetank.model.apiserver.requests import Response, Told
 from wavetank.model.apiserver.routes import Route
+from wavetank.model.apiserver.spelling import spell_out
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
 
@@ -91,73 +92,17 @@ def object_data(
     is_custom = isinstance(obj, CustomResource)
     if schema is not None:
         data, _ = read(data, schema)
-    name = None if is_custom else struct_of(data["apiVersion"], data["kind"])
-    if name is not None:
-        _say_unset_times(data, name, release)
-    for kind, *path in release.untold:
-        if kind == data["kind"]:
-            _leave_out(data, path)
     if isinstance(obj, Node | Pod):
         complete(data)
     metadata = data["metadata"]
     if resource_version:
         metadata["resourceVersion"] = str(resource_version)
     data = told_in(data, api_version)
+    if not is_custom:
+        spell_out(data, obj, release)
     if item and not is_custom:
         del data["apiVersion"], data["kind"]
     return data
-
-
-def _leave_out(data: dict[str, Any], path: list[str]) -> None:
-    """Take a field out, and what has nothing else in it."""
-    key, *below = path
-    if below and key in data:
-        _leave_out(data[key], below)
-    if not below or data.get(key) == {}:
-        data.pop(key, None)
-
-
-_TIMED = ("core/v1/ContainerStateRunning", "core/v1/ContainerStateTerminated", "core/v1/Event")
-
-
-@cache
-def _unset(name: str, release: Release) -> tuple[str, ...]:
-    """The times of a struct that are written although they are not set, as null."""
-    if name == "meta/v1/ObjectMeta":
-        return ("creationTimestamp",) if release.writes_no_creation_time else ()
-    if not name.endswith("Condition") and name not in _TIMED:
-        return ()
-    return tuple(key for key, field in struct(name).items() if field.type in ("time", "micro"))
-
-
-@cache
-def _inside(name: str, release: Release) -> Mapping[str, str]:
-    """The fields of a struct within which there may be such times, with their structs."""
-    found = {}
-    for key, field in struct(name).items():
-        inner = field.type.lstrip("[]{}")
-        if "/" in inner and inner not in _RECURSIVE and _has_times(inner, release):
-            found[key] = inner
-    return found
-
-
-@cache
-def _has_times(name: str, release: Release) -> bool:
-    return bool(_unset(name, release) or _inside(name, release))
-
-
-_RECURSIVE = frozenset({"apiextensions/v1/JSONSchemaProps"})
-
-
-def _say_unset_times(data: Any, name: str, release: Release) -> None:
-    """Write null where a time is not set and Kubernetes says so."""
-    for each in data if isinstance(data, list) else [data]:
-        for key in _unset(name, release):
-            each.setdefault(key, None)
-        for key, inner in _inside(name, release).items():
-            found = each.setdefault(key, {}) if inner == "meta/v1/ObjectMeta" else each.get(key)
-            if found is not None:
-                _say_unset_times(found, inner, release)
 
 
 # -- Statuses -----------------------------------------------------------------------------------
@@ -227,7 +172,9 @@ def refusal(route: Route, response: Response, *, of_kind: bool = False) -> HttpR
     of_store = [cause.field for cause in response.causes] == ["metadata.resourceVersion"]
     of_kind = of_kind or (reason == "Invalid" and not of_store)
     called = route.row.kind if of_kind else route.resource
-    name = route.name or _name_in(response)
+    name = route.name or _name_in(response).removeprefix(f"{route.namespace}/")
+    if reason == "Invalid" and route.row.kind == "Event" and of_kind:
+        group = ""
     details: dict[str, Any] = {"name": name, "group": group, "kind": called}
     qualified = f'{called}{"." if group else ""}{group} "{name}"'
     why = _why(response)
@@ -253,6 +200,18 @@ def refusal(route: Route, response: Response, *, of_kind: bool = False) -> HttpR
     )
 
 
+def as_named(cause: Cause, route: Route, release: Release) -> Cause:
+    """The cause with the path that Kubernetes gives it, where that is not where the field is."""
+    field = cause.field
+    if field.startswith("spec.taints") and route.row.kind == "Node":
+        return evolve(cause, field=field.replace("spec", "metadata", 1))
+    if field == "reportingComponent" and route.group:
+        return evolve(cause, field="reportingController")
+    if field.startswith("metadata.ownerReferences[") and not release.numbers_owners:
+        return Cause("metadata.ownerReferences" + field.partition("]")[2], INVALID, cause.message)
+    return cause
+
+
 def _later(response: Response, why: str) -> HttpResponse:
     """A disruption budget has nothing left; one that is not counted yet is worth another try."""
     details = {"retryAfterSeconds": 10} if "not been processed" in why else {}
@@ -264,7 +223,7 @@ def _later(response: Response, why: str) -> HttpResponse:
 def _name_in(response: Response) -> str:
     """The name that a refusal is about, from ``Pod default/web-1: why``."""
     words = response.message.removeprefix("object is being deleted: ").split(" ", 2)
-    return words[1].rstrip(":").rpartition("/")[2] if len(words) > 1 else ""
+    return words[1].rstrip(":") if len(words) > 1 else ""
 
 
 def _why(response: Response) -> str:

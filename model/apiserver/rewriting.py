@@ -92,10 +92,12 @@ def rewritten(
     """The transaction that changes the object to what is wanted, or why it cannot be."""
     stored, obj = found.value, wanted.obj
     kind, key = stored.kind, key_of(stored)
-    early = isinstance(stored, Service) and terms.release.looks_at_services_first
+    early = (
+        isinstance(stored, Service) and terms.release.looks_at_services_first and not subresource
+    )
     if wanted.uid and wanted.uid != stored.metadata.uid and not early:
         return conflict(kind, key, f"its uid is {stored.metadata.uid}, not {wanted.uid}")
-    if early and not subresource:
+    if early:
         refused = _service_refused(found, wanted, terms)
         if refused is not None:
             return refused
@@ -118,7 +120,12 @@ def _prepared(stored: Any, obj: Any, terms: Terms) -> Any:
         obj = with_kept_addresses(stored, obj, terms.release)
     if isinstance(stored, Namespace):
         obj = evolve(obj, spec=stored.spec)
+    if isinstance(stored, CustomResource):  # it is the same object in whatever version
+        obj = evolve(obj, api_version=stored.api_version)
     changed = with_servers_part(stored, obj, terms)
+    if isinstance(stored, Service) and obj.spec.type != "LoadBalancer":
+        status = changed.status
+        changed = evolve(changed, status=evolve(status, rest=status.rest.discard("loadBalancer")))
     if isinstance(stored, CustomResourceDefinition) and terms.in_full:
         return served_as_defined(changed)
     return changed
@@ -142,8 +149,13 @@ def status_part(stored: Any, obj: Any) -> Any:
         managers = obj.metadata.rest.get("managedFields")
         about = stored.metadata.rest.discard("managedFields")
         about = about.set("managedFields", managers) if managers else about
+        rest = stored.rest.discard("status")  # an empty one is told from none
+        rest = rest.set("status", obj.rest["status"]) if "status" in obj.rest else rest
         return evolve(
-            stored, status=obj.status, metadata=evolve(stored.metadata, rest=about or NOTHING)
+            stored,
+            status=obj.status,
+            rest=rest,
+            metadata=evolve(stored.metadata, rest=about or NOTHING),
         )
     changed = with_servers_metadata(
         stored, evolve(stored, status=obj.status, metadata=obj.metadata)

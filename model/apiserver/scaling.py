@@ -14,6 +14,8 @@ from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.structural.schema import Schema
 from wavetank.model.api.times import format_time
+from wavetank.model.apiserver.field_paths import Path
+from wavetank.model.apiserver.managed_fields import Owned, disowned, managed_in, with_managed
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -103,5 +105,39 @@ def scale_data(obj: Any, resource_version: int, schema: Schema | None = None) ->
         "apiVersion": "autoscaling/v1",
         "metadata": metadata,
         "spec": {"replicas": found.wanted} if found.wanted else {},
-        "status": {"replicas": found.replicas, "selector": found.selector},
+        "status": {"replicas": found.replicas}
+        | ({"selector": found.selector} if found.selector else {}),
     }
+
+
+# -- who owns the replicas (managedfields/scalehandler.go) ----------------------------------------
+
+_IN_SCALE = ("f:spec", "f:replicas")
+
+
+def _in_object(schema: Schema | None) -> Path:
+    if schema is None:
+        return _IN_SCALE
+    return tuple(f"f:{name}" for name in schema.scale.get(SPEC, "").split(".")[1:])
+
+
+def owners_of_scale(
+    scale: dict[str, Any], live: dict[str, Any], schema: Schema | None
+) -> dict[str, Any]:
+    """The Scale of the live object, with those of its managers that own the replicas."""
+    owned, path = Owned(frozenset({_IN_SCALE}), scale["apiVersion"], ""), _in_object(schema)
+    managed = managed_in(live) or {}
+    return with_managed(scale, {owner: owned for owner in managed if path in managed[owner].fields})
+
+
+def owners_after_scale(scale: dict[str, Any], live: dict[str, Any], schema: Schema | None) -> Any:
+    """The live object's ``managedFields`` with the owners of this Scale; nobody's time changes."""
+    replicas, version = frozenset({_in_object(schema)}), live["apiVersion"]
+    before = managed_in(live) or {}
+    managed = disowned(before, replicas)
+    for of_scale, owned in (managed_in(scale) or {}).items():
+        if _IN_SCALE in owned.fields:
+            owner = evolve(of_scale, api_version=of_scale.api_version and version)
+            had = before.get(owner, Owned(replicas, version, ""))
+            managed[owner] = evolve(had, fields=had.fields | replicas)
+    return with_managed(live, managed)["metadata"].get("managedFields")

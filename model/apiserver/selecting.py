@@ -133,13 +133,18 @@ _UNSAID = {"status.successful": "0", "status.replicas": "0"}
 def parse_fields(text: str, kind: str) -> tuple[tuple[str, str, bool], ...]:
     """A ``fieldSelector`` over objects of a kind. Raises :class:`BadSelector`."""
     found = []
-    for part in text.split(",") if text else ():
+    for part in filter(None, re.split(r"(?<!\\),", text)):
         path, relation, value = re.match(r"([^=!]*)(!=|==|=|)(.*)", part, re.DOTALL).groups()  # type: ignore[union-attr]
-        if not relation:
+        if kind == "Event":  # as events.k8s.io calls them
+            path = path.replace("regarding.", "involvedObject.").replace("Controller", "Component")
+        if not relation or re.search(r"(?<!\\)=", value):
             raise BadSelector(f"invalid selector: {part!r}; can't understand it")
-        if path not in (*_OF_ALL, *_FIELDS.get(kind, ())):
+        if path not in (
+            *_OF_ALL[: 1 if kind in ("Node", "Namespace") else 2],
+            *_FIELDS.get(kind, ()),
+        ):
             raise BadSelector(f"field label not supported: {path}")
-        found.append((path, value, relation != "!="))
+        found.append((path, re.sub(r"\\(.)", r"\1", value), relation != "!="))
     return tuple(found)
 
 

@@ -9,11 +9,16 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.apiserver.addresses import has_address, has_node_ports, node_port
+from wavetank.model.apiserver.addresses import (
+    has_address,
+    has_node_ports,
+    is_health_checked,
+    node_port,
+)
 from wavetank.model.apiserver.release import Release
 from wavetank.model.evolve import evolve
 
-_IPS, _POLICY = "clusterIPs", "ipFamilyPolicy"
+_IPS, _POLICY, _CHECK = "clusterIPs", "ipFamilyPolicy", "healthCheckNodePort"
 
 
 def with_kept_addresses(old: Service, new: Service, release: Release) -> Service:
@@ -24,10 +29,15 @@ def with_kept_addresses(old: Service, new: Service, release: Release) -> Service
         if has_address(was) and has_address(spec) and not spec.cluster_ip:
             spec = evolve(spec, cluster_ip=was.cluster_ip)
             spec = _with(spec, _IPS, was.rest.get(_IPS))
+        if has_address(was) and has_address(spec) and not spec.rest.get(_IPS):
+            spec = _with(spec, _IPS, (spec.cluster_ip,) if _IPS in was.rest else None)
         if has_node_ports(was) and has_node_ports(spec):
-            ports = {(port.port, port.protocol): node_port(port) for port in was.ports}
+            used = [*map(node_port, spec.ports)]
+            ports = {
+                each.name: node_port(each) for each in was.ports if node_port(each) not in used
+            }
             spec = evolve(spec, ports=tuple(_kept(port, ports) for port in spec.ports))
-        for key in ("ipFamilies", "ipFamilyPolicy", "healthCheckNodePort"):
+        for key in ("ipFamilies", _POLICY, *(_CHECK,) * is_health_checked(spec)):
             if has_address(spec) and key not in spec.rest:
                 spec = _with(spec, key, was.rest.get(key))
         spec = _of_one_family(was, spec)
@@ -57,16 +67,19 @@ def _without_needless(was: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
         for key in (_IPS, "ipFamilies", "ipFamilyPolicy", "internalTrafficPolicy"):
             spec = _with(spec, key, None)
     if has_node_ports(was) and not has_node_ports(spec):
-        if list(map(node_port, was.ports)) == list(map(node_port, spec.ports)):
+        if {0, *map(node_port, was.ports)}.issuperset(map(node_port, spec.ports)):
             ports = tuple(evolve(port, rest=port.rest.discard("nodePort")) for port in spec.ports)
             spec = evolve(spec, ports=ports)
         spec = _with(spec, "externalTrafficPolicy", None)
-        spec = _with(spec, "allocateLoadBalancerNodePorts", None)
+    if was.type == "LoadBalancer" and spec.type != "LoadBalancer":
+        spec = _with(_with(spec, "allocateLoadBalancerNodePorts", None), "loadBalancerClass", None)
+    if not is_health_checked(spec) and spec.rest.get(_CHECK) == was.rest.get(_CHECK):
+        spec = _with(spec, _CHECK, None)
     return spec
 
 
-def _kept(port: ServicePort, before: dict[tuple[int, str], int]) -> ServicePort:
-    number = before.get((port.port, port.protocol), 0)
+def _kept(port: ServicePort, before: dict[str, int]) -> ServicePort:
+    number = before.get(port.name, 0)
     if node_port(port) or not number:
         return port
     return evolve(port, rest=port.rest.set("nodePort", number))

@@ -10,27 +10,43 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.model.api.causes import INVALID, REQUIRED, Cause
+from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.times import format_time
 from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.admission.lifecycle import namespace_refuses
+from wavetank.model.apiserver.apply import Conflicts, apply
 from wavetank.model.apiserver.asks import Part, read
 from wavetank.model.apiserver.change import bind
 from wavetank.model.apiserver.errors import invalid
 from wavetank.model.apiserver.eviction import SEVERAL, evict
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
+from wavetank.model.apiserver.managed_fields import track_update
 from wavetank.model.apiserver.namespaces import finalized
-from wavetank.model.apiserver.options import delete_options
-from wavetank.model.apiserver.patch import patched, patched_to_nonsense
+from wavetank.model.apiserver.options import delete_options, flag_in
+from wavetank.model.apiserver.patch import APPLY_PATCH, patched, patched_to_nonsense
 from wavetank.model.apiserver.reading import Unreadable, parse, read_object
 from wavetank.model.apiserver.rendering import HttpResponse, failure, refusal, success
-from wavetank.model.apiserver.requests import Bind, Evict, Response
+from wavetank.model.apiserver.requests import Bind, Delete, Evict, Response, Told
 from wavetank.model.apiserver.rewriting import Wanted, rewrite
 from wavetank.model.apiserver.routes import take_apart
-from wavetank.model.apiserver.scaling import SPEC, scale_data, scaled, with_replicas
-from wavetank.model.apiserver.verbs import Call, answered, said_version, tracked
+from wavetank.model.apiserver.scaling import (
+    SPEC,
+    owners_after_scale,
+    owners_of_scale,
+    scale_data,
+    scaled,
+    with_replicas,
+)
+from wavetank.model.apiserver.verbs import (
+    Call,
+    answered,
+    data_found,
+    said_version,
+    with_managers,
+)
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 
@@ -63,7 +79,8 @@ def get_scale(call: Call) -> Part:
     """GET of a workload's scale."""
     found = yield from read(store_key(call.route.row.name, call.route.key))
     if found is None:
-        return refusal(call.route, Response(404, "NotFound"))
+        route = call.route if call.release.misses_scales else evolve(call.route, subresource="")
+        return refusal(route, Response(404, "NotFound"))
     return _told(call, found.value, found.mod_revision)
 
 
@@ -84,30 +101,45 @@ def write_scale(call: Call) -> Part:
     is_patch = call.content_type.partition(";")[0].endswith(_PATCHES)
 
     def make(found: KeyValue) -> Wanted | Response:
-        data = given
-        if is_patch:
-            before = scale_data(found.value, found.mod_revision, schema)
-            data = patched(before, given, call.content_type, "autoscaling/v1/Scale")
+        live, data, now = data_found(found, call), given, format_time(call.now)
+        before = owners_of_scale(scale_data(found.value, found.mod_revision, schema), live, schema)
+        is_apply = call.content_type.startswith(APPLY_PATCH)
+        if is_apply:
+            force = flag_in(call.query, "force")
+            data = apply(before, given, call.manager, force, _SCALE, now, "scale")
+            if isinstance(data, Conflicts):
+                return Told(data.code, data.reason, data.message, causes=data.causes)
+        elif is_patch:
+            data = patched(before, given, call.content_type, _SCALE)
         data = body_of(data, "Scale", route.name)
         metadata, replicas = part(data, "metadata"), part(data, "spec").get("replicas") or 0
         if type(replicas) is not int:
             what = "spec.replicas: expected a whole number"
             raise patched_to_nonsense(what) if is_patch else Unreadable(what)
-        if replicas < 0:
+        if replicas < 0 and schema is None:
             cause = Cause("spec.replicas", INVALID, "must be greater than or equal to 0")
             return invalid("Scale", route.key, (cause,))
         obj = with_replicas(found.value, replicas, schema)
         if call.release.tracks_subresources:
-            obj = tracked(call, obj, found)
-        version = said_version(data)
+            after = before | {"spec": {"replicas": replicas} if replicas else {}}
+            after = (
+                data
+                if is_apply
+                else track_update(before, after, call.manager, _SCALE, now, "scale")
+            )
+            obj = with_managers(obj, freeze(owners_after_scale(after, live, schema)))
+        version = said_version(data) or found.mod_revision
         return Wanted(obj, version, metadata.get("uid") or "")
 
     answer = yield from rewrite(route.row.name, route.key, make, call.terms)
+    if answer.message.startswith("Scale "):
+        route = evolve(route, row=evolve(route.row, kind="Scale"), api_version="autoscaling/v1")
     if not answer.ok:
-        return refusal(route, answer)
+        return refusal(evolve(route, subresource=""), answer)
     return _told(call, answer.obj, answer.resource_version)
 
 
+_SCALE = "autoscaling/v1/Scale"
 _PATCHES = ("patch+json", "patch+yaml")
 
 
@@ -120,8 +152,7 @@ def bind_pod(call: Call) -> Part:
     data = body_of(parse(call.body), "Binding", route.name)
     target = part(data, "target")
     if target.get("kind") not in (None, "", "Node") or not target.get("name"):
-        cause = Cause("target.name", REQUIRED, "the name of a Node is required")
-        return refusal(route, invalid(Pod.kind, route.key, (cause,)))
+        return failure(500, "target.name: the name of a Node is required")
     request = Bind(route.key, str(target["name"]), part(data, "metadata").get("uid") or None)
     answer = yield from bind(request, call.now, call.terms)
     if answer.code == 404:
@@ -150,9 +181,12 @@ def evict_pod(call: Call) -> Part:
     data = body_of(parse(call.body), "Eviction", route.name)
     options = delete_options(call.query, dict(part(data, "deleteOptions")))
     terms = evolve(call.terms, dry_run=options.dry_run or call.terms.dry_run)
-    answer = yield from evict(Evict(route.key), call.now, terms, options.grace)
-    if answer.message == SEVERAL:  # a failure in a body that was "created": clients look inside
-        return HttpResponse(201, failure(500, SEVERAL, "").body.discard("details"))
+    how = Delete(
+        Pod.kind, route.key, options.uid, options.version, options.grace, options.propagation
+    )
+    answer = yield from evict(Evict(route.key), call.now, terms, how)
+    if answer.message == SEVERAL:
+        return failure(500, SEVERAL)
     return success(201) if answer.ok else refusal(route, answer)
 
 

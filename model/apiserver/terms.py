@@ -24,6 +24,7 @@ class Terms:
     at once is marked in a write of its own before it is removed.
     ``admission``: who has a say in what is written. ``row``: of the custom kind that the request is
     about, None where no definition of it is known, or the kind is no custom one.
+    ``api_version``, ``now``: in which version a client over HTTP asks, and when, in seconds.
     """
 
     release: Release = CURRENT
@@ -32,6 +33,8 @@ class Terms:
     whole: bool = False
     admission: Admission = UNGOVERNED
     row: Kind | None = None
+    api_version: str = ""
+    now: int = 0
 
 
 IN_WORLDS = Terms()

@@ -52,11 +52,13 @@ class Prepared:
 
     ``verb``: created, updated or deleted (the key is removed). ``obj``: the object as it will be;
     for a removal as it was. ``txn``: its failure branch reads what is there instead.
+    ``by_update``: it is removed since an update has taken its last finalizer.
     """
 
     verb: str
     obj: Any
     txn: Txn
+    by_update: bool = False
 
 
 def put_new(obj: Any) -> Prepared:
@@ -71,10 +73,10 @@ def put_over(found: KeyValue, obj: Any) -> Prepared:
     return Prepared("updated", obj, _if_still(key, found.mod_revision, Put(key, obj)))
 
 
-def remove(found: KeyValue, obj: Any) -> Prepared:
+def remove(found: KeyValue, obj: Any, *, by_update: bool = False) -> Prepared:
     """The removal of what was found, if it is still as it was found; ``obj`` is its last state."""
     key = found.key
-    return Prepared("deleted", obj, _if_still(key, found.mod_revision, DeleteRange(key)))
+    return Prepared("deleted", obj, _if_still(key, found.mod_revision, DeleteRange(key)), by_update)
 
 
 def _if_still(key: str, mod_revision: int, write: Put | DeleteRange) -> Txn:
@@ -84,9 +86,11 @@ def _if_still(key: str, mod_revision: int, write: Put | DeleteRange) -> Txn:
 def respond(prepared: Prepared, result: TxnReply, terms: Terms = IN_WORLDS) -> Response:
     """The answer once the transaction has succeeded.
 
-    The version of what is removed is that of its last state, and in a world that of the removal.
+    The version of what is removed is that of the removal; a client that updates is told the last one.
     """
     if prepared.verb == "deleted" and terms.in_full:
-        return Removed(obj=prepared.obj, resource_version=prepared.txn.compares[0].value)
+        is_last = prepared.by_update or not terms.release.tells_removal
+        version = prepared.txn.compares[0].value if is_last else result.revision
+        return Removed(obj=prepared.obj, resource_version=version)
     code = 201 if prepared.verb == "created" else 200
     return Response(code, obj=prepared.obj, resource_version=result.revision)

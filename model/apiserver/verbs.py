@@ -40,6 +40,7 @@ from wavetank.model.apiserver.reading import Unreadable, parse, read_object
 from wavetank.model.apiserver.release import Release
 from wavetank.model.apiserver.rendering import (
     HttpResponse,
+    as_named,
     failure,
     object_data,
     object_json,
@@ -49,6 +50,7 @@ from wavetank.model.apiserver.rendering import (
 from wavetank.model.apiserver.requests import Create, Delete, Removed, Response
 from wavetank.model.apiserver.rewriting import Wanted, rewrite
 from wavetank.model.apiserver.routes import Route
+from wavetank.model.apiserver.strategies import TEMPLATE_GENERATION
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.warnings import warnings_on_create
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCache
@@ -88,6 +90,8 @@ class Call:
             whole=is_custom and not row.has_status,
             admission=self.admission,
             row=row if is_custom else None,
+            api_version=self.route.api_version,
+            now=self.now,
         )
 
     @property
@@ -103,14 +107,21 @@ def tracked(call: Call, obj: Any, found: KeyValue | None = None) -> Any:
     if found is not None:
         live = data_found(found, call)
     subresource = call.route.subresource if release.tracks_subresources else ""
+    new = object_data(obj, 0, version, release)
+    if obj.kind == Namespace.kind and obj.spec.finalizers == ("kubernetes",):  # the server's own
+        new["spec"] = {} if live is None else live["spec"]
+    if obj.kind == "DaemonSet" and (
+        found is None or TEMPLATE_GENERATION in found.value.metadata.annotations
+    ):
+        new["metadata"].setdefault("annotations", {}).setdefault(TEMPLATE_GENERATION, "0")
     after = track_update(
         live,
-        object_data(obj, 0, version, release),
+        new,
         call.manager,
         merged_by(call.route.row, version),
         format_time(call.now),
         subresource,
-        resets=release.tracks_subresources,
+        resets=release.tracks_subresources and not call.terms.whole,
     )
     return with_managers(obj, freeze(after["metadata"].get("managedFields")))
 
@@ -135,7 +146,8 @@ def with_managers(obj: Any, managed: Json) -> Any:
 def answered(call: Call, response: Response, warnings: tuple[str, ...] = ()) -> HttpResponse:
     """The answer with the object in it, or the refusal."""
     if not response.ok:
-        return refusal(call.route, response)
+        causes = tuple(as_named(each, call.route, call.release) for each in response.causes)
+        return refusal(call.route, evolve(response, causes=causes))
     row, version = call.route.row, call.route.api_version
     body = object_json(response.obj, response.resource_version, version, call.release, row.schema)
     if response.code == 201 and call.release.warns:
@@ -153,7 +165,7 @@ def get_object(call: Call) -> Part:
     kind = route.row.name
     if said:
         cache: WatchCache = yield AllFromCache()
-        late = too_new(version_of(said, "resourceVersion", 422), cache)
+        late = too_new(version_of(said, "resourceVersion", 500), cache)
         if late is not None:
             return late
         cached = cache.objects.get(kind, NO_OBJECTS).get(route.key)
@@ -182,7 +194,7 @@ def create_object(call: Call) -> Part:
     missing = yield from no_namespace(call.route.namespace)
     if missing is not None:
         return missing
-    request = Create(tracked(call, as_stored(call.route.row.new(obj))))
+    request = Create(tracked(call, to_store(call.route.row.new(obj), is_new=True)))
     said: Any = (data.get("metadata") or {}).get("resourceVersion")
     version = int(said) if is_version(said) else 0  # what is no version is not looked at
     return answered(call, (yield from create(request, call.now, call.terms, version)), warnings)
@@ -232,13 +244,21 @@ def said_version(data: Any) -> int:
 # -- changes ------------------------------------------------------------------------------------
 
 
+def to_store(obj: Any, *, is_new: bool = False) -> Any:
+    """What a client has sent, with its defaults."""
+    sent = as_stored(obj if is_new else as_read(obj))
+    if obj.kind == "Pod" and "qosClass" not in obj.status.rest:  # given when it is created
+        return evolve(sent, status=evolve(sent.status, rest=sent.status.rest.discard("qosClass")))
+    return sent
+
+
 def replace_object(call: Call) -> Part:
     """PUT of an object or of its status; of some kinds it makes the object."""
     route, terms = call.route, call.terms
     data = parse(call.body)
     obj, warnings = read_object(data, route, call.unknown, call.body)
     obj = as_addressed(obj, route)
-    sent = as_stored(as_read(obj))
+    sent = to_store(obj)
 
     def make(found: KeyValue) -> Wanted:
         return Wanted(tracked(call, sent, found), said_version(data), sent.metadata.uid)
@@ -253,10 +273,12 @@ def _replace_nothing(call: Call, obj: KubeObject) -> Part:
     """PUT where there is no object."""
     route = call.route
     early = route.row.kind == "Service" and call.release.looks_at_services_first
-    if obj.metadata.uid and not early:
+    early = early and not route.subresource
+    is_compared = route.row.made_by_update or call.release.compares_with_nothing
+    if obj.metadata.uid and is_compared and not early:
         why = f"it is not there, with uid {obj.metadata.uid} or any other"
         return refusal(route, Response(409, "Conflict", f"{route.row.kind} {route.key}: {why}"))
-    if early or route.subresource or not route.row.made_by_update:
+    if early or not route.row.made_by_update:
         return refusal(route, Response(404, "NotFound"))
     new = tracked(call, as_stored(route.row.new(obj)))
     return answered(call, (yield from create(Create(new), call.now, call.terms)))
@@ -277,7 +299,7 @@ def patch_object(call: Call) -> Part:
             obj, warnings[:] = read_object(after, route, call.unknown)
         except Unreadable as error:
             raise patched_to_nonsense(str(error)) from None
-        sent = tracked(call, as_stored(as_read(as_addressed(obj, route))), found)
+        sent = tracked(call, to_store(as_addressed(obj, route)), found)
         return Wanted(sent, said_version(after))
 
     answer = yield from rewrite(row.name, route.key, make, call.terms, route.subresource)
@@ -314,7 +336,7 @@ def _deleted(call: Call, route: Route, options: DeleteOptions) -> Part:
     request = Delete(
         kind, route.key, options.uid, options.version, options.grace, options.propagation
     )
-    terms = evolve(call.terms, dry_run=options.dry_run or call.terms.dry_run)
+    terms = evolve(call.terms, dry_run=options.dry_run)  # with a body, the query does not count
     if kind == Namespace.kind:
         answer = yield from delete_namespace(request, call.now, terms)
     elif kind == CustomResourceDefinition.kind:
@@ -345,4 +367,9 @@ def delete_collection(call: Call) -> Part:
         answer = yield from _deleted(call, one, options)
         if answer.code not in (200, 404):
             return answer
+        if call.release.shares_grace and route.row.grace is not None and answer.ok:
+            before = metadata.deletion_grace_period_seconds
+            if before is None or (before and options.grace is None):
+                given = answer.body["metadata"].get("deletionGracePeriodSeconds")
+                options = evolve(options, grace=given)
     return HttpResponse(200, freeze(list_data(route, found, call.release)))

@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.api.causes import FORBIDDEN, Cause
+from wavetank.model.api.causes import FORBIDDEN, NOT_SUPPORTED, Cause
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.wire import Json, freeze
 from wavetank.model.apiserver.admission.config import Admission
@@ -89,7 +89,7 @@ def open_watch(
     query = query_of(request.query)
     try:
         selecting = selecting_in(query, route.row.name)
-        version = version_of(query.get("resourceVersion", ""), "resourceVersion", 422)
+        version = version_of(query.get("resourceVersion", ""), "resourceVersion", 500)
         wanted = _wanted_at_first(query)
     except Unreadable as error:
         return failure(error.code, str(error))
@@ -136,14 +136,15 @@ def _wanted_at_first(query: Mapping[str, str]) -> bool | None:
     :class:`Refused`.
     """
     at, match = "resourceVersionMatch", query.get("resourceVersionMatch", "")
+    more = [] if match in ("", NOT_OLDER) else [Cause(at, NOT_SUPPORTED, f"expected {NOT_OLDER}")]
     if "sendInitialEvents" not in query:
         if match:
             what = "is forbidden for a watch unless sendInitialEvents is given"
-            raise Refused("ListOptions", Cause(at, FORBIDDEN, what))
+            raise Refused("ListOptions", Cause(at, FORBIDDEN, what), *more)
         return None
     if match != NOT_OLDER:
         what = f"sendInitialEvents needs {at} to be {NOT_OLDER}"
-        raise Refused("ListOptions", Cause(at, FORBIDDEN, what))
+        raise Refused("ListOptions", Cause(at, FORBIDDEN, what), *more)
     return flag_in(query, "sendInitialEvents")
 
 

@@ -13,6 +13,7 @@ from rich.table import Table
 from rich.text import Text
 
 from wavetank.bad_input import BadInput, nearest, shortened
+from wavetank.cli.record_apiserver import add_record_options, record
 from wavetank.cli.scorecard import show_scorecard
 from wavetank.cli.terminal import say, show_table
 from wavetank.conform.kubernetes.apiserver import Outcome, run_sequence
@@ -29,6 +30,7 @@ examples:
   wavetank conform apiserver requests.jsonl --scorecard       what the requests have covered
   wavetank conform apiserver one.jsonl two.jsonl --scorecard  and those of several files
   wavetank conform apiserver --scorecard                      all that there is to cover
+  wavetank conform apiserver new.jsonl.gz --record kube-apiserver   record a real server first
 
 exit codes: 0 equal, 1 differences, 2 bad input
 """
@@ -64,9 +66,9 @@ def add_to(suites: Any) -> None:
     )
     parser.add_argument(
         "--release",
-        default=V1_20.name,
         metavar="R",
-        help=f"the release that was recorded: {' or '.join(RELEASES)} (default: %(default)s)",
+        help=f"the release that was recorded: {' or '.join(RELEASES)} "
+        f"(default: what FILE says, else {V1_20.name})",
     )
     parser.add_argument(
         "--differences",
@@ -76,6 +78,7 @@ def add_to(suites: Any) -> None:
         help="how many differences are shown (default: %(default)s)",
     )
     parser.add_argument("--json", action="store_true", help="print the result as JSON")
+    add_record_options(parser)
     parser.set_defaults(run=run)
 
 
@@ -85,14 +88,17 @@ def run(options: argparse.Namespace) -> int:
         return show_scorecard(options.paths, as_json=options.json)
     if not options.paths:
         raise BadInput("which recording? `wavetank conform apiserver FILE`")
-    release = RELEASES.get(options.release)
-    if release is None:
-        name = shortened(options.release)
-        raise BadInput(f"unknown release {name!r}{nearest(name, RELEASES)}; known: 1.20, 1.36")
+    said = None if options.release is None else _release(options.release)
+    if options.record is not None:
+        record(options)
     began = time.perf_counter()
     sequences = tuple(each for path in options.paths for each in read_recording(path))
     ask = _over_http() if options.http else run_sequence
-    outcomes = [each for sequence in sequences for each in ask(sequence, release)]
+    outcomes = [
+        each
+        for sequence in sequences
+        for each in ask(sequence, said or _release(sequence.release or V1_20.name))
+    ]
     seconds = time.perf_counter() - began
     differing = [outcome for outcome in outcomes if not outcome.agrees]
     if options.json:
@@ -107,6 +113,15 @@ def run(options: argparse.Namespace) -> int:
         f"agree, {len(differing):,} differ, {seconds:.1f} s"
     )
     return 1 if differing else 0
+
+
+def _release(name: str) -> Release:
+    if name not in RELEASES:
+        name, known = shortened(name), ", ".join(sorted(RELEASES))
+        raise BadInput(
+            f"unknown release {name!r}{nearest(name, RELEASES)}; --release takes {known}"
+        )
+    return RELEASES[name]
 
 
 def _over_http() -> Callable[[Sequence, Release], tuple[Outcome, ...]]:

@@ -15,6 +15,11 @@ from typing import Any
 from wavetank.model.api.schema.openapi import Field
 
 _POINTERS = """
+admissionregistration/v1/MutatingWebhook failurePolicy matchPolicy timeoutSeconds reinvocationPolicy
+admissionregistration/v1/RuleWithOperations scope
+admissionregistration/v1/ServiceReference path port
+admissionregistration/v1/ValidatingWebhook failurePolicy matchPolicy timeoutSeconds
+apiextensions/v1/JSONSchemaProps x-kubernetes-list-type x-kubernetes-map-type
 apps/v1/DaemonSetSpec revisionHistoryLimit
 apps/v1/DaemonSetStatus collisionCount
 apps/v1/DeploymentSpec replicas revisionHistoryLimit progressDeadlineSeconds
@@ -24,6 +29,8 @@ apps/v1/ReplicaSetStatus terminatingReplicas
 apps/v1/RollingUpdateStatefulSetStrategy partition
 apps/v1/StatefulSetSpec replicas revisionHistoryLimit
 apps/v1/StatefulSetStatus collisionCount
+autoscaling/v1/HorizontalPodAutoscalerSpec minReplicas targetCPUUtilizationPercentage
+autoscaling/v2/MetricTarget averageUtilization
 autoscaling/v2/HPAScalingRules stabilizationWindowSeconds selectPolicy
 autoscaling/v2/HorizontalPodAutoscalerSpec minReplicas
 autoscaling/v2/HorizontalPodAutoscalerStatus observedGeneration
@@ -42,7 +49,6 @@ core/v1/ConfigMapEnvSource optional
 core/v1/ConfigMapKeySelector optional
 core/v1/ConfigMapProjection optional
 core/v1/ConfigMapVolumeSource optional defaultMode
-core/v1/Container restartPolicy
 core/v1/DownwardAPIVolumeFile mode
 core/v1/DownwardAPIVolumeSource defaultMode
 core/v1/GRPCAction service
@@ -81,7 +87,9 @@ discovery/v1/EndpointPort name protocol port appProtocol
 meta/v1/ObjectMeta deletionGracePeriodSeconds
 meta/v1/OwnerReference controller blockOwnerDeletion
 networking/v1/HTTPIngressPath pathType
+networking/v1/IngressClassParametersReference scope
 networking/v1/IngressSpec ingressClassName
+networking/v1/NetworkPolicyPort endPort protocol
 policy/v1/PodDisruptionBudgetSpec unhealthyPodEvictionPolicy
 scheduling/v1/PriorityClass preemptionPolicy
 storage/v1/StorageClass allowVolumeExpansion reclaimPolicy volumeBindingMode
@@ -101,7 +109,9 @@ def is_written(value: Any, name: str, key: str, field: Field) -> bool:
     """Whether Kubernetes writes the field ``key`` of the struct ``name`` when it has this value."""
     if value is None:
         return False
-    if field.required or name.startswith("apiextensions/"):
+    if field.required or (
+        name.endswith("JSONSchemaProps") and key.startswith(("m", "x-kubernetes-p"))
+    ):
         return True
     if field.type.startswith(("[]", "{}")):
         return bool(value) or not isinstance(value, dict | list)

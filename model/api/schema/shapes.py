@@ -56,7 +56,13 @@ class Published:
         return _inside(self.type, name)
 
     def default_of(self, name: str) -> Any:
-        return "TCP" if name == "protocol" and self.has_field(name) else None
+        if not self.has_field(name):
+            return None
+        field = openapi.struct(self.type)[name]
+        zero = (
+            {"string": "", "int32": 0}.get(field.type) if field.required or name == "name" else None
+        )
+        return "TCP" if name == "protocol" else zero
 
 
 @cache
@@ -66,7 +72,7 @@ def _inside(type: str, name: str) -> Shape:
     else:
         field = (openapi.struct(type) if "/" in type else {}).get(name, openapi.Field("any"))
     if field.type == "any":
-        return ANY
+        return Deduced(is_atomic=True) if type == "apps/v1/ControllerRevision" else ANY
     is_struct = "/" in field.type and not field.type.startswith(("[]", "{}"))
     is_atomic = field.is_atomic or (is_struct and openapi.is_atomic(field.type))
     return Published(field.type, is_atomic, None if is_atomic else field.list_keys)

@@ -83,7 +83,7 @@ def _is_of_type(value: Any, wanted: str) -> bool:
         return wanted == "boolean"
     if wanted == "integer" and isinstance(value, float):
         return value.is_integer()
-    return isinstance(value, _TYPES.get(wanted, object))
+    return isinstance(value, _TYPES.get(wanted, ()))
 
 
 # -- single values ------------------------------------------------------------------------------

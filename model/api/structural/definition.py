@@ -12,11 +12,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from wavetank.model.api import validation
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.label_validation import among
 from wavetank.model.api.structural.checking import check
+from wavetank.model.api.structural.naming import names_are_good
 from wavetank.model.api.structural.reading import completed_as, pruned_as
 from wavetank.model.api.structural.schema import INT_OR_STRING, PRESERVES, Node
 from wavetank.model.api.wire import thaw
@@ -29,7 +30,7 @@ DEPTH_LIMIT = 100
 
 def definition(obj: CustomResourceDefinition) -> Causes:
     """What is wrong with a CustomResourceDefinition."""
-    yield from validation.definition(obj)
+    yield from names_are_good(obj)
     if "validation" not in obj.spec.rest and obj.rest.get("apiVersion") != _OLD:
         yield from schemas(obj)
 
@@ -57,6 +58,9 @@ def schemas(definition: CustomResourceDefinition) -> Causes:
             yield from _root(root, at)
 
 
+_TYPES = ("array", "boolean", "integer", "number", "object", "string")
+
+
 def _root(node: Node, path: str) -> Causes:
     if node.get("type") not in (None, "object"):
         yield Cause(f"{path}.type", INVALID, "must be object at the root")
@@ -77,6 +81,9 @@ def _node(node: Any, path: str, depth: int) -> Causes:
         yield Cause(f"{path}.type", REQUIRED, f"must not be empty {where}")
     if node.get(INT_OR_STRING) and node.get("type"):
         yield Cause(f"{path}.type", FORBIDDEN, f"must be empty if {INT_OR_STRING} is true")
+    yield from among(node.get("type") or None, _TYPES, f"{path}.type")
+    if node.get(PRESERVES) is False:
+        yield Cause(f"{path}.{PRESERVES}", INVALID, "expected true, or nothing")
     if node.get("uniqueItems"):
         what = "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
         yield Cause(f"{path}.uniqueItems", FORBIDDEN, what)
@@ -147,21 +154,31 @@ def _of_values(node: Any, around: Node, path: str, depth: int) -> Causes:
 
 def _list(node: Node, path: str) -> Causes:
     """A list that is a map has keys, and its items have them."""
-    keys = node.get("x-kubernetes-list-map-keys")
-    if node.get("x-kubernetes-list-type") != "map":
+    of_keys, of_type = "x-kubernetes-list-map-keys", "x-kubernetes-list-type"
+    keys, type, items = node.get(of_keys) or (), node.get(of_type), node.get("items")
+    yield from among(type, ("atomic", "set", "map"), f"{path}.{of_type}")
+    if type is not None and node.get("type") != "array":
+        reason = INVALID if node.get("type") else REQUIRED
+        yield Cause(f"{path}.type", reason, f"expected array, since it has an {of_type}")
+    if type != "map":
         if keys:
-            what = "must be empty unless x-kubernetes-list-type is map"
-            yield Cause(f"{path}.x-kubernetes-list-map-keys", INVALID, what)
+            reason = REQUIRED if type is None else INVALID
+            yield Cause(f"{path}.{of_type}", reason, f"expected map, since it has {of_keys}")
         return
     if not keys:
-        what = "must be set if x-kubernetes-list-type is map"
-        yield Cause(f"{path}.x-kubernetes-list-map-keys", REQUIRED, what)
-    items = node.get("items")
-    fields = (items.get("properties") or {}) if isinstance(items, Mapping) else {}
-    for number, key in enumerate(keys or ()):
-        if key not in fields:
-            at = f"{path}.x-kubernetes-list-map-keys[{number}]"
-            yield Cause(at, INVALID, "entries must all be names of item properties")
+        yield Cause(f"{path}.{of_keys}", REQUIRED, f"must be set if {of_type} is map")
+    if not isinstance(items, Mapping):
+        yield Cause(f"{path}.items", REQUIRED, f"must be set if {of_type} is map")
+    elif items.get("type") != "object":
+        yield Cause(f"{path}.items.type", INVALID, f"must be object if {of_type} is map")
+    else:
+        for number, key in enumerate(keys):
+            field = (items.get("properties") or {}).get(key)
+            if not isinstance(field, Mapping) or key in keys[:number]:
+                yield Cause(f"{path}.{of_keys}", INVALID, "expected fields of its items, each once")
+            elif "default" not in field and key not in (items.get("required") or ()):
+                what = "a key of the list is required, or has a default"
+                yield Cause(f"{path}.items.properties[{key}].default", REQUIRED, what)
 
 
 def _default(node: Node, path: str) -> Causes:

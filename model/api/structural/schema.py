@@ -36,13 +36,14 @@ class Schema:
     ``root``: of the whole object. ``keeps_all``: unknown fields stay
     (``spec.preserveUnknownFields`` of old definitions). ``scale``: the paths of the scale
     subresource by their names in the definition, empty without one. ``has_rules``: there are rules
-    in CEL.
+    in CEL. ``stored``: that of the version in storage, where it is another and nobody converts.
     """
 
     root: Node
     keeps_all: bool = False
     scale: Mapping[str, str] = {}
     has_rules: bool = False
+    stored: Schema | None = None
 
 
 def schema_of(definition: CustomResourceDefinition, version: CustomResourceVersion) -> Schema:
@@ -51,7 +52,11 @@ def schema_of(definition: CustomResourceDefinition, version: CustomResourceVersi
     root = said.get("openAPIV3Schema") or NOTHING_SAID
     scale = thaw(version.subresources.get("scale")) or {}
     keeps_all = definition.spec.rest.get("preserveUnknownFields") is True or not root
-    return Schema(root, keeps_all, scale, _has(root, RULES))
+    stored = None
+    if not version.storage and "webhook" not in (definition.spec.rest.get("conversion") or ()):
+        kept = (schema_of(definition, each) for each in definition.spec.versions if each.storage)
+        stored = next(kept, None)
+    return Schema(root, keeps_all, scale, _has(root, RULES), stored)
 
 
 def _has(node: Any, key: str) -> bool:

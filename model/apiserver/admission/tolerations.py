@@ -7,7 +7,7 @@ without writing it into their pods.
 from __future__ import annotations
 
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.selectors import Taint, Toleration, tolerates
+from wavetank.model.api.selectors import Toleration
 from wavetank.model.evolve import evolve
 
 TOLERATED_SECONDS = 300
@@ -18,8 +18,9 @@ def with_tolerations(pod: Pod) -> Pod:
     """The pod with both tolerations, unless it says for how long it stays itself."""
     tolerations = pod.spec.tolerations
     for key in _TAINTS:
-        taint = Taint(key, effect="NoExecute")
-        if not any(tolerates(each, taint) for each in tolerations):
+        if not any(
+            each.key in (key, "") and each.effect in ("NoExecute", "") for each in tolerations
+        ):
             added = Toleration(key, "Exists", "", "NoExecute", TOLERATED_SECONDS)
             tolerations = (*tolerations, added)
     if tolerations is pod.spec.tolerations:

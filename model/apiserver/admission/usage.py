@@ -15,7 +15,7 @@ from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.quantity import NotAQuantity, format_amount, parse_amount
+from wavetank.model.api.quantity import NotAQuantity, canonical, format_amount, parse_amount
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.selectors import Requirement, satisfies
 from wavetank.model.api.service import Service
@@ -59,7 +59,10 @@ def amounts_in_quota(said: Rest) -> dict[str, int]:
 def said_in_quota(amounts: Usage) -> Rest:
     """The same the other way round."""
     return FrozenMap(
-        {name: format_amount(resource_of(name), amount) for name, amount in amounts.items()}
+        {
+            name: canonical(format_amount(resource_of(name), amount))
+            for name, amount in amounts.items()
+        }
     )
 
 

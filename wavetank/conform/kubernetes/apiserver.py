@@ -17,7 +17,7 @@ from attrs import frozen
 
 from wavetank.conform.kubernetes.api_server import OneApiServer
 from wavetank.conform.kubernetes.names import Names, as_recorded_event
-from wavetank.conform.kubernetes.recording import Sequence, Step
+from wavetank.conform.kubernetes.recording import OTHERS, Sequence, Step
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
 from wavetank.model.apiserver.release import V1_20, Release
@@ -92,7 +92,7 @@ def run_sequence(
 _ANOTHERS_WRITE = HttpRequest(
     "POST",
     "/api/v1/namespaces/kube-system/events",
-    body='{"metadata": {"name": "renewed"}, "involvedObject": {"namespace": "kube-system"}}',
+    body='{"metadata": {"generateName": "other-"}, "involvedObject": {"namespace": "kube-system"}}',
 )
 
 
@@ -108,6 +108,11 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
     for number, step in enumerate(sequence.steps):
         if number == others:
             server.answer(_ANOTHERS_WRITE)
+        if step.method == OTHERS:
+            until = _params(step, names).get("resourceVersion", "")
+            for _ in range(min(int(until) - server.revision, 100) if until.isdecimal() else 0):
+                server.answer(_ANOTHERS_WRITE)
+            continue
         if step.method == COMPACT:
             server.forget()
             continue
@@ -185,7 +190,7 @@ def _put_in_order(*answers: Any) -> None:
 
 def _told_first(event: dict[str, Any]) -> tuple[bool, str]:
     """What was there by name, and then the bookmark that ends it."""
-    name = event["object"]["metadata"].get("name")
+    name = event["object"].get("metadata", {}).get("name")
     return name is None, name or ""
 
 
@@ -203,7 +208,7 @@ def _comparable(body: Any) -> Any:
             "reason": body.get("reason"),
             "details": {key: value for key, value in said.items() if value},
         }
-    if "continue" in body.get("metadata", {}):
+    if body.get("metadata", {}).get("continue"):
         return body | {"metadata": body["metadata"] | {"continue": "<token>"}}
     return body
 

@@ -3,7 +3,8 @@
 A line is a sequence: ``id`` and ``steps``, each with ``request`` (method, path, params, body,
 contentType) and ``response`` (code, body; events for the method WATCH). In sequences that nobody
 has recorded, ``source`` says where the answers are from, and the method COMPACT makes etcd forget
-all but the newest, and the API server start again.
+all but the newest, and the API server start again. The method OTHERS says up to which
+resourceVersion controllers within the real server have written.
 """
 
 from __future__ import annotations
@@ -16,6 +17,8 @@ from attrs import frozen
 
 from wavetank.bad_input import BadInput, shown
 from wavetank.conform.json_lines import json_lines
+
+OTHERS = "OTHERS"
 
 
 @frozen

@@ -144,7 +144,7 @@ class Client:
         """A watch from the first version that was told of the object."""
         for first in self.told[name][:1]:
             version = first["metadata"]["resourceVersion"]
-            since = {} if self.wide and self._at_times(0.2) else {"resourceVersion": version}
+            since = {"resourceVersion": "0" if self.wide and self._at_times(0.2) else version}
             self.tape.watch(self.path, **self._selecting(), **since)
 
     def update(self, name: str) -> None:

@@ -24,6 +24,15 @@ parts:
   - &quota {apiVersion: v1, kind: ResourceQuota}
   - &rbac {apiVersion: rbac.authorization.k8s.io/v1}
 
+gag:  # the server's own repair of addresses writes Events, at any time
+  - apiVersion: admissionregistration.k8s.io/v1
+    kind: ValidatingWebhookConfiguration
+    metadata: {name: no-events}
+    webhooks:
+      - {name: nobody.example.com, admissionReviewVersions: [v1], sideEffects: None, clientConfig: {url: "https://127.0.0.1:1"},
+         rules: [{apiGroups: [events.k8s.io], apiVersions: ["*"], operations: ["*"], resources: [events]}],
+         namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: default}}}
+
 small:  # pods and budgets first: they are also asked about together
   - {<<: *pod, spec: {containers: [*c]}, status: {phase: Running}}
   - {<<: *pod, spec: {containers: [*c], nodeName: n1}, status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}

@@ -10,12 +10,13 @@ from __future__ import annotations
 import json
 import re
 import time
-from http.client import HTTPResponse
+from http.client import HTTPResponse, RemoteDisconnected
 from typing import Any
 from urllib.parse import urlencode
 
 from wavetank.conform.kubernetes.names import SOME_TIME, TIME, as_recorded_event
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
+from wavetank.conform.kubernetes.recording import OTHERS
 from wavetank.model.apiserver.patch import MERGE_PATCH
 
 JSON = "application/json"
@@ -40,7 +41,10 @@ class Tape:
 
     def ask(self, method: str, path: str, body: Any = None, type: str = JSON, **params: str) -> Any:
         """The body of the answer to a request that is recorded; ``type``: of its content."""
-        code, answer = self.unrecorded(method, f"{path}?{urlencode(params)}", body, type)
+        try:
+            code, answer = self.unrecorded(method, f"{path}?{urlencode(params)}", body, type)
+        except RemoteDisconnected:  # its handler has panicked, which no model is asked to
+            return None
         request = {"method": method, "path": path, "body": body, "params": params or None}
         request["contentType"] = None if type == JSON else type
         said = {key: value for key, value in request.items() if value is not None}
@@ -73,6 +77,18 @@ class Tape:
         request = {"method": "WATCH", "path": path, "params": params}
         self._steps.append({"request": request, "response": response})
         self._watches.append((response, stream, int(now)))
+        if params.get("resourceVersion", "0") == "0":
+            self.let_caches_follow()  # it may take what is there after it has answered
+
+    def let_others_write(self) -> None:
+        """Wait until the controllers within the server are done, and note how far they came."""
+        before, now = "", None
+        while now != before:
+            time.sleep(0.3)
+            listed = self.unrecorded("GET", "/api/v1/namespaces?limit=1")[1]
+            before, now = now or "", listed["metadata"]["resourceVersion"]
+        request = {"method": OTHERS, "path": "/", "params": {"resourceVersion": now}}
+        self._steps.append({"request": request, "response": {"code": 200}})
 
     def let_caches_follow(self) -> None:
         """Wait until the server's watch caches and informers will have seen the last write."""
@@ -87,6 +103,8 @@ class Tape:
                 while self.unrecorded("GET", path)[0] == 200:
                     self.let_caches_follow()
                     self.unrecorded("PATCH", path, {"metadata": {"finalizers": None}}, MERGE_PATCH)
+        if any("/customresourcedefinitions/" in path for path in self._made):
+            self.let_others_write()
         self._connection.close()
 
     def line(self) -> str:

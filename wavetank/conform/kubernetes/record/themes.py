@@ -83,7 +83,7 @@ def _define(tape: Tape) -> list[Any]:
     tape.ask("POST", collection_of(definition, ""), definition)
     while tape.unrecorded("GET", collection_of(objects[0], tape.namespace))[0] != 200:
         tape.let_caches_follow()
-    tape.let_caches_follow()
+    tape.let_others_write()
     return objects
 
 
@@ -136,6 +136,10 @@ THEMES: Mapping[str, Callable[[Tape, Random], None]] = {
 
 def recorded(server: RealApiServer, themes: Sequence[str], seed: int, count: int) -> Iterator[str]:
     """The lines of so many sequences, whose themes take turns."""
+    for gag in samples("gag", ""):
+        first = Tape(server, f"before-{themes[0]}-{seed}", managed=False)
+        first.unrecorded("POST", collection_of(gag, ""), gag)
+        first.let_others_write()
     waiting: deque[Tape] = deque()  # for the end of their watches
     for number in range(count):
         theme = themes[number % len(themes)]

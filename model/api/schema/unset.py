@@ -1,0 +1,47 @@
+"""Fields that Kubernetes writes although they say nothing; ``omitted`` has the opposite.
+
+Models the fields of k8s.io/api without ``omitempty``, and structs that are no pointers. Rules of
+this file: the model does not keep them. They are added where an object is told, dropped where one
+is read, and owned by nobody.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import cache
+from typing import Any
+
+from wavetank.model.api.schema.openapi import struct
+
+_UNSET: Mapping[str, Mapping[str, Any]] = {
+    "apiextensions/v1/CustomResourceDefinitionStatus": {"conditions": None},
+    "autoscaling/v1/HorizontalPodAutoscalerStatus": {"currentReplicas": 0},
+    "autoscaling/v2/HorizontalPodAutoscalerStatus": {"currentMetrics": None},
+    "batch/v1/PodFailurePolicy": {"rules": None},
+    "core/v1/Event": {"source": {}, "reportingComponent": "", "reportingInstance": ""},
+    "core/v1/LimitRangeSpec": {"limits": None},
+    "core/v1/NodeAddress": {"type": "", "address": ""},
+    "core/v1/NodeStatus": {"daemonEndpoints": {"kubeletEndpoint": {"Port": 0}}},
+    "core/v1/ProjectedVolumeSource": {"sources": None},
+    "core/v1/SleepAction": {"seconds": 0},
+    "discovery/v1/Endpoint": {"conditions": {}},
+    "discovery/v1/EndpointSlice": {"endpoints": None, "ports": None},
+    "events/v1/Event": {"deprecatedSource": {}, "regarding": {}},
+    "rbac/v1/ClusterRole": {"rules": None},
+    "rbac/v1/Role": {"rules": None},
+}
+_TIMED = ("Condition", "/Event", "/ContainerStateRunning", "/ContainerStateTerminated")
+
+
+@cache
+def unset(name: str) -> Mapping[str, Any]:
+    """Of a struct: those fields, each with the JSON data that stands for nothing."""
+    found, fields = dict(_UNSET.get(name, {})), struct(name)
+    if name.endswith(_TIMED):
+        found |= {key: None for key, field in fields.items() if field.type in ("time", "micro")}
+    if name.endswith("Condition") and "status" in fields:
+        found |= {"type": "", "status": ""}
+    if "nodeInfo" in fields:
+        about = struct(fields["nodeInfo"].type)
+        found["nodeInfo"] = {key: "" for key, field in about.items() if field.required}
+    return found

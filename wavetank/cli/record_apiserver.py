@@ -1,0 +1,56 @@
+"""``wavetank conform apiserver FILE --record PROGRAM``: a new recording of a real API server."""
+
+from __future__ import annotations
+
+import argparse
+import gzip
+from pathlib import Path
+
+from wavetank.bad_input import BadInput, nearest, shortened
+from wavetank.cli.terminal import status
+
+
+def add_record_options(parser: argparse.ArgumentParser) -> None:
+    """Add what says how a recording is made."""
+    group = parser.add_argument_group("recording")
+    group.add_argument(
+        "--record", metavar="PROGRAM", help="start this kube-apiserver, and record it into FILE"
+    )
+    group.add_argument(
+        "--theme",
+        action="append",
+        metavar="T",
+        help="lives, kinds, fields, custom, admission or oddities (default: all in turn)",
+    )
+    group.add_argument("--sequences", type=int, default=60, metavar="N", help="(default: 60)")
+    group.add_argument("--seed", type=int, default=0, metavar="N", help="(default: 0)")
+
+
+def record(options: argparse.Namespace) -> None:
+    """Write the file; after an interrupt it has the sequences that were complete."""
+    from wavetank.conform.kubernetes.record.real_server import release_of, running
+    from wavetank.conform.kubernetes.record.themes import THEMES, recorded
+
+    path: Path = options.paths[0]
+    if len(options.paths) > 1 or path.exists() or not path.parent.is_dir():
+        raise BadInput(f"{path}: --record writes one new file, in a folder that is there")
+    if options.sequences < 1 or not 0 <= options.seed < 2**32:
+        raise BadInput("expected --sequences of at least 1, and a --seed from 0 to 2^32 - 1")
+    for name in map(shortened, options.theme or ()):
+        if name not in THEMES:
+            raise BadInput(
+                f"unknown theme {name!r}{nearest(name, THEMES)}; known: {', '.join(THEMES)}"
+            )
+    themes = options.theme or list(THEMES)
+    if release_of(options.record) == "1.20":
+        if set(options.theme or ()) - {"lives"}:
+            raise BadInput("--theme: 1.20 lacks kinds of all themes but lives")
+        themes = ["lives"]
+    with (
+        status("kube-apiserver starts") as tell,
+        running(options.record) as server,
+        gzip.open(path, "xb") if path.suffix == ".gz" else path.open("xb") as file,
+    ):
+        for done, line in enumerate(recorded(server, themes, options.seed, options.sequences), 1):
+            file.write(line.encode())
+            tell(f"{done} of {options.sequences} sequences recorded, seed {options.seed}")
