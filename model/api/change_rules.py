@@ -115,7 +115,8 @@ def _narrowed(was: PodSpec, now: PodSpec) -> Iterator[Cause]:
     if not was.node_selector.items() <= now.node_selector.items():
         yield Cause("spec.nodeSelector", INVALID, "labels may only be added")
     before, after = ((each.affinity or Affinity()).node or () for each in (was, now))
-    at = "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"
+    required = "requiredDuringSchedulingIgnoredDuringExecution"
+    at = f"spec.affinity.nodeAffinity.{required}.nodeSelectorTerms"
     if before and len(before) != len(after):
         yield Cause(at, INVALID, "terms may be neither added nor taken away")
         return

@@ -86,7 +86,7 @@ def _if_still(key: str, mod_revision: int, write: Put | DeleteRange) -> Txn:
 def respond(prepared: Prepared, result: TxnReply, terms: Terms = IN_WORLDS) -> Response:
     """The answer once the transaction has succeeded.
 
-    The version of what is removed is that of the removal; a client that updates is told the last one.
+    The version of what is removed is that of the removal; who updates is told the last one.
     """
     if prepared.verb == "deleted" and terms.in_full:
         is_last = prepared.by_update or not terms.release.tells_removal

@@ -367,7 +367,7 @@ CHANGES: list[Case] = [
         "spec.tolerations",
         "Forbidden",
     ),
-    (POD, "spec.schedulingGates", [{"name": "a"}], "spec.schedulingGates", "Forbidden"),
+    (POD, "spec.schedulingGates", [{"name": "a"}], "spec.schedulingGates[0].name", "Forbidden"),
     (put(POD, "spec.schedulingGates", [{"name": "a"}]), "spec.schedulingGates", None, "", ""),
 ]
 

@@ -107,7 +107,8 @@ def test_a_default_that_came_later_shows_in_old_objects(client: Client) -> None:
         (
             {
                 "type": "array",
-                "items": struct(name={"type": "string"}, size={"type": "integer"}),
+                "items": struct(name={"type": "string"}, size={"type": "integer"})
+                | {"required": ["name"]},
                 "x-kubernetes-list-type": "map",
                 "x-kubernetes-list-map-keys": ["name"],
             },
@@ -196,7 +197,8 @@ def test_an_object_is_told_in_the_version_that_is_asked_for(client: Client) -> N
 def test_two_managers_own_entries_of_one_list(client: Client) -> None:
     guns = {
         "type": "array",
-        "items": struct(name={"type": "string"}, pounds={"type": "integer"}),
+        "items": struct(name={"type": "string"}, pounds={"type": "integer"})
+        | {"required": ["name"]},
         "x-kubernetes-list-type": "map",
         "x-kubernetes-list-map-keys": ["name"],
     }

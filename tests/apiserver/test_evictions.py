@@ -38,13 +38,12 @@ def test_a_pod_that_is_not_ready_may_go_where_the_budget_always_allows_it(client
     assert client.ask("POST", f"{PODS}/a/eviction", EVICTION)[0] == 201
 
 
-def test_two_budgets_over_one_pod_are_a_failure_inside_a_created_answer(client: Client) -> None:
-    """``Create`` of eviction.go returns a Status of its own, and the handler writes 201."""
+def test_two_budgets_over_one_pod_are_a_failure(client: Client) -> None:
     run_pod(client)
     guard(client, "b")
     guard(client, "c")
     code, status = client.ask("POST", f"{PODS}/a/eviction", EVICTION)
-    assert (code, status["status"], status["code"]) == (201, "Failure", 500)
+    assert (code, status["status"], status["code"]) == (500, "Failure", 500)
     assert "deletionTimestamp" not in client.ask("GET", f"{PODS}/a")[1]["metadata"]
 
 

@@ -235,6 +235,8 @@ def test_a_kind_is_served_once_it_is_defined(client: Client) -> None:
     _, made = client.ask(
         "POST", definitions, {"metadata": {"name": "mice.zoo.example"}, "spec": spec}
     )
+    assert made["status"]["conditions"] is None
+    _, made = client.ask("GET", f"{definitions}/mice.zoo.example")
     conditions = {each["type"]: each["status"] for each in made["status"]["conditions"]}
     assert conditions == {"NamesAccepted": "True", "Established": "True"}
     mouse = {"metadata": {"name": "m"}, "spec": {"tail": 1}, "status": {"fed": True}}
