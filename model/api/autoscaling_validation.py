@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
-from wavetank.model.api.codec import encode
 from wavetank.model.api.wire import Rest
 from wavetank.model.frozen_map import FrozenMap
 
@@ -31,14 +30,6 @@ def autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
     for field in ("kind", "name"):
         if not getattr(spec.scale_target_ref, field):
             yield Cause(f"spec.scaleTargetRef.{field}", REQUIRED, "the field is missing")
-    target = encode(spec.scale_target_ref)
-    if (
-        "/" not in (target.get("apiVersion") or "")
-        and target.get("kind") != "ReplicationController"
-    ):
-        yield Cause(
-            "spec.scaleTargetRef.apiVersion", INVALID, "expected one with its group, like apps/v1"
-        )
     said: Rest = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
     for number, metric in items_of(said, "metrics"):
         yield from _metric(metric, f"spec.metrics[{number}]")

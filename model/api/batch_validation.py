@@ -126,6 +126,8 @@ def _failures(policy: Rest, spec: JobSpec, path: str) -> Causes:
         yield from among(
             codes.get("operator") or None, ("In", "NotIn"), f"{at}.onExitCodes.operator"
         )
+        if codes and not codes.get("operator"):
+            yield Cause(f"{at}.onExitCodes.operator", REQUIRED, "expected In or NotIn")
         if codes.get("containerName") not in names:
             yield Cause(f"{at}.onExitCodes.containerName", INVALID, "the pod has no such container")
         values = codes.get("values") or ()

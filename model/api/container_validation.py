@@ -134,7 +134,7 @@ def _probe(probe: Probe, path: str, *, live: bool) -> Causes:
 
 
 def _resources(container: Container, path: str) -> Causes:
-    limits, requests = container.limits, container.requests
+    limits, requests = container.limits, container.resources.requests
     for field, amounts in (("limits", limits), ("requests", requests)):
         for name, amount in amounts.items():
             yield from resource_is_good(name, amount, f"{path}.{field}[{name}]")

@@ -113,11 +113,15 @@ def priority_class(obj: PriorityClass) -> Causes:
     if name.startswith("system-"):
         what = "priority class names with 'system-' prefix are reserved for system use only"
         yield Cause("metadata.name", FORBIDDEN, what)
-    policy = obj.rest.get("preemptionPolicy")
-    yield from among(policy, ("PreemptLowerPriority", "Never"), "preemptionPolicy")
     if obj.value > HIGHEST:
         what = f"maximum allowed value of a user defined priority is {HIGHEST}"
         yield Cause("value", FORBIDDEN, what)
+
+
+def new_priority_class(obj: PriorityClass) -> Causes:
+    """Whether its pods push others out is said once."""
+    policy = obj.rest.get("preemptionPolicy")
+    return among(policy, ("PreemptLowerPriority", "Never"), "preemptionPolicy")
 
 
 def priority_class_change(old: PriorityClass, new: PriorityClass) -> Causes:

@@ -320,6 +320,7 @@ ROWS = (
         subresources="",
         gone="scheduling.k8s.io/v1alpha1 scheduling.k8s.io/v1beta1",
         validate=quota_validation.priority_class,
+        validate_new=quota_validation.new_priority_class,
         validate_change=quota_validation.priority_class_change,
         acted_on=True,
         namespaced=False,

@@ -139,7 +139,6 @@ def stateful_set(obj: StatefulSet) -> Causes:
         yield from needed(name, f"{at}.name", not_a_label)
         yield from needed(name, f"{at}.persistentVolumeClaim.claimName")
     yield from _workload(obj)
-    yield from not_negative(spec.revision_history_limit, "spec.revisionHistoryLimit")
 
 
 def new_stateful_set(obj: StatefulSet) -> Causes:

@@ -170,7 +170,7 @@ def _ports_for(spec: ServiceSpec, own: tuple[int, ...], terms: Terms) -> Part:
         if said in own:
             return said
         numbers = None
-        if (not said or said in NODE_PORTS) and terms.dry_run:
+        if terms.dry_run:
             numbers = (said or NODE_PORTS.stop + 1 + len(fresh),)
         elif not said or said in NODE_PORTS:
             numbers = yield from take(PORTS, (said,) if said else (), not said)

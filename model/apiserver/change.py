@@ -12,7 +12,6 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause
-from wavetank.model.api.event_validation import STRICT, strictly
 from wavetank.model.api.kinds import causes_of_change, kind_named
 from wavetank.model.api.meta import ObjectMeta, key_of, with_condition
 from wavetank.model.api.namespace import Namespace
@@ -27,6 +26,7 @@ from wavetank.model.apiserver.guaranteed_update import guaranteed_update
 from wavetank.model.apiserver.managed_fields import but_for_times
 from wavetank.model.apiserver.requests import Bind, Response, Update, UpdateStatus
 from wavetank.model.apiserver.strategies import prepared_for_status, prepared_for_update
+from wavetank.model.apiserver.strictness import asked_of_clients
 from wavetank.model.apiserver.terms import IN_WORLDS, Terms
 from wavetank.model.apiserver.transaction import Prepared, put_over, remove
 from wavetank.model.etcd.requests import KeyValue
@@ -87,9 +87,12 @@ def replaced(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepare
         *metadata_refused(stored, changed),
         *causes_of_change(stored, changed),
         *custom_causes(changed, stored, terms),
-        *(strictly(stored, changed) if terms.api_version == STRICT else ()),
+        *(asked_of_clients(stored, changed, terms.api_version) if terms.api_version else ()),
     )
     if causes:
+        if terms.in_full:
+            again = tuple(each for each in causes if each.field.startswith(_LOOKED_AT_AGAIN))
+            causes += again * (2 if stored.kind in _LOOKED_AT_ONCE or terms.row else 3)
         if stored.kind in terms.release.validated_twice:
             causes = (*causes, *kind_named(stored.kind).validate(changed))
         return invalid(stored.kind, key_of(stored), causes)
@@ -207,6 +210,7 @@ def metadata_refused(old: Any, new: Any, *, status: bool = False) -> Iterator[Ca
         yield from found
 
 
+_LOOKED_AT_AGAIN = ("metadata.labels", "metadata.annotations", "metadata.ownerReferences")
 _STATUS_LOOKED_AT_ONCE = ("CronJob", "PodDisruptionBudget")
 _LOOKED_AT_ONCE = (
     *("Event", "LimitRange", "PersistentVolume", "PodDisruptionBudget", "ServiceAccount"),

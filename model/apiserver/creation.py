@@ -12,7 +12,6 @@ from typing import Any
 
 from wavetank.model.api.batch import Job
 from wavetank.model.api.custom import CustomResourceDefinition
-from wavetank.model.api.event_validation import STRICT, strictly
 from wavetank.model.api.job_selector import new_selector_is_good, with_own_selector
 from wavetank.model.api.kinds import causes_of_new, kind_named, store_key_of
 from wavetank.model.api.meta import Condition, key_of
@@ -28,6 +27,7 @@ from wavetank.model.apiserver.definitions import establish, unaccepted
 from wavetank.model.apiserver.errors import already_exists, invalid
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.apiserver.strategies import prepared_for_create
+from wavetank.model.apiserver.strictness import asked_of_clients
 from wavetank.model.apiserver.terms import IN_WORLDS, Terms
 from wavetank.model.apiserver.transaction import put_new, respond
 from wavetank.model.etcd.requests import TxnReply, ranges_in
@@ -91,8 +91,8 @@ def _found_good(about: About, obj: Any, key: str, now: Moment, terms: Terms) -> 
     for cause in causes:
         if cause.field == "metadata.generateName":  # and so is the name that was made of it
             causes = (*causes, evolve(cause, field="metadata.name"))
-    if terms.api_version == STRICT:
-        causes = (*causes, *strictly(None, obj))
+    if terms.api_version:
+        causes = (*causes, *asked_of_clients(None, obj, terms.api_version))
     if causes:
         return invalid(obj.kind, key, causes)
     if not metadata.name:

@@ -21,6 +21,7 @@ from wavetank.model.api.causes import (
     TOO_LONG,
     Cause,
 )
+from wavetank.model.api.kind import Kind
 from wavetank.model.apiserver.reading import Unreadable
 from wavetank.model.apiserver.selecting import (
     EVERYTHING,
@@ -103,18 +104,19 @@ class ListOptions:
     match: str = NOT_OLDER
 
 
-def selecting_in(query: Mapping[str, str], kind: str) -> Selecting:
+def selecting_in(query: Mapping[str, str], row: Kind) -> Selecting:
     """The selectors of a query. Raises :class:`Unreadable`."""
     try:
         labels = parse_labels(query.get("labelSelector", ""))
-        return Selecting(labels, parse_fields(query.get("fieldSelector", ""), kind))
+        more = () if row.schema is None else row.schema.selectable
+        return Selecting(labels, parse_fields(query.get("fieldSelector", ""), row.name, more))
     except BadSelector as error:
         raise Unreadable(str(error)) from None
 
 
-def list_options(query: Mapping[str, str], kind: str) -> ListOptions:
+def list_options(query: Mapping[str, str], row: Kind) -> ListOptions:
     """The options of a list. Raises :class:`Unreadable` and :class:`Refused`."""
-    selecting = selecting_in(query, kind)
+    selecting = selecting_in(query, row)
     limit = max(number_in(query, "limit") or 0, 0)
     said, match = query.get("resourceVersion", ""), query.get("resourceVersionMatch", "")
     version = version_of(said, "resourceVersion") if said else None

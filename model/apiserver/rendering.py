@@ -200,9 +200,21 @@ def refusal(route: Route, response: Response, *, of_kind: bool = False) -> HttpR
     )
 
 
+_BEGINS = {
+    "FieldValueInvalid": "Invalid value",
+    "FieldValueRequired": "Required value",
+    "FieldValueForbidden": "Forbidden",
+    "FieldValueDuplicate": "Duplicate value",
+    "FieldValueNotSupported": "Unsupported value",
+    "FieldValueNotFound": "Not found",
+}
+
+
 def as_named(cause: Cause, route: Route, release: Release) -> Cause:
-    """The cause with the path that Kubernetes gives it, where that is not where the field is."""
-    field = cause.field
+    """The cause with the first words and the path that Kubernetes gives it; clients match them."""
+    field, begins = cause.field, _BEGINS.get(cause.reason, "")
+    if not cause.message.startswith(begins):
+        cause = evolve(cause, message=f"{begins}: {cause.message}")
     if field.startswith("spec.taints") and route.row.kind == "Node":
         return evolve(cause, field=field.replace("spec", "metadata", 1))
     if field == "reportingComponent" and route.group:

@@ -130,8 +130,10 @@ _CALLED_OTHERWISE = {"status.successful": "status.succeeded", "source": "source.
 _UNSAID = {"status.successful": "0", "status.replicas": "0"}
 
 
-def parse_fields(text: str, kind: str) -> tuple[tuple[str, str, bool], ...]:
-    """A ``fieldSelector`` over objects of a kind. Raises :class:`BadSelector`."""
+def parse_fields(
+    text: str, kind: str, more: tuple[str, ...] = ()
+) -> tuple[tuple[str, str, bool], ...]:
+    """A ``fieldSelector`` over a kind with ``more`` fields. Raises :class:`BadSelector`."""
     found = []
     for part in filter(None, re.split(r"(?<!\\),", text)):
         path, relation, value = re.match(r"([^=!]*)(!=|==|=|)(.*)", part, re.DOTALL).groups()  # type: ignore[union-attr]
@@ -141,7 +143,7 @@ def parse_fields(text: str, kind: str) -> tuple[tuple[str, str, bool], ...]:
             raise BadSelector(f"invalid selector: {part!r}; can't understand it")
         if path not in (
             *_OF_ALL[: 1 if kind in ("Node", "Namespace") else 2],
-            *_FIELDS.get(kind, ()),
+            *_FIELDS.get(kind, more),
         ):
             raise BadSelector(f"field label not supported: {path}")
         found.append((path, re.sub(r"\\(.)", r"\1", value), relation != "!="))

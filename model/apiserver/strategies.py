@@ -23,6 +23,8 @@ def prepared_for_create(obj: Any, now: int) -> Any:
         return _in_phase_since(obj, format_time(now))
     if obj.kind == "Namespace" and "kubernetes" not in obj.spec.finalizers:
         return evolve(obj, spec=evolve(obj.spec, finalizers=(*obj.spec.finalizers, "kubernetes")))
+    if obj.kind == "Pod" and obj.spec.termination_grace_period_seconds < 0:
+        obj = evolve(obj, spec=evolve(obj.spec, termination_grace_period_seconds=1))
     if obj.kind == "Pod" and obj.status.conditions:
         told = tuple(evolve(each, last_transition_time=now) for each in obj.status.conditions)
         return evolve(obj, status=evolve(obj.status, conditions=told))

@@ -180,7 +180,7 @@ def get_object(call: Call) -> Part:
 
 def list_objects(call: Call) -> Part:
     """GET of a collection."""
-    found = yield from listed(call.route, list_options(call.query, call.route.row.name))
+    found = yield from listed(call.route, list_options(call.query, call.route.row))
     if isinstance(found, HttpResponse):
         return found
     return HttpResponse(200, freeze(list_data(call.route, found, call.release)))
@@ -358,7 +358,7 @@ def delete_collection(call: Call) -> Part:
     """DELETE of a collection: one after the other, each as it is then."""
     options = delete_options(call.query, parse(call.body) if call.body else None)
     route = call.route
-    found = yield from listed(route, list_options(call.query, route.row.name))
+    found = yield from listed(route, list_options(call.query, route.row))
     if isinstance(found, HttpResponse):
         return found
     for kv in found.found:

@@ -88,7 +88,7 @@ def open_watch(
         return failure(404, "the server could not find the requested resource")
     query = query_of(request.query)
     try:
-        selecting = selecting_in(query, route.row.name)
+        selecting = selecting_in(query, route.row)
         version = version_of(query.get("resourceVersion", ""), "resourceVersion", 500)
         wanted = _wanted_at_first(query)
     except Unreadable as error:

@@ -156,7 +156,7 @@ def test_the_status_is_changed_by_its_subresource_only() -> None:
         (config_map({"key": 1}), 500, r"\.data\.key: expected a string"),  # type: ignore[dict-item]
         ({**config_map(None), "metadata": []}, 500, r"\.metadata: expected an object"),
         (config_map(None, finalizers=["a/x", "a/x"]), 500, "duplicate entries for key"),
-        (config_map(None, ownerReferences=[{}]), 500, "element 0 has none of its keys: uid"),
+        (config_map(None, ownerReferences=[{}, {}]), 500, "duplicate entries for key"),
         ([], 400, "expected an object"),
     ],
 )

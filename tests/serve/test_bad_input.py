@@ -44,7 +44,7 @@ def asked(
         ("GET", f"{PODS}/web/log", 501, "NotImplemented"),
         ("GET", f"{PODS}?labelSelector=(((", 400, "BadRequest"),
         ("GET", f"{PODS}?limit=x", 400, "BadRequest"),
-        ("GET", f"{PODS}?watch=1&resourceVersion=x", 422, "Invalid"),
+        ("GET", f"{PODS}?watch=1&resourceVersionMatch=x", 422, "Invalid"),
         ("DELETE", f"{PODS}/nobody", 404, "NotFound"),
     ],
 )

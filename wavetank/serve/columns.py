@@ -40,6 +40,7 @@ from wavetank.serve.cells import (
     selector,
     targets,
 )
+from wavetank.serve.json_path import first_at
 from wavetank.serve.pod_words import ready_of, restarts_of, state_of
 
 _CREATED = said("Created At", "metadata.creationTimestamp", "")
@@ -52,6 +53,29 @@ _REPLICAS = Column(
 _ROLE = Column("Role", lambda data, now: f"{at(data, 'roleRef.kind')}/{at(data, 'roleRef.name')}")
 """The role that a binding gives."""
 
+
+def _subjects(kind: str) -> Column:
+    def cell(data: Data, now: int) -> str:
+        found = (each for each in at(data, "subjects", ()) if each["kind"] == kind)
+        return ", ".join(
+            f"{at(each, 'namespace', '')}/{each['name']}".lstrip("/") for each in found
+        )
+
+    return Column(f"{kind}s", cell, wide=True)
+
+
+def _controller(data: Data, now: int) -> str:
+    for each in at(data, "metadata.ownerReferences", ()):
+        if each.get("controller"):
+            kind = f"{each['kind'].lower()}.{at(each, 'apiVersion', '').rpartition('/')[0]}"
+            return f"{kind.rstrip('.')}/{each['name']}"
+    return NONE
+
+
+_SUBJECTS = tuple(map(_subjects, ("User", "Group", "ServiceAccount")))
+_ATTRIBUTES = said("VolumeAttributesClass", "spec.volumeAttributesClassName", "<unset>")
+_MODE = said("VolumeMode", "spec.volumeMode", wide=True)
+_OF_WEBHOOKS = (NAME, Column("Webhooks", length("webhooks"), type="integer"), AGE)
 
 COLUMNS: Mapping[str, tuple[Column, ...]] = {
     "Pod": (
@@ -124,7 +148,9 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
             ),
         ),
         AGE,
-        *containers("spec.jobTemplate.spec.template.spec"),
+        *containers(
+            "spec.jobTemplate.spec.template.spec", selected_by="spec.jobTemplate.spec.selector"
+        ),
     ),
     "Service": (
         NAME,
@@ -199,7 +225,10 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
         said("Status", "status.phase", ""),
         Column("Claim", claim),
         said("StorageClass", "spec.storageClassName", ""),
+        _ATTRIBUTES,
+        said("Reason", "status.reason", ""),
         AGE,
+        _MODE,
     ),
     "PersistentVolumeClaim": (
         NAME,
@@ -208,7 +237,9 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
         said("Capacity", "status.capacity.storage", ""),
         Column("Access Modes", access("status.accessModes")),
         said("StorageClass", "spec.storageClassName", ""),
+        _ATTRIBUTES,
         AGE,
+        _MODE,
     ),
     "StorageClass": (
         NAME,
@@ -244,8 +275,16 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
     "RuntimeClass": (NAME, said("Handler", "handler", ""), AGE),
     "Role": (NAME, _CREATED),
     "ClusterRole": (NAME, _CREATED),
-    "RoleBinding": (NAME, _ROLE, AGE),
-    "ClusterRoleBinding": (NAME, _ROLE, AGE),
+    "RoleBinding": (NAME, _ROLE, AGE, *_SUBJECTS),
+    "ClusterRoleBinding": (NAME, _ROLE, AGE, *_SUBJECTS),
+    "ControllerRevision": (
+        NAME,
+        Column("Controller", _controller),
+        count("Revision", "revision"),
+        AGE,
+    ),
+    "MutatingWebhookConfiguration": _OF_WEBHOOKS,
+    "ValidatingWebhookConfiguration": _OF_WEBHOOKS,
     "NetworkPolicy": (
         NAME,
         Column("Pod-Selector", lambda data, now: selector(at(data, "spec.podSelector"))),
@@ -262,7 +301,19 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
         said("Type", "type", ""),
         said("Reason", "reason", ""),
         Column("Object", involved),
+        said("Subobject", "involvedObject.fieldPath", "", wide=True),
+        Column(
+            "Source",
+            lambda data, now: at(data, "source.component") or at(data, "reportingComponent", ""),
+            wide=True,
+        ),
         Column("Message", lambda data, now: str(at(data, "message", "")).strip()),
+        Column(
+            "First Seen",
+            lambda data, now: age(at(data, "firstTimestamp") or at(data, "eventTime"), now),
+            wide=True,
+        ),
+        Column("Count", lambda data, now: at(data, "count", 1), wide=True, type="integer"),
         Column("Name", NAME.cell, wide=True, format="name"),
     ),
 }
@@ -278,11 +329,10 @@ def columns_of(kind: str, defined: Iterable[Data] = ()) -> tuple[Column, ...]:
 
 def _defined(said: Data) -> Column:
     """A column of ``additionalPrinterColumns``."""
-    path, kind = str(said.get("jsonPath", "")).lstrip("."), str(said.get("type", "string"))
-    simple = "[" not in path
+    path, kind = str(said.get("jsonPath", "")), str(said.get("type", "string"))
 
     def cell(data: Data, now: int) -> Any:
-        found = at(data, path) if simple else None
+        found = first_at(data, path)
         if kind == "date":
             return age(found, now)
         return found if kind != "string" or found is None else str(found)

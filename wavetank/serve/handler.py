@@ -15,8 +15,10 @@ from functools import lru_cache
 from typing import Any
 from urllib.parse import unquote
 
-from attrs import frozen
+from attrs import evolve, frozen
 
+from wavetank.bad_input import BadInput
+from wavetank.model.api.json_text import json_object
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.rows import Kind
 from wavetank.model.api.schema.tables import RELEASE
@@ -143,6 +145,9 @@ def handle(session: Session, request: Incoming) -> Answer | Stream:
     parts = [unquote(part) for part in path.split("/") if part]
     if not _is_of_objects(parts):
         return _document(session, request, parts, form)
+    old = _OLD_WATCH.match(path)
+    if old is not None and request.method == "GET":
+        request = evolve(request, target=f"{old[1]}{path[old.end() :]}?watch=true&{query}")
     below = _of_one_object(parts)
     if below in UNSERVED:
         return refuse(501, f"{below}: {UNSERVED[below]}", "NotImplemented")
@@ -150,6 +155,10 @@ def handle(session: Session, request: Incoming) -> Answer | Stream:
         if parts[1:] == [*asked.api_version.split("/"), asked.plural]:
             return _asked_back(asked, request)
     return _of_objects(session, request, query, form)
+
+
+_OLD_WATCH = re.compile(r"(/api/[^/]+/|/apis/[^/]+/[^/]+/)watch/")
+"""Where watches were before there was a parameter for them."""
 
 
 def _is_of_objects(parts: list[str]) -> bool:
@@ -268,6 +277,13 @@ def _text(request: Incoming) -> str | Answer:
         text = request.body.decode()
     except UnicodeDecodeError:
         return refuse(400, "the body is no text in UTF-8")
+    if "yaml" in request.headers.get("content-type", "") and text and json_object(text) is None:
+        from wavetank.serve.yaml_bodies import json_of_yaml  # seldom, and slow to import
+
+        try:
+            text = json_of_yaml(text)
+        except BadInput as error:
+            return refuse(400, str(error))
     text = text.replace("\r", " ")  # between values it means nothing, within one JSON has none
     if CONTROL.search(text):
         return refuse(400, "the body has control characters in it, so it is no JSON")
@@ -294,7 +310,7 @@ def _of_objects(session: Session, request: Incoming, query: str, form: Form) -> 
         "GET" if request.method == "HEAD" else request.method,
         request.target,
         request.headers.get("accept", "")[:200],
-        JSON if "protobuf" in content_type else content_type or JSON,
+        JSON if "protobuf" in content_type or "/yaml" in content_type else content_type or JSON,
         body,
     )
     answer = session.call(call)

@@ -70,8 +70,12 @@ def state_of(pod: Data) -> str:
 def ready_of(pod: Data) -> str:
     """``1/2``."""
     statuses = (pod.get("status") or {}).get("containerStatuses") or ()
-    ready = sum(bool(each.get("ready")) for each in statuses)
-    return f"{ready}/{len(pod['spec'].get('containers') or ())}"
+    first = pod["spec"].get("initContainers") or ()
+    sidecars = [each["name"] for each in first if each.get("restartPolicy") == "Always"]
+    beside = (pod.get("status") or {}).get("initContainerStatuses") or ()
+    counted = (*statuses, *(each for each in beside if each.get("name") in sidecars))
+    ready = sum(bool(each.get("ready")) for each in counted)
+    return f"{ready}/{len(pod['spec'].get('containers') or ()) + len(sidecars)}"
 
 
 def restarts_of(pod: Data, now: int) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from wavetank.model.api.conversion import to_kept
 from wavetank.serve.cells import Column
 from wavetank.serve.negotiation import Form
 
@@ -49,7 +50,8 @@ def table(
     kind, version = data["kind"].removesuffix("List"), data["apiVersion"]
     rows = []
     for each in items:
-        row: Data = {"cells": [column.cell(each, now) for column in columns]}
+        kept = to_kept({"kind": kind, "apiVersion": version, **each}, version)
+        row: Data = {"cells": [column.cell(kept, now) for column in columns]}
         if include == "Object":
             row["object"] = {"kind": kind, "apiVersion": version, **each}
         elif include != "None":

@@ -40,6 +40,7 @@ batch/v1/JobSpec activeDeadlineSeconds backoffLimit backoffLimitPerIndex complet
 batch/v1/JobSpec completions managedBy
 batch/v1/JobSpec manualSelector maxFailedIndexes parallelism podReplacementPolicy suspend
 batch/v1/JobSpec ttlSecondsAfterFinished
+batch/v1/SuccessPolicyRule succeededCount succeededIndexes
 batch/v1/JobStatus ready terminating failedIndexes
 coordination/v1/LeaseSpec holderIdentity leaseDurationSeconds leaseTransitions preferredHolder
 coordination/v1/LeaseSpec strategy
@@ -116,6 +117,10 @@ def is_written(value: Any, name: str, key: str, field: Field) -> bool:
     if field.type.startswith(("[]", "{}")):
         return bool(value) or not isinstance(value, dict | list)
     is_zero = value is False or value == "" or (type(value) is int and value == 0)
-    if not is_zero or "/" in field.type or field.type in ("intstr", "quantity", "any"):
+    if (
+        not is_zero
+        or "/" in field.type
+        or field.type in ("intstr", "quantity", "any", "time", "micro")
+    ):
         return True
     return key in _pointers().get(name, frozenset())

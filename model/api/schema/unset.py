@@ -18,6 +18,7 @@ _UNSET: Mapping[str, Mapping[str, Any]] = {
     "autoscaling/v1/HorizontalPodAutoscalerStatus": {"currentReplicas": 0},
     "autoscaling/v2/HorizontalPodAutoscalerStatus": {"currentMetrics": None},
     "batch/v1/PodFailurePolicy": {"rules": None},
+    "coordination/v1/Lease": {"spec": {}},
     "core/v1/Event": {"source": {}, "reportingComponent": "", "reportingInstance": ""},
     "core/v1/LimitRangeSpec": {"limits": None},
     "core/v1/NodeAddress": {"type": "", "address": ""},

@@ -107,10 +107,9 @@ def _check_text(value: str, node: Node, path: str) -> Causes:
     most, least = node.get("maxLength"), node.get("minLength")
     if most is not None and len(value) > most:
         yield Cause(path, TOO_LONG, f"Too long: may not be more than {most} characters")
-    if least is not None and len(value) < least:
+    elif least is not None and len(value) < least:
         yield Cause(path, INVALID, f"{path} in body should be at least {least} chars long")
-    pattern = node.get("pattern")
-    if pattern and not _matches(pattern, value):
+    elif (pattern := node.get("pattern")) and not _matches(pattern, value):
         yield Cause(path, INVALID, f"{path} in body should match '{pattern}'")
     format = node.get("format")
     if format and not is_of_format(value, format):

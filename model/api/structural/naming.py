@@ -47,7 +47,7 @@ def _versions(versions: tuple[CustomResourceVersion, ...]) -> Causes:
     stored = [version.name for version in versions if version.storage]
     if len(stored) != 1:
         yield Cause("spec.versions", INVALID, "expected one version with storage: true")
-    if len(set(stored)) != 1:
+
         yield Cause("status.storedVersions", INVALID, "expected the one version that is stored")
     if len({version.name for version in versions}) < len(versions):
         yield Cause("spec.versions", INVALID, "must contain unique version names")

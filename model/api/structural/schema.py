@@ -37,6 +37,7 @@ class Schema:
     (``spec.preserveUnknownFields`` of old definitions). ``scale``: the paths of the scale
     subresource by their names in the definition, empty without one. ``has_rules``: there are rules
     in CEL. ``stored``: that of the version in storage, where it is another and nobody converts.
+    ``selectable``: the fields by which objects can be selected (``spec.color``).
     """
 
     root: Node
@@ -44,6 +45,7 @@ class Schema:
     scale: Mapping[str, str] = {}
     has_rules: bool = False
     stored: Schema | None = None
+    selectable: tuple[str, ...] = ()
 
 
 def schema_of(definition: CustomResourceDefinition, version: CustomResourceVersion) -> Schema:
@@ -56,7 +58,9 @@ def schema_of(definition: CustomResourceDefinition, version: CustomResourceVersi
     if not version.storage and "webhook" not in (definition.spec.rest.get("conversion") or ()):
         kept = (schema_of(definition, each) for each in definition.spec.versions if each.storage)
         stored = next(kept, None)
-    return Schema(root, keeps_all, scale, _has(root, RULES), stored)
+    fields = version.rest.get("selectableFields") or ()
+    selectable = tuple(each.get("jsonPath", "").removeprefix(".") for each in fields)
+    return Schema(root, keeps_all, scale, _has(root, RULES), stored, selectable)
 
 
 def _has(node: Any, key: str) -> bool:

@@ -1,0 +1,42 @@
+"""The JSONPath of a printer column: ``.status.conditions[?(@.type=="Ready")].status``.
+
+Models the part of client-go's ``jsonpath`` that definitions use. Rules of this file: fields,
+indices, ``*`` and filters by ``==`` and ``!=``; whatever else is asked finds nothing.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+_STEP = re.compile(
+    r"""\.(?P<field>(?:\\.|[^.\[\\])+)
+    |\.?\[['"](?P<key>[^'"]*)['"]\]
+    |\[(?P<index>-?\d{1,9}|\*)\]
+    |\[\?\(@(?P<inner>[^=!\s]+)\s*(?P<sign>[=!])=\s*(?P<value>[^)]*)\)\]""",
+    re.VERBOSE,
+)
+
+
+def first_at(data: Any, path: str) -> Any:
+    """The first value that the path leads to, None for none."""
+    found = [data]
+    while path:
+        step = _STEP.match(path)
+        if step is None:
+            return None
+        found, path = [inner for each in found for inner in _next(each, step)], path[step.end() :]
+    return next(iter(found), None)
+
+
+def _next(value: Any, step: re.Match[str]) -> list[Any]:
+    name = step["key"] or (step["field"] or "").replace("\\", "")
+    if name or not isinstance(value, list):
+        return [value[name]] if isinstance(value, dict) and name in value else []
+    if step["index"]:
+        return value if step["index"] == "*" else value[int(step["index"]) :][:1]
+    wanted = (step["value"] or "").strip().strip("'\"")
+    said = (first_at(each, step["inner"] or "") for each in value)
+    texts = (str(each).lower() if isinstance(each, bool) else str(each) for each in said)
+    is_equal = step["sign"] == "="
+    return [each for each, text in zip(value, texts, strict=True) if (text == wanted) is is_equal]

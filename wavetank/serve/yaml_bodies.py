@@ -1,0 +1,30 @@
+"""Bodies in YAML, as a server-side apply may send them, turned into the JSON that the model reads.
+
+Rules of this file: read as manifests are, with their bound on aliases.
+"""
+
+from __future__ import annotations
+
+import json
+
+import yaml
+
+from wavetank.bad_input import BadInput
+from wavetank.manifests.source import documents
+from wavetank.model.apiserver.json_patch import DEPTH_LIMIT
+
+
+def json_of_yaml(text: str) -> str:
+    """The first document as JSON text. Raises ``BadInput`` with the line that is wrong."""
+    depth = 0
+    try:
+        # libyaml parses in a loop but composes by recursion, and would take the process along
+        for event in yaml.parse(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
+            depth += isinstance(event, yaml.CollectionStartEvent)
+            depth -= isinstance(event, yaml.CollectionEndEvent)
+            if depth > DEPTH_LIMIT:
+                raise BadInput(f"the body: nested more than {DEPTH_LIMIT} levels deep")
+    except yaml.YAMLError as error:
+        raise BadInput(f"the body is no YAML: {' '.join(str(error).split())[:200]}") from None
+    found = (each.plain() for _, each in documents(text, "the body"))
+    return json.dumps(next(found, None))
