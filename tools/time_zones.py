@@ -1,4 +1,4 @@
-"""Writes model/controllers/cron_job/zones.py from the time zones of this machine.
+"""Writes model/api/time_zones.py from the time zones of this machine.
 
     python tools/time_zones.py
 

@@ -46,8 +46,7 @@ def job(obj: Job) -> Causes:
     if obj.spec.selector is None and obj.spec.rest.get("manualSelector") is True:
         yield Cause("spec.selector", REQUIRED, "the field is missing")
 
-    if obj.spec.pod_failure_policy is not None:
-        yield from among(obj.spec.pod_replacement_policy, ("Failed",), "spec.podReplacementPolicy")
+
 
 
 def _job(spec: JobSpec, path: str) -> Causes:

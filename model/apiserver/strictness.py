@@ -5,6 +5,8 @@ in, or are about what a world may leave unsaid.
 """
 
 from __future__ import annotations
+from wavetank.model.api.time_zones import ZONES
+from wavetank.model.api.label_validation import among
 
 from collections.abc import Iterator
 from typing import Any
@@ -25,7 +27,14 @@ def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
         if is_new and not has_group and target.kind != "ReplicationController":
             what = "expected one with its group, like apps/v1"
             yield Cause("spec.scaleTargetRef.apiVersion", INVALID, what)
+    is_other = new.kind in ("Job", "CronJob") and (old is None or old.spec != new.spec)
+    if is_other and new.kind == "Job" and new.spec.pod_failure_policy is not None:
+        yield from among(new.spec.pod_replacement_policy, ("Failed",), "spec.podReplacementPolicy")
+    if is_other and new.kind == "CronJob":
+        zone = encode(new.spec).get("timeZone")
+        if zone and zone not in ("Local", *ZONES.split()):
+            yield Cause("spec.timeZone", INVALID, f"unknown time zone {zone!r}")
     for number, owner in enumerate(new.metadata.owner_references):
-        if owner.api_version.count("/") > 1:
+        if owner.api_version.count("/") > 1 or owner.api_version.endswith("/"):
             at = f"metadata.ownerReferences[{number}].apiVersion"
             yield Cause(at, INVALID, "expected one like v1 or apps/v1")

@@ -56,13 +56,18 @@ SLOW = "slow"
 """Nothing fails, but the client has to wait for the answer."""
 
 
+UNSTREAMED = "unstreamed"
+"""Something before the server drops ``sendInitialEvents``, so no bookmark ends the first events."""
+
+
 @frozen
 class Call(Action):
     """A client sends a request to the API server.
 
     ``client``: who, as the session calls it. ``method``; ``path``: with the query; ``accept`` and
     ``content_type``: as its headers say; ``body``: as text. ``fault``: what goes wrong with it, one
-    of :data:`FAULTS` or :data:`SLOW`, "" for nothing. ``server``: the API server that it reaches,
+    of :data:`FAULTS`, :data:`SLOW` or :data:`UNSTREAMED`, "" for nothing.
+    ``server``: the API server that it reaches,
     "" for the one that clients are connected to.
     """
 
@@ -85,6 +90,9 @@ class Call(Action):
     def request(self) -> HttpRequest:
         """What the API server sees of it: who does not say who manages fields is named so."""
         path, _, query = self.path.partition("?")
+        if self.fault == UNSTREAMED:
+            dropped = ("sendInitialEvents=", "resourceVersionMatch=")
+            query = "&".join(each for each in query.split("&") if not each.startswith(dropped))
         is_named = "fieldManager=" in query or "apply-patch" in self.content_type
         if self.method != "GET" and not is_named:
             query += f"{'&' if query else ''}fieldManager={quote(self.client)}"
@@ -230,7 +238,7 @@ def _called(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
     request, cache = action.request, _cache(plane, action.server)
     if cache is None:
         return Transition(plane, (Responded(request, failure(503, GONE.message, GONE.reason)),))
-    if action.fault not in ("", "lost", SLOW):
+    if action.fault not in ("", "lost", SLOW, UNSTREAMED):
         return Transition(plane, (Responded(request, FAULTS[action.fault]),))
     if is_watch(request):
         return _opened(plane, action, open_watch(request, cache, release_of(plane), admission))
@@ -282,8 +290,8 @@ def _opened(plane: ControlPlane, action: Call, watch: Watch | HttpResponse) -> M
 
 
 def _why_not_call(plane: ControlPlane, action: Call) -> str | None:
-    if action.fault not in ("", SLOW, *FAULTS):
-        return f"there is no such fault; there are: {', '.join((*FAULTS, SLOW))}"
+    if action.fault not in ("", SLOW, UNSTREAMED, *FAULTS):
+        return f"there is no such fault; there are: {', '.join((*FAULTS, SLOW, UNSTREAMED))}"
     if action.server not in ("", *plane.servers):
         return f"there is no such API server; there are: {', '.join(plane.servers)}"
     return None

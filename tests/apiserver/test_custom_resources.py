@@ -219,7 +219,7 @@ def test_an_update_says_what_it_is_based_on(client: Client) -> None:
 
 
 def test_rules_that_nobody_can_evaluate_are_told(client: Client) -> None:
-    rules = [{"rule": "self.masts > 1", "message": "too few"}]
+    rules = [{"rule": "self.masts > 1", "message": "Forbidden: too few"}]
     define(client, struct(masts={"type": "integer"}) | {"x-kubernetes-validations": rules})
     answer = client.answer("POST", SHIPS, ship(masts=1))
     assert answer.code == 201
@@ -283,7 +283,7 @@ def test_a_rule_says_why(strict: Client) -> None:
     code, refused = strict.ask("POST", SHIPS, ship(masts=1))
     assert (code, refused["details"]["causes"]) == (
         422,
-        [{"field": "spec", "reason": "FieldValueForbidden", "message": "too few"}],
+        [{"field": "spec", "reason": "FieldValueForbidden", "message": "Forbidden: too few"}],
     )
 
 
@@ -300,7 +300,7 @@ def test_a_rule_is_evaluated_as_cel_does(
 ) -> None:
     ruled(strict, rule)
     _, refused = strict.ask("POST", SHIPS, ship(**spec))
-    assert refused["details"]["causes"][0]["message"].startswith(why)
+    assert refused["details"]["causes"][0]["message"].startswith(f"Invalid value: {why}")
 
 
 def test_a_rule_about_the_value_before_is_about_changes(strict: Client) -> None:

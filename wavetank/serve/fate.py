@@ -28,12 +28,13 @@ class Way:
     """One way in which things go otherwise.
 
     ``what``: its name. ``seconds``: values that it can take, the plainest first. ``words``: how a
-    story tells it, with ``{seconds}``.
+    story tells it, with ``{seconds}``. ``is_drawn``: it happens without being asked for by name.
     """
 
     what: str
     words: str
     seconds: tuple[float, ...] = (0,)
+    is_drawn: bool = True
 
 
 LEADER = Way("leader", "is not answered: etcd loses its leader meanwhile")
@@ -49,6 +50,7 @@ WAYS: Mapping[str, tuple[Way, ...]] = {
         Way("slow", "is answered {seconds:g} s late", (2, 20)),
         Way("stale", "reaches an API server that has seen nothing for {seconds:g} s", (120, 600)),
         Way("expired", "is refused: its resourceVersion is too old"),
+        Way("unstreamed", "is served as if it had no sendInitialEvents", is_drawn=False),
         LEADER,
     ),
     WRITES: (
@@ -205,7 +207,7 @@ class Fate:
         drawn, strikes = divmod(drawn, self.one_in[sort])
         if strikes:
             return None
-        ways = [way for way in WAYS[sort] if way.what not in without]
+        ways = [way for way in WAYS[sort] if way.is_drawn and way.what not in without]
         if not ways:
             return None
         drawn, choice = divmod(drawn, len(ways))

@@ -6,6 +6,7 @@ reaches, a crash, a restart. Seconds are modelled ones.
 """
 
 from __future__ import annotations
+from wavetank.model.cluster.clients import UNSTREAMED
 
 from collections.abc import Collection, Iterable, Iterator
 
@@ -46,6 +47,8 @@ def senseless(shape: str) -> Iterator[str]:
     """The ways in which requests of this shape cannot go otherwise."""
     if not shape.startswith(("PUT", "PATCH")):
         yield "conflict"
+    if "?watch" not in shape:
+        yield UNSTREAMED
     if "resourceVersion=" not in shape:
         yield "expired"
     if not shape.endswith("?resourceVersion=0"):
@@ -58,7 +61,7 @@ def altered(call: Call, odd: Oddity | None) -> Call:
         return call
     if odd.what == "stale":
         return evolve(call, server=server_behind(odd.seconds))
-    return evolve(call, fault=odd.what) if odd.what in (*FAULTS, SLOW) else call
+    return evolve(call, fault=odd.what) if odd.what in (*FAULTS, SLOW, UNSTREAMED) else call
 
 
 def server_behind(seconds: float) -> str:

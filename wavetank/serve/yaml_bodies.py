@@ -26,5 +26,8 @@ def json_of_yaml(text: str) -> str:
                 raise BadInput(f"the body: nested more than {DEPTH_LIMIT} levels deep")
     except yaml.YAMLError as error:
         raise BadInput(f"the body is no YAML: {' '.join(str(error).split())[:200]}") from None
-    found = (each.plain() for _, each in documents(text, "the body"))
-    return json.dumps(next(found, None))
+    for _, found in documents(text, "the body"):
+        for path, number in found.not_json():
+            raise BadInput(f"the body: {path}: JSON has no such number as {number.text[:20]}")
+        return json.dumps(found.plain())
+    return "null"

@@ -12,7 +12,7 @@ from functools import cache
 from attrs import frozen
 
 from wavetank.model.api.times import format_time, parse_time
-from wavetank.model.controllers.cron_job.zones import ZONES
+from wavetank.model.api.time_zones import ZONES
 
 DAY = 86400
 

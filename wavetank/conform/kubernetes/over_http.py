@@ -66,6 +66,7 @@ class ServedApiServer:
 
 def _sent(connection: HTTPConnection, request: HttpRequest, query: str) -> HTTPResponse:
     headers = {"Content-Type": request.content_type, "Accept": request.accept}
+    headers["User-Agent"] = "unknown"  # as a real server calls whoever does not say
     target = f"{request.path}?{query}" if query else request.path
     connection.request(request.method, target, request.body.encode(), headers)
     return connection.getresponse()
