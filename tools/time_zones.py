@@ -12,7 +12,7 @@ import textwrap
 from pathlib import Path
 from zoneinfo import TZPATH, available_timezones
 
-TARGET = Path(__file__).parents[1] / "model" / "controllers" / "cron_job" / "zones.py"
+TARGET = Path(__file__).parents[1] / "model" / "api" / "time_zones.py"
 
 HEAD = '''"""The time zones of the IANA database: a rule, then the zones that go by it.
 

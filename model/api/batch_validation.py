@@ -47,8 +47,6 @@ def job(obj: Job) -> Causes:
         yield Cause("spec.selector", REQUIRED, "the field is missing")
 
 
-
-
 def _job(spec: JobSpec, path: str) -> Causes:
     carried, template = _said(spec), f"{path}.template"
     yield from not_negative(spec.parallelism, f"{path}.parallelism")

@@ -79,16 +79,25 @@ def _containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
         for number, container in enumerate(several):
             at = f"{path}.{field}[{number}]"
             yield from container_is_good(container, volumes, at, first=field == "initContainers")
-            for hook in within(container.rest, "lifecycle") if container.rest else ():
-                seconds = within(container.rest, "lifecycle", hook, "sleep").get("seconds")
-                if seconds and not 0 <= seconds <= spec.termination_grace_period_seconds:
-                    what = f"expected 0 to terminationGracePeriodSeconds, found {seconds}"
-                    yield Cause(f"{at}.lifecycle.{hook}.sleep", INVALID, what)
             if container.name in names:
                 yield Cause(f"{at}.name", DUPLICATE, f"the name {container.name!r} is given twice")
             names.add(container.name)
     if any(container.ports for container in spec.containers):
         yield from _host_ports(spec, f"{path}.containers")
+
+
+def sleeps_fit(spec: PodSpec, path: str) -> Causes:
+    """No hook sleeps for longer than the pod is given to end."""
+    for field, several in (
+        ("containers", spec.containers),
+        ("initContainers", spec.init_containers),
+    ):
+        for number, container in enumerate(several):
+            for hook in within(container.rest, "lifecycle"):
+                seconds = within(container.rest, "lifecycle", hook, "sleep").get("seconds")
+                if seconds and not 0 <= seconds <= spec.termination_grace_period_seconds:
+                    what = f"expected 0 to terminationGracePeriodSeconds, found {seconds}"
+                    yield Cause(f"{path}.{field}[{number}].lifecycle.{hook}.sleep", INVALID, what)
 
 
 def _host_ports(spec: PodSpec, path: str) -> Causes:

@@ -92,7 +92,6 @@ ROWS = (
         gone="apps/v1beta1 apps/v1beta2",
         defaults=defaults.stateful_set,
         validate=workload_validation.stateful_set,
-        validate_new=workload_validation.new_stateful_set,
         validate_change=workload_validation.stateful_set_change,
         has_generation=True,
         acted_on=True,

@@ -5,8 +5,6 @@ in, or are about what a world may leave unsaid.
 """
 
 from __future__ import annotations
-from wavetank.model.api.time_zones import ZONES
-from wavetank.model.api.label_validation import among
 
 from collections.abc import Iterator
 from typing import Any
@@ -14,6 +12,10 @@ from typing import Any
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.codec import encode
 from wavetank.model.api.event_validation import STRICT, strictly
+from wavetank.model.api.label_validation import among
+from wavetank.model.api.pod_validation import sleeps_fit
+from wavetank.model.api.time_zones import ZONES
+from wavetank.model.api.workload_validation import new_stateful_set
 
 
 def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
@@ -27,7 +29,13 @@ def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
         if is_new and not has_group and target.kind != "ReplicationController":
             what = "expected one with its group, like apps/v1"
             yield Cause("spec.scaleTargetRef.apiVersion", INVALID, what)
-    is_other = new.kind in ("Job", "CronJob") and (old is None or old.spec != new.spec)
+    if new.kind == "StatefulSet" and old is None:
+        yield from new_stateful_set(new)
+    is_other = hasattr(new, "spec") and (old is None or old.spec != new.spec)
+    if is_other and new.kind == "Pod":
+        yield from sleeps_fit(new.spec, "spec")
+    elif is_other and hasattr(new.spec, "template"):
+        yield from sleeps_fit(new.spec.template.spec, "spec.template.spec")
     if is_other and new.kind == "Job" and new.spec.pod_failure_policy is not None:
         yield from among(new.spec.pod_replacement_policy, ("Failed",), "spec.podReplacementPolicy")
     if is_other and new.kind == "CronJob":

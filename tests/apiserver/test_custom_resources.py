@@ -219,7 +219,7 @@ def test_an_update_says_what_it_is_based_on(client: Client) -> None:
 
 
 def test_rules_that_nobody_can_evaluate_are_told(client: Client) -> None:
-    rules = [{"rule": "self.masts > 1", "message": "Forbidden: too few"}]
+    rules = [{"rule": "self.masts > 1", "message": "too few"}]
     define(client, struct(masts={"type": "integer"}) | {"x-kubernetes-validations": rules})
     answer = client.answer("POST", SHIPS, ship(masts=1))
     assert answer.code == 201

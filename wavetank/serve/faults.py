@@ -6,7 +6,6 @@ reaches, a crash, a restart. Seconds are modelled ones.
 """
 
 from __future__ import annotations
-from wavetank.model.cluster.clients import UNSTREAMED
 
 from collections.abc import Collection, Iterable, Iterator
 
@@ -14,7 +13,7 @@ from attrs import define, evolve, field, frozen
 
 from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.model.apiserver.options import flag_in, query_of
-from wavetank.model.cluster.clients import FAULTS, SLOW, Call, watches_of
+from wavetank.model.cluster.clients import FAULTS, SLOW, UNSTREAMED, Call, watches_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failures import Crash, CrashNode
 from wavetank.model.cluster.servers import CrashServer, RestartServer

@@ -11,8 +11,8 @@ from functools import cache
 
 from attrs import frozen
 
-from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.api.time_zones import ZONES
+from wavetank.model.api.times import format_time, parse_time
 
 DAY = 86400
 
