@@ -294,7 +294,7 @@ def node(obj: Node) -> Node:
     first, every = obj.spec.rest.get("podCIDR"), obj.spec.rest.get("podCIDRs") or ()
     if first or every:  # the older field is the first of the newer, and wins
         every = (first,) if first and every[:1] != (first,) else every
-        rest = obj.spec.rest.update({"podCIDR": every[0], "podCIDRs": every})
+        rest = obj.spec.rest.update({"podCIDR": next(iter(every)), "podCIDRs": every})
         obj = _with(obj, spec=_with(obj.spec, rest=rest))
     status = obj.status
     if not status.allocatable and status.capacity:

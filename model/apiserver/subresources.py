@@ -121,7 +121,7 @@ def write_scale(call: Call) -> Part:
             return invalid("Scale", route.key, (cause,))
         obj = with_replicas(found.value, replicas, schema)
         if call.release.tracks_subresources:
-            after = before | {"spec": {"replicas": replicas} if replicas else {}}
+            after: Any = before | {"spec": {"replicas": replicas} if replicas else {}}
             after = (
                 data
                 if is_apply

@@ -88,7 +88,12 @@ def test_a_custom_resource_of_a_controller_is_held_to_its_definition() -> None:
             "apiVersion": "apiextensions.k8s.io/v1",
             "kind": "CustomResourceDefinition",
             "metadata": {"name": "ships.sea.example.com"},
-            "spec": {"group": "sea.example.com", "names": names, "versions": [version]},
+            "spec": {
+                "group": "sea.example.com",
+                "scope": "Namespaced",
+                "names": names,
+                "versions": [version],
+            },
         }
     )
     store, mint, made = handle(Store(), Mint(), Create(definition), 0)

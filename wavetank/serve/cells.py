@@ -226,3 +226,21 @@ def targets(data: Data, now: int) -> str:
                 words.append(f"{name}{seen}/{goal[key]}{unit}")
                 break
     return ", ".join(words) or NONE
+
+
+def subjects(kind: str) -> Column:
+    def cell(data: Data, now: int) -> str:
+        found = (each for each in at(data, "subjects", ()) if each["kind"] == kind)
+        return ", ".join(
+            f"{at(each, 'namespace', '')}/{each['name']}".lstrip("/") for each in found
+        )
+
+    return Column(f"{kind}s", cell, wide=True)
+
+
+def controller(data: Data, now: int) -> str:
+    for each in at(data, "metadata.ownerReferences", ()):
+        if each.get("controller"):
+            kind = f"{each['kind'].lower()}.{at(each, 'apiVersion', '').rpartition('/')[0]}"
+            return f"{kind.rstrip('.')}/{each['name']}"
+    return NONE

@@ -22,6 +22,7 @@ from wavetank.serve.cells import (
     at,
     claim,
     containers,
+    controller,
     count,
     endpoints,
     external_ip,
@@ -38,6 +39,7 @@ from wavetank.serve.cells import (
     roles,
     said,
     selector,
+    subjects,
     targets,
 )
 from wavetank.serve.json_path import first_at
@@ -54,25 +56,7 @@ _ROLE = Column("Role", lambda data, now: f"{at(data, 'roleRef.kind')}/{at(data, 
 """The role that a binding gives."""
 
 
-def _subjects(kind: str) -> Column:
-    def cell(data: Data, now: int) -> str:
-        found = (each for each in at(data, "subjects", ()) if each["kind"] == kind)
-        return ", ".join(
-            f"{at(each, 'namespace', '')}/{each['name']}".lstrip("/") for each in found
-        )
-
-    return Column(f"{kind}s", cell, wide=True)
-
-
-def _controller(data: Data, now: int) -> str:
-    for each in at(data, "metadata.ownerReferences", ()):
-        if each.get("controller"):
-            kind = f"{each['kind'].lower()}.{at(each, 'apiVersion', '').rpartition('/')[0]}"
-            return f"{kind.rstrip('.')}/{each['name']}"
-    return NONE
-
-
-_SUBJECTS = tuple(map(_subjects, ("User", "Group", "ServiceAccount")))
+_SUBJECTS = tuple(map(subjects, ("User", "Group", "ServiceAccount")))
 _ATTRIBUTES = said("VolumeAttributesClass", "spec.volumeAttributesClassName", "<unset>")
 _MODE = said("VolumeMode", "spec.volumeMode", wide=True)
 _OF_WEBHOOKS = (NAME, Column("Webhooks", length("webhooks"), type="integer"), AGE)
@@ -279,7 +263,7 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
     "ClusterRoleBinding": (NAME, _ROLE, AGE, *_SUBJECTS),
     "ControllerRevision": (
         NAME,
-        Column("Controller", _controller),
+        Column("Controller", controller),
         count("Revision", "revision"),
         AGE,
     ),
