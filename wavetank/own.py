@@ -31,6 +31,10 @@ from wavetank.additions import (
     try_rule,
 )
 from wavetank.bad_input import BadInput
+from wavetank.defects.bank import put_defect
+from wavetank.defects.defect import Defect as Defect
+from wavetank.defects.defect import Replacement as Replacement
+from wavetank.extensions import invariant_named
 from wavetank.invariants.ghosts import (
     ghost as ghost,
 )
@@ -310,6 +314,26 @@ def add_plugin(plugin: Plugin) -> None:
     try:
         put_controller(evolve(built, name=ProcessName(f"scheduler plugin {plugin.name}")), place)
     except ValueError as error:
+        raise BadInput(f"{place}: {error}") from None
+
+
+def add_defect(defect: Defect) -> None:
+    """Add a bug of your own to the bank: it can be hunted, replayed and measured by its id.
+
+    It may replace functions of the model or of your own modules. Without a ``config`` it is hunted
+    in all variants of its world.
+    """
+    place = place_of_caller()
+    try:
+        if not isinstance(defect, Defect):
+            raise ValueError(f"expected a Defect, found {type(defect).__name__}")
+        layer = layer_named(defect.layer)
+        if defect.config is not None and not isinstance(defect.config, layer.config):
+            raise ValueError(f"config: expected a {layer.config.__name__}, or None")
+        for name in defect.breaks:
+            invariant_named(layer, name)
+        put_defect(defect, place)
+    except (ValueError, BadInput) as error:
         raise BadInput(f"{place}: {error}") from None
 
 

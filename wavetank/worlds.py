@@ -85,11 +85,15 @@ OF_RAFT = tuple(
         "agreement",
         "durability",
         "elections",
+        "following",
+        "leading",
         "liveness",
         "logs",
         "membership",
+        "read_steps",
         "reads",
         "situations",
+        "votes",
     )
 )
 OF_ETCD = (

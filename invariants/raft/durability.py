@@ -12,6 +12,7 @@ from wavetank.invariants.raft.majorities import (
     has,
     is_quorum,
     leads_within,
+    may_stand,
     members_of,
     nodes_changed,
     nodes_of,
@@ -20,7 +21,7 @@ from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.observed import Promised
 from wavetank.model.raft.log import data_size, payload_size
 from wavetank.model.raft.message import MessageType
-from wavetank.model.raft.node import Node, Role
+from wavetank.model.raft.node import Role
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action
 
@@ -71,15 +72,6 @@ def every_quorum_has_what_is_applied(members: Members) -> Iterator[str]:
         )
 
 
-def _may_stand(node: Node) -> bool:
-    """Whether the node would campaign if its timer fired (etcd-io/raft ``hup``)."""
-    return (
-        node.id in node.configuration.all_voters()
-        and node.unstable.snapshot is None
-        and all(e.change is None for e in node.log.between(node.applied, node.commit))
-    )
-
-
 @always(
     "raft",
     source="etcd-io/raft tla/etcdraft.tla: MoreUpToDateCorrectInv",
@@ -96,7 +88,7 @@ def more_up_to_date_is_correct(members: Members) -> Iterator[str]:
         return
     disks = [(i, m.disk.synced.log) for i, m in members.items()]
     for node in nodes:
-        if has(node.log, furthest.commit, term) or not _may_stand(node):
+        if has(node.log, furthest.commit, term) or not may_stand(node):
             continue
         last = (node.log.last_term, node.log.last_index)
         voters = [i for i, log in disks if i == node.id or (log.last_term, log.last_index) <= last]
@@ -110,7 +102,7 @@ def more_up_to_date_is_correct(members: Members) -> Iterator[str]:
 
 @always("raft", source="etcd-io/raft tracker/progress.go", reads=members_of)
 def match_is_on_the_followers_disk(members: Members) -> Iterator[str]:
-    """A leader never believes that a follower has more on its disk than it has; match < next."""
+    """A leader never believes that an entry is on a follower's disk that is not; match < next."""
     for member in members.values():
         memory = member.memory
         if memory is None or not leads_within(memory.node):
@@ -127,6 +119,13 @@ def match_is_on_the_followers_disk(members: Members) -> Iterator[str]:
                     f"leader {node.id} counts member {peer} at {progress.match}, "
                     f"its disk has {counted(last, 'entry', 'entries')}"
                 )
+            elif newest <= node.term and progress.match:
+                term = node.log.term_at(progress.match)
+                if term is not None and not has(follower.disk.synced.log, progress.match, term):
+                    yield (
+                        f"leader {node.id} counts member {peer} at {term}/{progress.match}, "
+                        "its disk has another entry there"
+                    )
 
 
 @always("raft", source="etcd-io/raft tracker/inflights.go, raft.go", each=members_of)
@@ -198,3 +197,16 @@ def promises_are_durable(
             )
         if not durable:
             yield f"{message.sentence()}: it is not on the disk of member {seen.member} yet"
+
+
+@always("raft", source="etcd-io/raft log.go nextCommittedEnts", each=members_of)
+def what_is_handed_out_can_be_applied(member_id: MemberId, member: Member) -> Iterator[str]:
+    """Nothing is applied while a snapshot waits, nor before an asynchronous disk has it."""
+    memory = member.memory
+    if memory is None or not memory.to_apply:
+        return
+    node, last = memory.node, memory.to_apply[-1]
+    if node.unstable.snapshot is not None:
+        yield f"member {member_id} is to apply {last.sentence()} while a snapshot waits"
+    if node.config.async_storage_writes and not has(member.disk.synced.log, last.index, last.term):
+        yield f"member {member_id} is to apply {last.sentence()}, which is not on its disk"

@@ -7,7 +7,13 @@ from collections.abc import Generator, Iterator
 from attrs import frozen
 
 from wavetank.invariants.invariant import always, history, transition
-from wavetank.invariants.raft.majorities import Members, is_quorum, members_of, nodes_changed
+from wavetank.invariants.raft.majorities import (
+    Members,
+    is_quorum,
+    members_of,
+    nodes_changed,
+    voters_in,
+)
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.observed import BecameLeader, Promised
@@ -109,9 +115,9 @@ def only_voters_stand_for_election(
     standing = (Role.PRE_CANDIDATE, Role.CANDIDATE)
     for member_id, old, new in nodes_changed(before, after):
         if new.role in standing and old.role not in standing:
-            voters = new.configuration.all_voters()
+            voters = voters_in(new.configuration)
             if member_id not in voters:
-                yield f"member {member_id} stands for election, the voters are {list(voters)}"
+                yield f"member {member_id} stands for election, the voters are {sorted(voters)}"
 
 
 @transition("raft", source="dissertation 9.6: PreVote", reads=members_of)

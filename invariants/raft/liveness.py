@@ -11,10 +11,16 @@ from itertools import combinations
 
 from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import eventually
-from wavetank.invariants.raft.majorities import is_quorum, nodes_of
+from wavetank.invariants.raft.majorities import (
+    everybody_in,
+    is_quorum,
+    nodes_of,
+    voters_in,
+)
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.node import Node, Role
+from wavetank.model.raft.node import NONE, Node, Role
+from wavetank.model.sorts import MemberId
 
 ROUNDS = 40
 
@@ -28,6 +34,11 @@ def _leader(group: RaftGroup) -> Node | None:
     return max(leaders, key=lambda node: node.term, default=None)
 
 
+def _followers(group: RaftGroup, leader: Node) -> list[MemberId]:
+    """The members, but for a minority that never comes back."""
+    return sorted(everybody_in(leader.configuration) - {*group.gone()})
+
+
 def _outsiders_may_disturb(group: RaftGroup) -> bool:
     """Whether a server that is no member any more may unseat every leader there will be.
 
@@ -39,7 +50,7 @@ def _outsiders_may_disturb(group: RaftGroup) -> bool:
     nodes = nodes_of(group.members)
     latest = max(nodes, key=lambda node: node.applied).configuration if nodes else Configuration()
     return any(
-        node.id not in latest.members() and node.id in node.configuration.all_voters()
+        node.id not in everybody_in(latest) and node.id in voters_in(node.configuration)
         for node in nodes
     )
 
@@ -51,7 +62,7 @@ def _some_quorum_is_connected(group: RaftGroup) -> bool:
     furthest = max(nodes_of(group.members), key=lambda node: node.applied, default=None)
     if furthest is None:
         return False
-    voters = furthest.configuration.all_voters()
+    voters = voters_in(furthest.configuration) - {*group.gone()}
     return any(
         is_quorum(furthest.configuration, among)
         and not any(source in among and target in among for source, target in group.broken)
@@ -71,7 +82,7 @@ def _is_left_behind(group: RaftGroup) -> bool:
     furthest = max(nodes, key=lambda node: node.applied, default=None)
     if furthest is None or _leader(group) is not None:
         return False
-    voters = furthest.configuration.all_voters()
+    voters = voters_in(furthest.configuration)
     stay = [node for node in nodes if node.id in voters]
     return all(not is_quorum(node.configuration, voters) for node in stay)
 
@@ -100,7 +111,7 @@ def a_leader_is_elected(group: RaftGroup) -> Iterator[str]:
     if leader is None:
         yield "nobody leads"
         return
-    for member_id in leader.configuration.members():
+    for member_id in _followers(group, leader):
         node = group.node(member_id)
         if node is None or node.leader != leader.id:
             yield f"member {member_id} does not follow {leader.id}"
@@ -140,7 +151,7 @@ def members_converge(group: RaftGroup) -> Iterator[str]:
         yield "nobody leads"
         return
     last = (leader.log.last_index, leader.log.last_term)
-    for member_id in leader.configuration.members():
+    for member_id in _followers(group, leader):
         node = group.node(member_id)
         if node is None or (node.log.last_index, node.log.last_term) != last:
             has = "nothing" if node is None else _entries(node)
@@ -171,3 +182,26 @@ def joint_configurations_are_left(group: RaftGroup) -> Iterator[str]:
     now = leader.configuration
     if now.is_joint and now.auto_leave:
         yield f"member {leader.id} leads in {now.sentence()}"
+
+
+@eventually("raft", source="dissertation 3.10 and 6.4", within=ROUNDS)
+def nothing_waits_for_ever(group: RaftGroup) -> Iterator[str]:
+    """A leader confirms the reads that it was asked for, ends its transfer, and has room again.
+
+    Not asked of reads once the members have changed: etcd looks at them again only when an answer
+    comes, and nobody may be left to give one.
+    """
+    leader = _leader(group)
+    if leader is None or group.broken or _outsiders_may_disturb(group):
+        return
+    waiting = len(leader.pending_reads) + len(leader.postponed_reads)
+    if waiting and group.used.get("reads") and not group.used.get("changes"):
+        yield f"leader {leader.id} has {counted(waiting, 'read')} to confirm"
+    if leader.transferee != NONE:
+        yield f"leader {leader.id} hands over to {leader.transferee}"
+    if (
+        leader.uncommitted_size
+        and group.used.get("proposals")
+        and group.config.max_uncommitted_size
+    ):
+        yield f"leader {leader.id} counts {leader.uncommitted_size} bytes as not committed"

@@ -74,6 +74,13 @@ def commit_within_the_log(member_id: MemberId, member: Member) -> Iterator[str]:
         )
 
 
+@always("raft", source="etcd-io/raft log.go commitTo", each=members_of)
+def no_member_panics(member_id: MemberId, member: Member) -> Iterator[str]:
+    """No member comes to where etcd's library ends the process."""
+    if member.memory is not None and member.memory.node.panic:
+        yield f"member {member_id} panics: {member.memory.node.panic}"
+
+
 def _went_back(
     old: Node | Stable, new: Node | Stable, indexes: tuple[str, ...], where: str = ""
 ) -> Iterator[str]:

@@ -64,6 +64,25 @@ def _differ(one: Log, two: Log) -> bool:
     return ours != theirs
 
 
+def voters_in(configuration: Configuration) -> set[MemberId]:
+    """Who votes in either half."""
+    return {*configuration.voters, *configuration.outgoing}
+
+
+def everybody_in(configuration: Configuration) -> set[MemberId]:
+    """Who votes or learns."""
+    return {*configuration.voters, *configuration.outgoing, *configuration.learners}
+
+
+def may_stand(node: Node) -> bool:
+    """Whether the node is to campaign if its timer fires (etcd-io/raft ``hup``)."""
+    return (
+        node.id in voters_in(node.configuration)
+        and node.unstable.snapshot is None
+        and all(e.change is None for e in node.log.between(node.applied, node.commit))
+    )
+
+
 def _is_majority(voters: Collection[int], among: Collection[int]) -> bool:
     return 2 * sum(voter in among for voter in voters) > len(voters)
 
@@ -77,7 +96,7 @@ def is_quorum(configuration: Configuration, among: Collection[int]) -> bool:
 
 def every_quorum_meets(configuration: Configuration, holders: Collection[int]) -> bool:
     """Whether no quorum can be found that has none of ``holders``."""
-    others = [i for i in configuration.all_voters() if i not in holders]
+    others = [i for i in voters_in(configuration) if i not in holders]
     return not is_quorum(configuration, others)
 
 
@@ -88,4 +107,4 @@ def has(log: Log, index: Index, term: Term) -> bool:
 
 def leads_within(node: Node) -> bool:
     """Whether the node leads and is a voter of its own configuration (not removed)."""
-    return node.role is Role.LEADER and node.id in node.configuration.all_voters()
+    return node.role is Role.LEADER and node.id in voters_in(node.configuration)

@@ -4,12 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.invariant import always
-from wavetank.invariants.raft.majorities import Members, members_of
-from wavetank.model.raft.conf_change import Configuration
+from wavetank.invariants.invariant import always, transition
+from wavetank.invariants.raft.majorities import (
+    Members,
+    everybody_in,
+    members_of,
+    nodes_changed,
+    voters_in,
+)
+from wavetank.model.raft.conf_change import ChangeType, ConfChange, Configuration, Transition
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.node import Role
+from wavetank.model.raft.node import NONE, Role
 from wavetank.model.sorts import MemberId
+from wavetank.model.world import Action
 
 
 @always("raft", source="etcd-io/raft confchange/confchange.go checkInvariants", each=members_of)
@@ -18,7 +25,7 @@ def a_configuration_is_well_formed(member_id: MemberId, member: Member) -> Itera
     if member.memory is None:
         return
     now = member.memory.node.configuration
-    both = {*now.learners} & {*now.all_voters()}
+    both = {*now.learners} & voters_in(now)
     if both:
         yield f"member {member_id}: {sorted(both)} vote and learn in {now.sentence()}"
     strangers = {*now.learners_next} - {*now.outgoing}
@@ -68,3 +75,67 @@ def configurations_agree(members: Members) -> Iterator[str]:
                 f"members {other} and {member_id} have applied up to {applied}, one is in "
                 f"{configuration.sentence()}, the other in {node.configuration.sentence()}"
             )
+
+
+def _after(now: Configuration, change: ConfChange) -> Configuration:
+    """The specification: everybody has a part, and a change gives some another one, or none.
+
+    What has no meaning where it is applied changes nothing.
+    """
+    vote, learn = ChangeType.ADD_NODE, ChangeType.ADD_LEARNER_NODE
+    parts = dict.fromkeys(now.voters, vote) | dict.fromkeys(now.learners + now.learners_next, learn)
+    parts |= {c.node: c.type for c in change.changes if c.type is not ChangeType.UPDATE_NODE}
+    voters, learners = (sorted(i for i in parts if parts[i] is part) for part in (vote, learn))
+    is_joint = len(change.changes) > 1 or change.transition is not Transition.AUTO
+    if not voters or (now.outgoing and (change.changes or is_joint)):
+        return now
+    old = now.voters if is_joint else ()
+    return Configuration(
+        tuple(voters),
+        old,
+        tuple(i for i in learners if i not in old),
+        tuple(i for i in learners if i in old),
+        is_joint and change.transition is not Transition.EXPLICIT,
+    )
+
+
+@transition("raft", source="dissertation 4.1 to 4.3; etcd-io/raft ConfChangeV2", reads=members_of)
+def changes_do_what_they_say(before: Members, action: Action, after: Members) -> Iterator[str]:
+    """A configuration is what the applied changes make of it, and its leader acts on that."""
+    for member_id, old, new in nodes_changed(before, after):
+        is_same = new.applied == old.applied and new.configuration is old.configuration
+        if is_same or new.log.compacted > old.applied:  # a snapshot brings its own
+            continue
+        due = old.configuration
+        for entry in old.log.between(old.applied, new.applied):
+            due = due if entry.change is None else _after(due, entry.change)
+        if new.configuration != due:
+            yield (
+                f"member {member_id} has applied up to {new.applied} and is in "
+                f"{new.configuration.sentence()}; the changes make {due.sentence()}"
+            )
+        elif new.role is Role.LEADER and due != old.configuration:
+            if new.config.step_down_on_removal and member_id not in voters_in(due):
+                yield f"member {member_id} goes on leading {due.sentence()}"
+            for peer, progress in new.progress.items():
+                if peer not in old.progress and not progress.active:
+                    yield f"leader {member_id} counts {peer} as silent, which has just joined"
+
+
+@always("raft", source="etcd-io/raft confchange/confchange.go; raft.go reset", each=members_of)
+def progress_matches_the_configuration(member_id: MemberId, member: Member) -> Iterator[str]:
+    """A node tracks just the members, learners as such; only a leader hands over, to a voter."""
+    if member.memory is None:
+        return
+    node = member.memory.node
+    now = node.configuration
+    learners = [peer for peer, each in node.progress.items() if each.learner]
+    if set(node.progress) != everybody_in(now) or tuple(learners) != now.learners:
+        yield (
+            f"member {member_id} tracks {list(node.progress)}, {learners} as learners, "
+            f"in {now.sentence()}"
+        )
+    if node.role is not Role.LEADER and (node.transferee != NONE or node.pending_reads):
+        yield f"member {member_id} does not lead, and keeps a leader's transfer or reads"
+    elif node.transferee != NONE and voters_in(now) & {member_id, node.transferee} == {member_id}:
+        yield f"leader {member_id} hands over to {node.transferee} in {now.sentence()}"

@@ -10,6 +10,7 @@ from wavetank.invariants.raft.majorities import (
     Members,
     disagreements,
     disks_of,
+    everybody_in,
     is_quorum,
     leads_within,
     members_of,
@@ -148,7 +149,7 @@ def a_leader_has_inherited_a_change(member_id: MemberId, member: Member) -> bool
 def a_removed_server_does_not_know(members: Members) -> bool:
     """A running server still counts itself a voter, its leader has removed it."""
     return any(
-        node.id in node.configuration.voters and node.id not in leader.configuration.members()
+        node.id in node.configuration.voters and node.id not in everybody_in(leader.configuration)
         for leader in _leaders(members)
         for node in nodes_of(members)
         if leads_within(leader)

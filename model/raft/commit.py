@@ -48,6 +48,8 @@ def maybe_commit(node: Node) -> Node:
 
 
 def commit_to(node: Node, index: Index) -> Node:
-    """The node knows that all up to ``index`` is committed, as far as its log goes."""
-    index = min(index, node.log.last_index)
+    """The node knows that all up to ``index`` is committed; beyond its log, it panics."""
+    last = node.log.last_index
+    if index > last:
+        return evolve(node, panic=f"tocommit({index}) is out of range [lastIndex({last})]")
     return evolve(node, commit=index) if index > node.commit else node

@@ -183,7 +183,7 @@ class Node:
     part of the log is not known to be on disk. ``applying``: how far what is committed was handed
     out; ``applied``: up to which index the application has applied, at most ``applying.index``.
     ``role``: what it takes itself for. ``heartbeat_elapsed``: ticks since it sent heartbeats, while
-    it leads.
+    it leads. ``panic``: why etcd's library would have ended the process, in its words; else empty.
     """
 
     id: MemberId
@@ -214,6 +214,7 @@ class Node:
     outbox: tuple[Message, ...] = ()
     after_append: tuple[Message, ...] = ()
     notes: tuple[Note, ...] = ()
+    panic: str = ""
 
     @property
     def is_learner(self) -> bool:

@@ -41,7 +41,7 @@ def calm_raft(group: RaftGroup) -> tuple[Action, ...]:
     everyone = [step for i in ids for step in (*(Sync(i),) * writes, HearDisk(i))]
     return (
         Heal(),
-        *(Restart(i) for i in ids),
+        *(Restart(i) for i in ids if i not in group.gone()),
         *(ReportSnapshot(*link, lost=True) for link in links),
         *(Tick(i) for i in ids),
         *everyone,

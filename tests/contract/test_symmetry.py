@@ -21,6 +21,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.config import RaftConfig
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
+from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.message import Message
 from wavetank.model.renaming import renamed
 from wavetank.model.sorts import MemberId
@@ -60,6 +61,11 @@ def without_draws(world: Any) -> Any:
     return evolve(world, members=FrozenMap({i: _plain(m) for i, m in world.members.items()}))
 
 
+def told(observed: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Of an input the message: the nodes are compared with the worlds."""
+    return tuple(seen.given if isinstance(seen, Handled) else seen for seen in observed)
+
+
 def _walk(layer: Layer[Any], world: Any, random: Random) -> Iterator[tuple[Action, Any]]:
     rules = [rule for rule in layer.rules if isinstance(rule, Rule) and rule.name != "tick"]
     for _ in range(STEPS):
@@ -86,7 +92,7 @@ def test_members_under_other_names_do_the_same(of: str, name: str, seed: int) ->
     twin = renamed(start, renaming)
     for number, (action, after) in enumerate(_walk(layer, start, random), 1):
         moved = layer.step(twin, renamed(action, renaming))
-        assert moved.observed == renamed(after.observed, renaming), action
+        assert told(moved.observed) == renamed(told(after.observed), renaming), action
         twin = moved.world
         if number % LOOK_EVERY == 0:
             assert without_draws(twin) == without_draws(renamed(after.world, renaming)), number

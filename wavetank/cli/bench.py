@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import json
 from pathlib import Path
-from statistics import median
 from typing import Any
 
 from attrs import evolve
@@ -13,9 +12,13 @@ from rich.table import Table
 
 from wavetank.bad_input import BadInput
 from wavetank.cli import mutants
+from wavetank.cli.shared import add_extensions
 from wavetank.cli.terminal import progress, say, show_table
 from wavetank.counted import counted
 from wavetank.defects.bank import all_defects, defect_named
+from wavetank.extensions import load_extensions
+from wavetank.hunts import DRIVER_NAMES, WALK
+from wavetank.hunts.kill_table import Shot, Shots, figures, order_for
 from wavetank.hunts.order import Order
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import save_trace
@@ -26,13 +29,17 @@ examples:
   wavetank bench mutants --sample 20           who notices small mistakes in the model
 """
 
+HELD = "held"
+
 OF_DEFECTS = """\
 examples:
-  wavetank bench defects                       the whole bank, 10 seeds each
-  wavetank bench defects R3 E5 --seeds 20 --budget 60s
+  wavetank bench defects                       the whole bank, 20 seeds each
+  wavetank bench defects R3 E5 --by all --clean       every driver; the clean model beside it
+  wavetank bench defects --keep kills.json     an interrupted table goes on where it stood
   wavetank bench defects R16 --save traces     keep the shortest counterexample of each
 
-exit codes: 0 all found from nine tenths of the seeds or more, 2 bad input, 3 one was not
+exit codes: 0 all found from nine tenths of the seeds or more by some driver, 1 the clean model
+broke, 2 bad input, 3 one was not found so often
 """
 
 
@@ -52,8 +59,26 @@ def add_to(commands: Any) -> None:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("ids", nargs="*", default=[], metavar="ID", help="defects (default: all)")
-    parser.add_argument("--seeds", type=int, default=10, help="seeds 0 to N-1 (default 10)")
-    parser.add_argument("--budget", default="60s", help="for each seed (default 60s)")
+    parser.add_argument("--seeds", type=int, default=20, help="so many seeds (default 20)")
+    parser.add_argument("--seed", type=int, default=0, help="the first of them (default 0)")
+    parser.add_argument(
+        "--by",
+        nargs="+",
+        choices=(*DRIVER_NAMES, "all"),
+        default=[WALK],
+        metavar="DRIVER",
+        help=f"{', '.join(DRIVER_NAMES)}, or all (default {WALK})",
+    )
+    parser.add_argument(
+        "--clean", action="store_true", help="also once without the defect, with the same budget"
+    )
+    parser.add_argument(
+        "--keep", metavar="FILE", type=Path, help="hunts are kept there, and not made again"
+    )
+    add_extensions(parser)
+    parser.add_argument(
+        "--budget", default="60s", help="of CPU time or steps, for each seed (default 60s)"
+    )
     parser.add_argument(
         "--save", metavar="DIR", type=Path, help="save the shortest trace of each defect there"
     )
@@ -65,59 +90,60 @@ def run(options: argparse.Namespace) -> int:
     """Measure and print the table; exit code 3 when a defect was missed by more than one in ten."""
     if options.seeds < 1:
         raise BadInput(f"--seeds {options.seeds}: expected at least 1")
+    load_extensions(options.extensions)
     names = [defect_named(name).id for name in options.ids]
     names = names or [defect.id for defect in all_defects()]
-    rows = [_measured(name, options.seeds, options.budget, options.save) for name in names]
-    missed = sum(row["found"] < 0.9 * options.seeds for row in rows)
+    drivers = DRIVER_NAMES if "all" in options.by else options.by
+    shots = Shots(options.keep)
+    rows = [_measured(name, driver, options, shots) for name in names for driver in drivers]
+    missed = set(names) - {row["id"] for row in rows if row["found"] >= 0.9 * row["seeds"]}
     if options.json:
         print(json.dumps(rows, indent=2))
-        return 3 if missed else 0
-    table = Table("id", "world", "found", "median steps", "median s", "max s", "length")
-    for row in rows:
-        figures = ("-",) * 4
-        if row["found"]:
-            figures = (
-                f"{row['median_steps']:,.0f}",
-                f"{row['median_seconds']:.1f}",
-                f"{row['max_seconds']:.1f}",
-                f"{row['length_min']}-{row['length_max']}",
-            )
-        table.add_row(row["id"], row["world"], f"{row['found']}/{row['seeds']}", *figures)
-    show_table(table)
-    say(f"{counted(len(rows), 'defect')}, {missed} found from fewer than nine tenths of the seeds")
+    else:
+        _show(rows, clean=options.clean)
+        defects = counted(len(names), "defect")
+        say(f"{defects}, {len(missed)} found from fewer than nine tenths of the seeds")
+    if any(row.get("clean", HELD) != HELD for row in rows):
+        return 1
     return 3 if missed else 0
 
 
-def _measured(name: str, seeds: int, budget: str, folder: Path | None) -> dict[str, Any]:
-    """One row: the defect hunted from each seed; its shortest trace is saved in ``folder``."""
-    found: list[tuple[int, float, int]] = []
+def _show(rows: list[dict[str, Any]], *, clean: bool) -> None:
+    table = Table("id", "world", "driver", "found", "median steps", "median s", "max s", "length")
+    if clean:
+        table.add_column("clean")
+    forms = {"median_steps": ",.0f", "median_seconds": ".1f", "max_seconds": ".1f"}
+    for row in rows:
+        table.add_row(
+            *(row["id"], row["world"], row["driver"], f"{row['found']}/{row['seeds']}"),
+            *("-" if row[name] is None else format(row[name], f) for name, f in forms.items()),
+            f"{row['length_min']}-{row['length_max']}" if row["found"] else "-",
+            *([row["clean"]] if clean else []),
+        )
+    show_table(table)
+
+
+def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots) -> dict[str, Any]:
+    """One row: the defect hunted from each seed; a search is the same from all, and made once."""
+    order = order_for(name, driver, options.budget)
     traces: list[Trace] = []
-    order = Order.of(defect=name, budget=budget)
-    for seed in range(seeds):
-        with progress(order.name) as on_progress:
-            result = evolve(order, seed=seed).carry_out(1, on_progress)
-        if result.traces and result.found_after is not None:
-            found.append((*result.found_after, len(result.traces[0].actions)))
-            traces.append(result.traces[0])
-        if result.interrupted:
-            raise KeyboardInterrupt
-    if folder is not None and traces:
-        save_trace(min(traces, key=lambda trace: len(trace.actions)), folder)
-    row: dict[str, Any] = {
-        "id": name,
-        "world": order.layer.name,
-        "found": len(found),
-        "seeds": seeds,
-    }
-    if not found:
-        figures = ("median_steps", "median_seconds", "max_seconds", "length_min", "length_max")
-        return {**row, **dict.fromkeys(figures)}
-    steps, seconds, lengths = list(zip(*found, strict=True))
-    return {
-        **row,
-        "median_steps": median(steps),
-        "median_seconds": round(median(seconds), 3),
-        "max_seconds": round(max(seconds), 3),
-        "length_min": min(lengths),
-        "length_max": max(lengths),
-    }
+
+    def shot(order: Order) -> Shot:
+        key = f"{name}{'' if order.defect else ' clean'}, {driver}, {order.budget}, {order.seed}"
+        if key not in shots.known:
+            with progress(key) as on_progress:
+                result = order.carry_out(1, on_progress)
+            if result.interrupted:
+                raise KeyboardInterrupt
+            traces.extend(result.traces)
+            shots.add(key, Shot.of(result))
+        return shots.known[key]
+
+    seeds = range(options.seed, options.seed + (1 if driver == "explore" else options.seeds))
+    row = {"id": name, "world": order.layer.name, "driver": driver}
+    row |= figures([shot(evolve(order, seed=seed)) for seed in seeds])
+    if options.save is not None and traces:
+        save_trace(min(traces, key=lambda trace: len(trace.actions)), options.save)
+    if options.clean:
+        row["clean"] = shot(evolve(order, defect=None, seed=options.seed)).invariant or HELD
+    return row

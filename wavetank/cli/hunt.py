@@ -17,7 +17,7 @@ from wavetank.cli.tour import TOUR_TRACES, run_tour
 from wavetank.counted import counted
 from wavetank.drivers.corpus import read_corpus, write_corpus
 from wavetank.extensions import load_extensions
-from wavetank.hunts import DEFAULT_BUDGET
+from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
 from wavetank.hunts.hunt import HuntResult, Progress
 from wavetank.hunts.order import Order
 from wavetank.invariants.invariant import Kind
@@ -56,7 +56,7 @@ shrinking too, which gets a few seconds at least; a budget in steps does not.
 a defect was missed, 130 interrupted.
 """
 
-OF_MODELS = ("dask", "samples", "corpus")
+OF_MODELS = ("dask", "samples", "corpus", "driver")
 """Options that neither the tour nor a hunt of a real operator heeds."""
 
 JOBS_MOST = 256
@@ -129,6 +129,12 @@ def add_to(commands: Any) -> None:
         metavar="DIR",
         help="go on from the rare situations of earlier hunts, which are kept there",
     )
+    parser.add_argument(
+        "--driver",
+        choices=DRIVER_NAMES,
+        help="random walks (default), exhaustive searches within growing bounds, or Hypothesis: "
+        "its rule machine, that with our backend, one draw of bytes",
+    )
     add_extensions(parser)
     add_saving(parser)
     parser.add_argument("--json", action="store_true", help="print the result as JSON")
@@ -147,6 +153,10 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput("--jobs: with --operator there is one process; leave out one of them")
     if options.jobs is not None and options.dask:
         raise BadInput("--jobs: with --dask the cluster says how many work; leave out one of them")
+    if options.driver == "explore" and (options.jobs or options.dask or options.samples):
+        raise BadInput("--driver explore is the same from every seed: no --jobs, --dask, --samples")
+    if options.corpus and options.driver not in (None, WALK):
+        raise BadInput(f"--corpus is for random walks; leave out --driver {options.driver}")
     if options.samples is not None and options.samples < 1:
         raise BadInput(f"--samples {options.samples}: expected at least 1")
     if options.operator:
@@ -173,6 +183,7 @@ def run(options: argparse.Namespace) -> int:
         "plain": options.plain,
         "without": tuple(options.without),
         "samples": options.samples or 1,
+        "driver": options.driver or WALK,
     }
     order = Order.of(**words)
     for remark in (*order.made_up, *order.left_out):
@@ -268,7 +279,7 @@ def _held(result: HuntResult) -> list[str]:
         first = f"{number} held in every run."
         if result.left_out:
             first = f"undecided, not all of it was run: {number} held in every run of the rest."
-    return [first, *unreached_line(result), *undone_line(result)]
+    return [first, *unreached_line(result), *(undone_line(result) if result.kinds else ())]
 
 
 def _as_data(result: HuntResult, kept: Kept) -> dict[str, Any]:

@@ -29,8 +29,7 @@ def add_to(commands: Any) -> None:
         parser.add_argument("--json", action="store_true", help="print as JSON")
         if name == "invariants":
             parser.add_argument("--world", metavar="W", help="only those of this world")
-        if name != "defects":
-            add_extensions(parser)
+        add_extensions(parser)
         parser.set_defaults(run=run)
 
 
@@ -71,6 +70,7 @@ def invariants(options: argparse.Namespace) -> int:
 
 def defects(options: argparse.Namespace) -> int:
     """List the defect bank."""
+    load_extensions(options.extensions)
     rows = [
         {
             "id": defect.id,

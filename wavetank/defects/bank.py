@@ -7,7 +7,9 @@ functions are emptied on the way in and out, because they would remember the oth
 
 from __future__ import annotations
 
+import inspect
 import pkgutil
+import re
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -23,9 +25,42 @@ from wavetank.model.world import Layer
 
 _NOT_DEFECTS = ("bank", "defect")
 
+_own: dict[str, tuple[Defect, str]] = {}
+"""Those of users by id, each with the place where it was added."""
+
+
+def all_defects() -> tuple[Defect, ...]:
+    """Those of the bank, then the user's own."""
+    return (*_shipped(), *(defect for defect, _ in _own.values()))
+
+
+def is_own(defect: Defect) -> bool:
+    """Whether a user has brought it."""
+    return defect.id in _own
+
+
+def put_defect(defect: Defect, place: str) -> None:
+    """Add one of a user. Raises ``ValueError`` for one that could not be named or put back."""
+    if not re.fullmatch(r"[\w.-]+", defect.id):
+        raise ValueError(f"id {defect.id!r}: expected letters and digits, like 'X1'")
+    others = (*_shipped(), *(d for d, at in _own.values() if (d.id, at) != (defect.id, place)))
+    for other in others:
+        if {defect.id.lower(), defect.name.lower()} & {other.id.lower(), other.name.lower()}:
+            raise ValueError(f"there is a defect {other.id} ({other.name}) already: choose a name")
+    for each in defect.replaces:
+        try:
+            wanted = inspect.signature(_original(each))
+        except (ImportError, LookupError) as error:
+            raise ValueError(str(error)) from None
+        if len(inspect.signature(each.by).parameters) != len(wanted.parameters):
+            raise ValueError(
+                f"{each.function}: expected a function of {', '.join(wanted.parameters)}"
+            )
+    _own[defect.id] = defect, place
+
 
 @cache
-def all_defects() -> tuple[Defect, ...]:
+def _shipped() -> tuple[Defect, ...]:
     """Every defect of the bank, in the order of layer letter and number (R1, R2, ... R10)."""
     found = []
     for module in pkgutil.walk_packages(room.__path__, f"{room.__name__}."):
@@ -58,10 +93,13 @@ def shows_in(defect: Defect, layer: Layer[Any]) -> bool:
 
 
 def _model_modules() -> list[ModuleType]:
+    """Ours, and those of the packages in which a user's defects replace something."""
+    theirs = {r.module.partition(".")[0] for d, _ in _own.values() for r in d.replaces}
+    rooms = ("wavetank.model.", *(f"{package}." for package in theirs - {"wavetank"}))
     return [
         module
         for name, module in sorted(sys.modules.items())
-        if module is not None and (name.startswith("wavetank.model."))
+        if module is not None and f"{name}.".startswith(rooms)
     ]
 
 
@@ -85,10 +123,10 @@ def _original(replacement: Replacement) -> Any:
         ) from None
 
 
-def _restore_latecomers(pairs: Iterable[tuple[Any, Any]]) -> None:
+def _restore_latecomers(pairs: Iterable[tuple[Any, Any]], early: set[ModuleType]) -> None:
     """Modules that were first imported within the block have taken the wrong versions for good."""
     originals = {id(by): original for original, by in pairs}
-    for module in _model_modules():
+    for module in set(_model_modules()) - early:
         for name, value in list(vars(module).items()):
             if id(value) in originals:
                 setattr(module, name, originals[id(value)])
@@ -102,12 +140,15 @@ def put_back(defect: Defect | None) -> Iterator[None]:
     """
     swapped: list[tuple[ModuleType, str, Any]] = []
     pairs: list[tuple[Any, Any]] = []
+    early: set[ModuleType] = set()
     if defect is not None:
         pairs = [(_original(r), r.by) for r in defect.replaces]
-        for module in _model_modules():
+        early = set(_model_modules())
+        for module in early:
             for name, value in list(vars(module).items()):
                 for original, by in pairs:
-                    if value is original:
+                    wraps_it = module.__name__ == getattr(by, "__module__", "")
+                    if value is original and (not wraps_it or by.__module__ == value.__module__):
                         swapped.append((module, name, original))
                         setattr(module, name, by)
         _clear_caches()
@@ -117,5 +158,5 @@ def put_back(defect: Defect | None) -> Iterator[None]:
         for module, name, original in swapped:
             setattr(module, name, original)
         if swapped:
-            _restore_latecomers(pairs)
+            _restore_latecomers(pairs, early)
             _clear_caches()

@@ -42,11 +42,12 @@ def binary_test(
     *,
     steps: int = 100,
     calm: bool = True,
+    on_run: Callable[[Run[Any]], None] = lambda run: None,
 ) -> Callable[[], None]:
     """An ordinary Hypothesis test of the layer, of at most ``steps`` steps a run.
 
     A failure raises the invariant's exception with the run attached; ``run_binary`` makes it
-    one-minimal.
+    one-minimal. ``on_run`` is shown each run at its end.
     """
     checker = Checker.of(layer, invariants)
     start = layer.start(config)
@@ -59,6 +60,7 @@ def binary_test(
         run = run_bytes(Run(layer, config, checker), menu, data)
         if not run.findings and calm:
             run.settle()
+        on_run(run)
         if run.findings:
             raise violation_of(run)
 

@@ -42,17 +42,20 @@ def way_of(layer: Layer[Any], actions: Sequence[Action]) -> Way:
 
 def ways_in(corpus: Corpus, layer: Layer[Any], config: Any) -> Iterator[list[Action]]:
     """The ways that are known in this configuration; what was come to last is first."""
-    kinds = {row.name: row.action for row in layer.rules}
     shelf = corpus.get(shelf_of(layer, config), {}) if corpus else {}
     for way in [way for ways in reversed(shelf.values()) for way in ways]:
-        actions = []
-        for item in way:
-            with suppress(
-                BadInput, KeyError
-            ):  # of another release, or of a file that is not loaded
-                fields = {name: value for name, value in item.items() if name != "do"}
-                actions.append(build(kinds[str(item["do"])], fields, "corpus", "$"))
-        yield actions
+        yield actions_of(layer, way)
+
+
+def actions_of(layer: Layer[Any], way: Way) -> list[Action]:
+    """Those that the layer knows; others are of another release, or of a user's own file."""
+    kinds = {row.name: row.action for row in layer.rules}
+    actions = []
+    for item in way:
+        with suppress(BadInput, KeyError):
+            fields = {name: value for name, value in item.items() if name != "do"}
+            actions.append(build(kinds[str(item["do"])], fields, "corpus", "$"))
+    return actions
 
 
 def merged(older: Corpus, newer: Corpus) -> Corpus:

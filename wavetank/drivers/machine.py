@@ -6,23 +6,35 @@ enabled now, in the order of the table. Invariants are asked within the step; ea
 exception class, which carries the run, reduced by our own shrinker. It needs a second for what
 Hypothesis's would work on for minutes, so ``TestCase`` leaves out Hypothesis's shrinking phase;
 with settings of your own, ``unshrunk(settings(...))`` does the same. The calm phase runs at
-teardown.
+teardown. With ``backend="wavetank"`` most cases begin where another has come to a rare situation.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import json
+import zlib
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
-from hypothesis import Phase, event, settings
+from hypothesis import Phase, event, settings, target
 from hypothesis import strategies as st
+from hypothesis.control import current_build_context, currently_in_test_context
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule, run_state_machine_as_test
 
+from wavetank.drivers.backend import TankProvider
+from wavetank.drivers.corpus import actions_of, read_corpus, way_of, ways_in
+from wavetank.drivers.entry_point import BACKEND, register
+from wavetank.drivers.pool import Pool
+from wavetank.drivers.random_walk import FRESH
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, InvariantViolation
 from wavetank.model.world import Action, Layer, Row
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
+
+register()  # also where Hypothesis loads no plugins
 
 
 def violation_of(run: Run[Any]) -> InvariantViolation:
@@ -58,35 +70,69 @@ class LayerMachine(RuleBasedStateMachine):
     layer: Layer[Any]
     layer_config: Any
     checker: Checker[Any]
+    corpus: Path | None
+    on_run: staticmethod[[Run[Any]], None]
 
     def __init__(self) -> None:
         super().__init__()
         self.tank: Run[Any] = Run(self.layer, self.layer_config, self.checker)
-        self._enabled: dict[int, tuple[Action, ...]] = {}
+        self._possible = self.tank.readings.unreached
+        self._is_enabled: dict[int, bool] = {}
+        self._pool: Pool[Any] | None = None
+        self._is_steered = currently_in_test_context() and settings().backend == BACKEND
+        if self._is_steered and not self.tank.findings:
+            self._begin()
         self._broken()
 
-    def enabled_of(self, number: int) -> tuple[Action, ...]:
-        """The enabled actions of one rule, listed once a state."""
-        found = self._enabled.get(number)
-        if found is None:
-            found = self._enabled[number] = tuple(self.layer.rules[number].enabled(self.tank.world))
-        return found
+    def _begin(self) -> None:
+        """The way to a situation is the first choice of the case, so Hypothesis can replay it."""
+        data = current_build_context().data
+        if isinstance(data.provider, TankProvider):
+            self._offer_a_way(data.provider)
+        way = []
+        with suppress(zlib.error, ValueError):  # what Hypothesis makes up by itself is no way
+            way = json.loads(zlib.decompress(data.draw(st.binary())))
+        self.tank.follow(actions_of(self.layer, way))
+        self.tank.inherited = len(self.tank.actions)
+
+    def _offer_a_way(self, provider: TankProvider) -> None:
+        self._pool, run, origin = provider.pools.get(type(self)), self.tank, ""
+        if self._pool is None:
+            self._pool = provider.pools[type(self)] = Pool(provider.random)
+            known = {} if self.corpus is None else read_corpus(self.corpus, self.layer.name)
+            for actions in ways_in(known, self.layer, self.layer_config):
+                followed = self._pool.follow(Run.resume(self.tank), actions)
+                if followed.findings:
+                    run, origin = followed, "a counterexample of the corpus"
+        elif provider.is_after_a_target():
+            return
+        elif self._pool.runs and provider.random.random() > FRESH:
+            run, situation = self._pool.draw()
+            origin = situation.name
+        way = json.dumps(way_of(self.layer, run.actions))
+        provider.begin_with((zlib.compress(way.encode()),), origin)
 
     def is_enabled(self, number: int) -> bool:
-        """Whether one rule has an enabled action; lists no more than it must."""
-        found = self._enabled.get(number)
-        if found is not None:
-            return bool(found)
-        return next(self.layer.rules[number].enabled(self.tank.world), None) is not None
+        """Whether one rule has an enabled action; asked once a state."""
+        known = self._is_enabled.get(number)
+        if known is None:
+            known = self._is_enabled[number] = (
+                next(self.layer.rules[number].enabled(self.tank.world), None) is not None
+            )
+        return known
 
     def act(self, row: Row[Any], action: Action) -> None:
         """Take one step; raises the exception of the invariant that it breaks."""
-        self._enabled.clear()
+        self._is_enabled.clear()
+        world, readings = self.tank.world, self.tank.readings
         self.tank.take(row, action)
         self._broken()
+        if self._pool is not None and self.tank.readings.unreached is not readings.unreached:
+            self._pool.keep_last(self.tank, world, readings)
 
     def _broken(self) -> None:
         if self.tank.findings:
+            self.on_run(self.tank)
             raise violation_of(_reduced(self.tank))
 
     def teardown(self) -> None:
@@ -94,27 +140,54 @@ class LayerMachine(RuleBasedStateMachine):
         if self.tank.findings:
             return
         event(f"leads to: {len(self.tank.actions) // 10 * 10}+ steps")
+        reached = [each for each in self._possible if each not in self.tank.readings.unreached]
+        for situation in reached:
+            event(f"comes to: {situation.name}")
+        if self._is_steered and not current_build_context().data.frozen:
+            target(len(reached), label="situations")
         self.tank.settle()
         self._broken()
+        self.on_run(self.tank)
+
+
+class _Enabled(st.SearchStrategy[Action]):
+    """One of the actions of a row that are enabled now; no strategy is made anew at each step."""
+
+    def __init__(self, row: Row[Any]) -> None:
+        super().__init__()
+        self._row = row
+
+    def do_draw(self, data: Any) -> Action:
+        enabled = list(self._row.enabled(data.hypothesis_runner.tank.world))
+        action: Action = enabled[data.draw_integer(0, len(enabled) - 1)]
+        return action
 
 
 def _method(number: int, layer_rule: Row[Any]) -> Any:
     """The Hypothesis rule of one action kind."""
-    choices = st.runner().flatmap(lambda self: st.sampled_from(self.enabled_of(number)))
+
+    def is_enabled(self: LayerMachine) -> bool:
+        return self.is_enabled(number)
 
     def act(self: LayerMachine, action: Action) -> None:
         self.act(layer_rule, action)
 
     act.__name__ = act.__qualname__ = layer_rule.name.replace(".", "_")
-    return precondition(lambda self: self.is_enabled(number))(rule(action=choices)(act))
+    return precondition(is_enabled)(rule(action=_Enabled(layer_rule))(act))
 
 
 def machine_for(
-    layer: Layer[Any], config: Any, invariants: Sequence[Invariant]
+    layer: Layer[Any],
+    config: Any,
+    invariants: Sequence[Invariant],
+    *,
+    corpus: str | Path | None = None,
+    on_run: Callable[[Run[Any]], None] = lambda run: None,
 ) -> type[LayerMachine]:
     """The machine of a layer; its ``TestCase`` is an ordinary Hypothesis test.
 
-    It has no rule for what the configuration does not allow.
+    It has no rule for what the configuration does not allow. ``corpus``: the folder of
+    ``wavetank hunt --corpus``, for our backend to draw from. ``on_run`` is shown each run at its end.
     """
     start = layer.start(config)
     rules = {
@@ -126,6 +199,8 @@ def machine_for(
         **rules,
         "layer": layer,
         "layer_config": config,
+        "corpus": None if corpus is None else Path(corpus),
+        "on_run": staticmethod(on_run),
         "checker": Checker.of(layer, invariants),
         "__doc__": f"The {layer.name} layer, driven by Hypothesis.",
     }

@@ -11,10 +11,14 @@ from wavetank.bad_input import BadInput
 
 @frozen
 class Budget:
-    """How long to hunt: at most so many seconds, at most so many steps; None: no such limit."""
+    """How long to hunt: at most so many seconds, at most so many steps; None: no such limit.
+
+    ``of_cpu``: the seconds are those that the process computes.
+    """
 
     seconds: float | None = None
     steps: int | None = None
+    of_cpu: bool = False
 
     @classmethod
     def parse(cls, text: str) -> Budget:

@@ -23,8 +23,10 @@ from wavetank.defects.defect import Defect
 from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of
 from wavetank.drivers.random_walk import episodes
 from wavetank.drivers.walks import Walks
+from wavetank.hunts import WALK
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.causes import Cause, grouped
+from wavetank.hunts.other_drivers import DRIVERS
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.world import Layer
@@ -126,7 +128,7 @@ class Ground:
     ``variants``: further configurations, to hunt in by turns; ``names``: of the first of them.
     ``swarm``: draws still others. ``first``: runs to begin with, before the random ones.
     ``corpus``: ways that earlier hunts have come; None: none are read, and none are told.
-    ``driver``: how traces say that they were found.
+    ``driver``: who chooses; all but the random walk stay in the one configuration.
     """
 
     variants: Sequence[Any] = ()
@@ -134,7 +136,7 @@ class Ground:
     swarm: Callable[[Random], Any] | None = None
     first: Callable[[Checker[Any]], Iterator[Run[Any]]] = lambda checker: iter(())
     corpus: Corpus | None = None
-    driver: str = "random walk"
+    driver: str = WALK
 
 
 def hunt(
@@ -176,7 +178,8 @@ class _Hunt:
     ) -> None:
         self.layer, self.ground, self.budget = layer, ground, budget
         self.seed, self.defect, self.on_progress = seed, defect, on_progress
-        self.began = time.monotonic()
+        self.clock = time.process_time if budget.of_cpu else time.monotonic
+        self.began = self.clock()
         self.episodes = self.steps = 0
         self.kinds: Counter[str] = Counter()
         self.causes: tuple[Cause, ...] = ()
@@ -190,13 +193,17 @@ class _Hunt:
 
     @property
     def seconds(self) -> float:
-        return time.monotonic() - self.began
+        return self.clock() - self.began
 
     def spent(self) -> bool:
         seconds, steps = self.budget.seconds, self.budget.steps
         return (seconds is not None and self.seconds >= seconds) or (
             steps is not None and self.steps >= steps
         )
+
+    def left(self) -> Budget:
+        seconds, steps = self.budget.seconds, self.budget.steps
+        return Budget(seconds and seconds - self.seconds, steps and steps - self.steps)
 
     def go(self, config: Any, checker: Checker[Any], findings_max: int, samples: int) -> HuntResult:
         """Run episodes; the result says what came of them, also when interrupted."""
@@ -205,7 +212,9 @@ class _Hunt:
         try:
             for _ in range(findings_max):
                 walks = Walks(checker, configs, random, ground.swarm, ground.corpus)
-                done = self._until_broken(chain(ground.first(checker), walks), walks, samples)
+                done = self._until_broken(
+                    self._runs(checker, config, walks, random), walks, samples
+                )
                 if done is None or done is NO_STEP_HANGS or self.interrupted or self.spent():
                     break
                 checker = Checker.of(self.layer, [i for i in checker.invariants if i is not done])
@@ -230,6 +239,20 @@ class _Hunt:
             learned=self.learned,
         )
 
+    def _runs(
+        self, checker: Checker[Any], config: Any, walks: Walks[Any], random: Random
+    ) -> Iterator[Run[Any]]:
+        if self.ground.driver != WALK:
+            drive = DRIVERS[self.ground.driver]
+            yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
+            return
+        for run in chain(self.ground.first(checker), walks):
+            self.count(run)
+            if not run.findings and run.calm is None and self.episodes % CALM_EVERY == 0:
+                run.settle()
+            self._tick_off(run)
+            yield run
+
     def _until_broken(
         self, runs: Iterator[Run[Any]], walks: Walks[Any], samples: int
     ) -> Invariant | None:
@@ -238,10 +261,6 @@ class _Hunt:
         ways: Corpus = {}
         try:
             for run in runs:
-                self._count(run)
-                if not run.findings and run.calm is None and self.episodes % CALM_EVERY == 0:
-                    run.settle()
-                self._tick_off(run)
                 # What is asked of every world is asked by making the step: it breaks again.
                 if (
                     run.findings
@@ -251,7 +270,7 @@ class _Hunt:
                     if self.ground.corpus is not None:
                         way = {broke.name: [way_of(self.layer, run.actions)]}
                         ways = merged(ways, {shelf_of(self.layer, run.config): way})
-                    self._keep(run, polished=samples == 1)
+                    self._keep(run, polished=samples == 1 and self.ground.driver == WALK)
                     if self.broken[broke.name] == samples or broke is NO_STEP_HANGS:
                         return broke
                 if self.spent() or self.interrupted:
@@ -282,13 +301,13 @@ class _Hunt:
             if not self.reached.get(situation):
                 self.reached[situation] = situation not in run.readings.unreached
 
-    def _count(self, run: Run[Any]) -> None:
+    def count(self, run: Run[Any], more: int = 0) -> None:
         self.episodes += 1
         fresh = run.actions[run.inherited :]
-        self.steps += len(fresh)
+        self.steps += len(fresh) + more
         for action in fresh:
             self.kinds[self.layer.name_of(action)] += 1
-        if self.episodes % 16 == 0:
+        if self.episodes % 16 == 0 or more:
             self._tell()
 
     def _keep(self, run: Run[Any], *, polished: bool) -> None:
@@ -316,7 +335,8 @@ class _Hunt:
                 if not self.interrupted:
                     shrunk = shrink(best, on_progress=shrinking, enough=enough, canonical=True)
                     best, self.interrupted = shrunk.run, shrunk.interrupted
-            trace = trace_of(best, self.defect, self.ground.driver, self.seed)
+            driver = "random walk" if self.ground.driver == WALK else self.ground.driver
+            trace = trace_of(best, self.defect, driver, self.seed)
         named = zip(self.ground.names, self.ground.variants, strict=False)
         variant = next((name for name, config in named if config is run.config), "")
         known, self.causes = self.causes, grouped((*self.causes, Cause(trace, variant)))

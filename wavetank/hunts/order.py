@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve, frozen
 
 from wavetank.bad_input import BadInput, shortened
-from wavetank.defects.bank import defect_named, shows_in
+from wavetank.defects.bank import defect_named, is_own, shows_in
 from wavetank.defects.defect import Defect
 from wavetank.drivers.corpus import Corpus
 from wavetank.extensions import has, invariant_named, invariants_for
-from wavetank.hunts import DEFAULT_BUDGET
+from wavetank.hunts import DEFAULT_BUDGET, WALK
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.fault_choice import check_faults, spared
 from wavetank.hunts.hunt import Ground, HuntResult, Progress, hunt
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Invariant
+from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.world import Layer
 from wavetank.runs.run import Run
 from wavetank.shipped import is_there
@@ -49,7 +49,7 @@ class Order:
     ``own``: those of them that are for controllers of the user's own. ``but``: invariants that are
     not asked, by name. ``names``: of the variants. ``swarm``: draws further configurations.
     ``samples``: findings of each invariant, to be grouped by cause. ``corpus``: ways of earlier
-    hunts, None for a hunt that keeps none.
+    hunts, None for a hunt that keeps none. ``driver``: who chooses the steps.
     """
 
     layer: Layer[Any]
@@ -67,6 +67,7 @@ class Order:
     names: tuple[str, ...] = ()
     swarm: Callable[[Any], Any] | None = None
     samples: int = 1
+    driver: str = WALK
     corpus: Corpus | None = None
 
     @classmethod
@@ -81,6 +82,7 @@ class Order:
         plain: bool = False,
         without: Sequence[str] = (),
         samples: int = 1,
+        driver: str = WALK,
     ) -> Order:
         """The order in the user's words. Raises ``BadInput``.
 
@@ -111,9 +113,11 @@ class Order:
             config = bug.config
         check_faults(config, without)
         config = spared(config, without)
-        if invariant is not None:
-            invariant_named(layer, invariant)
-        alone = plain or bug is not None or bool(manifests)
+        kind = None if invariant is None else invariant_named(layer, invariant).kind
+        if driver == "explore" and kind is Kind.EVENTUALLY:
+            raise BadInput(f"--driver explore does not ask {invariant}; `wavetank explore` does")
+        knows_where = bug is not None and (bug.config is not None or not is_own(bug))
+        alone = plain or knows_where or bool(manifests)
         own = _left_to_themselves(layer, config)
         own = () if plain else tuple(spared(each, without) for each in own)
         variants = {} if alone else variants_of(layer.name)
@@ -133,6 +137,7 @@ class Order:
             names=(*[""] * len(own), *variants),
             swarm=None if swarm is None else lambda random: spared(swarm(random), without),
             samples=samples,
+            driver=driver,
         )
 
     @property
@@ -147,6 +152,8 @@ class Order:
         if self.invariant is not None:
             return (invariant_named(self.layer, self.invariant),)
         every = invariants_for(self.layer, self.defect.id if self.defect else "")
+        if self.driver == "explore":
+            every = tuple(inv for inv in every if inv.kind is not Kind.EVENTUALLY)
         return tuple(inv for inv in every if inv.name not in self.but)
 
     def carry_out(
@@ -170,7 +177,9 @@ class Order:
             on_progress=lambda now: on_progress(
                 evolve(now, found=now.found and sourced(now.found))
             ),
-            ground=Ground(self.variants, self.names, self.swarm, self._first, self.corpus),
+            ground=Ground(
+                self.variants, self.names, self.swarm, self._first, self.corpus, self.driver
+            ),
             samples=self.samples,
         )
         traces = tuple(map(sourced, result.traces))

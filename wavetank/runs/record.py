@@ -6,8 +6,9 @@ from collections.abc import Sequence
 from platform import python_version
 from typing import Any
 
+from wavetank.defects.bank import is_own
 from wavetank.defects.defect import Defect
-from wavetank.extensions import Extension, extensions_behind
+from wavetank.extensions import Extension, extensions_behind, loaded_extensions
 from wavetank.runs.run import Run, digests_along
 from wavetank.traces.trace import Trace
 from wavetank.version import __version__
@@ -35,6 +36,7 @@ def trace_of(
     """
     finding = run.findings[0]
     verdict = "violated" if run.calm is None else run.calm.verdict
+    needed = extensions_behind(run.layer.name, finding.invariant, run.actions)
     return Trace(
         layer=run.layer.name,
         config=run.config,
@@ -46,5 +48,5 @@ def trace_of(
         digests=digests_along(run.layer, run.config, run.actions) if digested else (),
         driver=driver,
         seed=seed,
-        made_by=made_by(extensions_behind(run.layer.name, finding.invariant, run.actions)),
+        made_by=made_by(loaded_extensions() if defect and is_own(defect) else needed),
     )

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.group.observed import Promised
+from wavetank.model.raft.group.observed import Handled, Promised
 from wavetank.model.raft.group.rules import Deliver, Drop, Duplicate, Reorder
 from wavetank.model.raft.log import Log
 from wavetank.model.raft.message import Message
@@ -122,8 +122,8 @@ def raft_actors(action: Action) -> tuple[str, ...]:
 
 
 def raft_said(observation: Observation) -> str:
-    """All that is seen of a step but the promises, which only invariants read."""
-    return "" if isinstance(observation, Promised) else observation.sentence()
+    """All that is seen of a step but inputs and promises, which only invariants read."""
+    return "" if isinstance(observation, Promised | Handled) else observation.sentence()
 
 
 LEGEND = "entries: 2/5 x has term 2, index 5, data x; 2/5 - is an empty one"

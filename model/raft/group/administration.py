@@ -35,13 +35,15 @@ CHANGES = {
     "learner": ChangeType.ADD_LEARNER_NODE,
     "remove": ChangeType.REMOVE_NODE,
 }
+JOINTLY = {**CHANGES, "demote": ChangeType.ADD_LEARNER_NODE}
 
 
 @frozen
 class ChangeMember(OfMember):
     """An operator asks a member to make ``target`` a voter or a learner, or to remove it.
 
-    ``change``: ``voter``, ``learner`` or ``remove``. ``target``: the id of whom that is done with.
+    ``change``: ``voter``, ``learner``, ``remove``, or ``demote``: a learner by way of a joint
+    configuration. ``target``: the id of whom that is done with.
     """
 
     change: str
@@ -52,6 +54,7 @@ class ChangeMember(OfMember):
             "voter": "make {} a voter",
             "learner": "make {} a learner",
             "remove": "remove {}",
+            "demote": "make {} a learner by a joint change",
         }[self.change]
         return f"member {self.member} is asked to {what.format(self.target)}"
 
@@ -66,14 +69,18 @@ def _cannot_change(group: RaftGroup, action: ChangeMember) -> str | None:
         return f"{target} is a voter"
     if action.change == "learner" and target in now.learners:
         return f"{target} is a learner"
+    if action.change == "demote" and target not in now.voters:
+        return f"{target} is no voter"
     if action.change == "remove" and target not in now.members():
         return f"{target} is no member"
     return None
 
 
 def change_member(group: RaftGroup, action: ChangeMember) -> Moved:
-    single = ConfChangeSingle(CHANGES[action.change], action.target)
+    single = ConfChangeSingle(JOINTLY[action.change], action.target)
     change = ConfChange((single,), v1=True)
+    if action.change == "demote":
+        change = ConfChange((single,), JointTransition.IMPLICIT)
     return _change(group, "changes", action.member, change)
 
 
@@ -81,7 +88,11 @@ CHANGE_MEMBER: Rule[RaftGroup] = bounded(
     ChangeMember,
     change_member,
     "changes",
-    lambda group: (group.ids, tuple(CHANGES), group.ids),
+    lambda group: (
+        group.ids,
+        tuple(JOINTLY if group.config.joint_demotions else CHANGES),
+        group.ids,
+    ),
     _cannot_change,
 )
 

@@ -64,7 +64,9 @@ class RaftConfig:
     ticks any two clocks may be apart, at least one; None: any. ``faults``: the budget of each
     fault by name; a name that is absent has none. ``election_timeout``: ticks, as in
     :class:`model.raft.node.NodeConfig`, above the heartbeat's. ``link_capacity``: messages that a
-    link holds at most, at least two; what comes on top is lost.
+    link holds at most, at least two; what comes on top is lost. ``minority_stays_down``: when the
+    faults end, a minority that has crashed is not started again, where members are fixed.
+    ``joint_demotions``: a voter may also be made a learner by way of a joint configuration.
     """
 
     members: int = field(default=3, validator=[ge(1), le(7)])
@@ -91,6 +93,8 @@ class RaftConfig:
     faults: FrozenMap[str, int] = FrozenMap(
         {"crash": 2, "cut": 2, "drop": 3, "duplicate": 1, "reorder": 3}
     )
+    minority_stays_down: bool = False
+    joint_demotions: bool = False
 
     def ids(self) -> tuple[MemberId, ...]:
         """Every server, also those that are no members yet."""

@@ -57,6 +57,13 @@ class RaftGroup:
         assert node is not None
         return node
 
+    def gone(self) -> tuple[MemberId, ...]:
+        """Who is down and is not started again when the faults end: a minority of fixed members."""
+        if not self.config.minority_stays_down or self.config.changes:
+            return ()
+        down = tuple(i for i, member in self.members.items() if member.memory is None)
+        return down[: (self.config.members - 1) // 2]
+
     def with_member(self, member_id: MemberId, member: Member) -> RaftGroup:
         """The group with another state of one member."""
         return evolve(self, members=self.members.set(member_id, member))

@@ -19,7 +19,7 @@ from attrs import frozen
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.configure import apply_conf_change
-from wavetank.model.raft.group.application import VALUES, Application
+from wavetank.model.raft.group.application import VALUES, Application, ValueList
 from wavetank.model.raft.group.disk import (
     Disk,
     Write,
@@ -31,17 +31,17 @@ from wavetank.model.raft.group.disk import (
 )
 from wavetank.model.raft.group.observed import (
     Applied,
-    BecameLeader,
-    Committed,
     Crashed,
+    Handled,
     Promised,
     ReadConfirmed,
     Restarted,
     Restored,
+    progress_between,
 )
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import Node, NodeConfig, ReadOnly, Role, Stable
+from wavetank.model.raft.node import NONE, Node, NodeConfig, ReadOnly, Stable
 from wavetank.model.raft.ready import (
     RawNode,
     Ready,
@@ -112,6 +112,8 @@ class Local(Enum):
     __hash__ = object.__hash__
 
 
+_TICK, _TIME_OUT = (Message(kind, NONE, NONE) for kind in (MessageType.BEAT, MessageType.HUP))
+
 Input = Message | Local
 """What can happen to a member: a message, from another or from its own application, or that."""
 
@@ -148,9 +150,9 @@ def step_member(member: Member, given: Input) -> Outcome:
     doing = _Doing(member)
     match given:
         case Local.TICK:
-            doing.absorb(tick(memory.node))
+            doing.absorb(doing.handled(memory.node, _TICK, tick(memory.node)))
         case Local.TIME_OUT:
-            doing.absorb(time_out(memory.node))
+            doing.absorb(doing.handled(memory.node, _TIME_OUT, time_out(memory.node)))
         case Local.SYNC:
             doing.release()
         case Local.HEAR_DISK:
@@ -158,7 +160,7 @@ def step_member(member: Member, given: Input) -> Outcome:
         case Local.APPLY:
             doing.apply()
         case _:
-            doing.absorb(step(memory.node, given))
+            doing.absorb(doing.handled(memory.node, given, step(memory.node, given)))
     return doing.outcome()
 
 
@@ -168,7 +170,7 @@ def read_asked(member: Member, read: str, context: str) -> Outcome:
     memory = doing.memory
     doing.memory = evolve(memory, asked=memory.asked.set(read, context))
     message = Message(MessageType.READ_INDEX, doing.id, doing.id, context=context)
-    doing.absorb(step(memory.node, message))
+    doing.absorb(doing.handled(memory.node, message, step(memory.node, message)))
     return doing.outcome()
 
 
@@ -248,6 +250,12 @@ class _Doing:
         member = Member(self.disk, self.memory, before.saved, before.application)
         return Outcome(member, tuple(self.sent), tuple(self.seen))
 
+    def handled(self, before: Node, given: Message, after: Node) -> Node:
+        """The node after an input, which is shown where Raft runs alone."""
+        if type(self.member.application) is ValueList:
+            self.seen.append(Handled(before, given, after))
+        return after
+
     def absorb(self, node: Node) -> None:
         """Put the node back after an input, and do what its Ready asks for."""
         before = self.memory.node
@@ -256,7 +264,7 @@ class _Doing:
 
     def take(self, before: Node, node: Node) -> None:
         """Take the Ready of what an input has made of the node."""
-        _note_progress(self.seen, before, node)
+        self.seen += progress_between(before, node)
         raw = RawNode(node, soft_state(before), hard_state(before))
         if not has_ready(raw):
             self.memory = evolve(self.memory, node=node)
@@ -353,7 +361,7 @@ class _Doing:
     def _hear(self, messages: Sequence[Message]) -> None:
         node = self.memory.node
         for message in messages:
-            node = step(node, message)
+            node = self.handled(node, message, step(node, message))
         self.absorb(node)
 
     def hear_disk(self) -> None:
@@ -403,13 +411,3 @@ def _latest(held: tuple[Message, ...], more: list[Message]) -> tuple[Message, ..
             if message.type is not MessageType.STORAGE_APPEND_RESP or message.snapshot is not None
         )
     return (*held, *more)
-
-
-def _note_progress(seen: list[Observation], before: Node, after: Node) -> None:
-    """What an input has made visible: a new leader, committed entries."""
-    if after.role is Role.LEADER and before.role is not Role.LEADER:
-        seen.append(BecameLeader(after.id, after.term, after.log, after.configuration))
-    if after.commit > before.commit:
-        entries = after.log.between(before.commit, after.commit)
-        if entries:
-            seen.append(Committed(after.id, after.term, entries))

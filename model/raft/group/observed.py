@@ -7,6 +7,7 @@ from attrs import frozen
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message
+from wavetank.model.raft.node import Node, Role
 from wavetank.model.sorts import Index, MemberId, Term
 from wavetank.model.world import Observation
 
@@ -37,6 +38,22 @@ class Promised(Observation):
 
     def sentence(self) -> str:
         return f"member {self.member} promises {self.message.sentence()}"
+
+
+@frozen
+class Handled(Observation):
+    """A node was ``given`` an input: it was as ``before``, and is as ``after`` until its Ready.
+
+    A tick is told as a MsgBeat, an election timer that fires as a MsgHup. It is seen only where
+    Raft runs alone: the worlds above it have the same node, and would pay at every message.
+    """
+
+    before: Node
+    given: Message
+    after: Node
+
+    def sentence(self) -> str:
+        return f"member {self.before.id} handles {self.given.words()}"
 
 
 @frozen
@@ -133,3 +150,15 @@ class Restarted(Observation):
 
     def sentence(self) -> str:
         return f"member {self.member} runs again"
+
+
+def progress_between(before: Node, after: Node) -> list[Observation]:
+    """What an input has made visible: a new leader, committed entries."""
+    seen: list[Observation] = []
+    if after.role is Role.LEADER and before.role is not Role.LEADER:
+        seen.append(BecameLeader(after.id, after.term, after.log, after.configuration))
+    if after.commit > before.commit:
+        entries = after.log.between(before.commit, after.commit)
+        if entries:
+            seen.append(Committed(after.id, after.term, entries))
+    return seen

@@ -18,6 +18,7 @@ DEFECT = Defect(
     config=REPLICATION_ONLY,
     breaks=(
         "leader_completeness",
+        "no_member_panics",
         "state_machine_safety",
         "committed_entries_are_kept",
         "more_up_to_date_is_correct",

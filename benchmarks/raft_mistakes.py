@@ -1,0 +1,56 @@
+"""How soon the invariants alone see each mistake of ``raft_mistakes.txt``, in a fitting variant.
+
+``python benchmarks/raft_mistakes.py [SECONDS [NAME...]]``; seconds are of CPU time, 20 unless said.
+Each is hunted in a forked process, which imports the model with the mistake in it.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+from random import Random
+from time import process_time
+
+from wavetank.mutants.mutations import Mutation
+from wavetank.mutants.put_in import put_in
+
+HERE = Path(__file__).parent
+
+
+def seen_by(variant: str, seconds: float) -> str:
+    """The invariant that breaks, and when."""
+    from wavetank.drivers.random_walk import episodes
+    from wavetank.extensions import invariants_for
+    from wavetank.invariants.checker import Checker
+    from wavetank.worlds import layer_named, variants_of
+
+    layer = layer_named("raft")
+    checker = Checker.of(layer, invariants_for(layer))
+    began = process_time()
+    for number, run in enumerate(episodes(layer, variants_of("raft")[variant], checker, Random(0))):
+        if run.findings or (number % 3 == 0 and run.settle()):
+            return f"{process_time() - began:5.1f} s  {run.findings[0].invariant.name}"
+        if process_time() - began > seconds:
+            break
+    return "survives"
+
+
+def main(seconds: str = "20", *names: str) -> None:
+    """One line for each mistake."""
+    for line in (HERE / "raft_mistakes.txt").read_text().splitlines()[2:]:
+        name, variant, file, right, wrong = line.split(" | ")
+        if names and name not in names:
+            continue
+        path = HERE.parent / "model" / "raft" / f"{file}.py"
+        if os.fork():
+            os.wait()
+            continue
+        start = path.read_text().index(right)
+        put_in(Mutation(file, name, 1, right, start, start + len(right), wrong, name), path)
+        print(f"{name:5} {variant:20} {seen_by(variant, float(seconds))}", flush=True)
+        os._exit(0)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,85 @@
+"""What a leader owes: heartbeats, a look at its quorum, proposals, transfers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.raft.inputs import TICK, goes_on_leading, of_inputs, sent
+from wavetank.invariants.raft.majorities import everybody_in, is_quorum, voters_in
+from wavetank.model.raft.message import Message
+from wavetank.model.raft.message import MessageType as Type
+from wavetank.model.raft.node import NONE, Node, Role
+
+
+def _timeout_is_over(node: Node) -> bool:
+    return node.election_elapsed + 1 >= node.config.election_timeout
+
+
+@of_inputs(TICK, source="Raft paper, section 5.2")
+def a_leader_sends_heartbeats(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """Every member is sent a heartbeat when it is due."""
+    if goes_on_leading(old, new) and old.heartbeat_elapsed + 1 >= old.config.heartbeat_timeout:
+        beaten = {message.target for message in sent(old, new, Type.HEARTBEAT)}
+        if forgotten := everybody_in(new.configuration) - beaten - {new.id}:
+            yield f"leads and sends no heartbeat to {sorted(forgotten)}"
+
+
+@of_inputs(TICK, Type.APP_RESP, Type.HEARTBEAT_RESP, source="dissertation 6.2: CheckQuorum")
+def a_leader_without_a_quorum_steps_down(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """With CheckQuorum a leader stays just if it has heard a quorum within an election timeout."""
+    if old.role is not Role.LEADER or not old.config.check_quorum:
+        return
+    if given.type is not TICK:
+        known = new.progress.get(given.source)
+        if given.term == old.term and known is not None and not known.active:
+            yield f"hears {given.source} and counts it as silent"
+    elif _timeout_is_over(old):
+        heard = [i for i, each in old.progress.items() if each.active or i == old.id]
+        leads = new.role is Role.LEADER
+        if is_quorum(old.configuration, heard) != leads:
+            yield f"has heard {heard} and {'goes on leading' if leads else 'steps down'}"
+        if any(each.active for i, each in new.progress.items() if i != new.id):
+            yield "counts whom it has heard for the next election timeout too"
+    elif new.election_elapsed != old.election_elapsed + 1:
+        yield "does not count the ticks until it checks its quorum"
+
+
+@of_inputs(Type.APP, Type.HEARTBEAT, source="etcd-io/raft raft.go Step, of a lower term")
+def a_deposed_leader_is_told(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """Where candidates do not unseat leaders, a leader of an older term is told the newer one."""
+    is_owed = given.term < old.term and (old.config.check_quorum or old.config.pre_vote)
+    if is_owed and all(answer.term != old.term for answer in sent(old, new, Type.APP_RESP)):
+        yield f"is in term {old.term} and does not answer {given.sentence()}"
+
+
+@of_inputs(Type.PROP, source="Raft paper, section 5.3; etcd-io/raft raft.go MsgProp")
+def proposals_are_taken(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """A follower passes a proposal on; a leader appends it, unless it hands over or is full."""
+    if old.role is Role.FOLLOWER and old.leader != NONE:
+        passed = [(message.target, message.entries) for message in sent(old, new, Type.PROP)]
+        if passed != [(old.leader, given.entries)]:
+            yield f"does not pass a proposal on to {old.leader}"
+    may_be_full = old.config.max_uncommitted_size is not None and old.applied < old.log.last_index
+    is_open = old.id in voters_in(old.configuration) and old.transferee == NONE and not may_be_full
+    is_taken = new.log.last_index == old.log.last_index + len(given.entries)
+    if old.role is Role.LEADER and is_open and not is_taken:
+        yield "leads and drops a proposal"
+
+
+@of_inputs(TICK, Type.TRANSFER_LEADER, Type.APP_RESP, source="dissertation 3.10")
+def transfers_go_ahead(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """A voter that is to lead is told so once it has caught up; a timeout ends the transfer."""
+    if not goes_on_leading(old, new):
+        return
+    heir = new.transferee
+    is_asked = given.type is Type.TRANSFER_LEADER and given.term in (0, old.term)
+    if is_asked and given.source in voters_in(old.configuration) - {old.id, heir}:
+        yield f"does not hand over to {given.source}"
+    if heir not in new.progress:
+        return
+    if given.type is TICK and _timeout_is_over(old):
+        yield f"still hands over to {heir} after an election timeout"
+    match = new.progress[heir].match
+    is_news = heir != old.transferee or match != old.progress[heir].match
+    if is_news and match == new.log.last_index and not sent(old, new, Type.TIMEOUT_NOW):
+        yield f"does not tell {heir} to stand, which has caught up"

@@ -1,0 +1,65 @@
+"""The steps of a linearizable read, each by itself (dissertation, section 6.4)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.raft.inputs import goes_on_leading, of_inputs, sent
+from wavetank.invariants.raft.majorities import is_quorum, voters_in
+from wavetank.model.raft.message import Message
+from wavetank.model.raft.message import MessageType as Type
+from wavetank.model.raft.node import NONE, Node, ReadOnly, Role
+
+OF_READS = (Type.READ_INDEX, Type.READ_INDEX_RESP, Type.HEARTBEAT_RESP, Type.APP_RESP)
+
+
+def _answered(old: Node, new: Node) -> list[tuple[str, int]]:
+    """The reads that may be served now, here or by who has asked, each with its index."""
+    here = [(read.context, read.index) for read in new.ready_reads[len(old.ready_reads) :]]
+    return [*here, *((m.context, m.index) for m in sent(old, new, Type.READ_INDEX_RESP))]
+
+
+@of_inputs(*OF_READS, source="dissertation, section 6.4, steps 1 to 3")
+def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """A read has the commit index of its arrival, and is answered when a quorum was heard since."""
+    answered = _answered(old, new)
+    if old.role is not Role.LEADER:
+        told = [(given.context, given.index)] if given.type is Type.READ_INDEX_RESP else []
+        if answered and answered != told:
+            yield f"serves {answered[0][0]} at {answered[0][1]}, which no leader has said"
+        return
+    for read in new.pending_reads[len(old.pending_reads) :]:
+        if read.index != new.commit or new.log.term_at(read.index) != new.term:
+            yield f"notes {read.index} for {read.context}, not a commit of its term {new.term}"
+    if old.config.read_only is not ReadOnly.SAFE or len(voters_in(old.configuration)) == 1:
+        return
+    heard = len(old.pending_reads) if given.type is Type.HEARTBEAT_RESP else 0
+    if heard and given.context.isdigit():
+        heard = int(given.context) - old.confirmed_reads
+        if goes_on_leading(old, new) and new.confirmed_reads != old.confirmed_reads + len(answered):
+            yield "loses count of its reads, so that an old answer will confirm a new one"
+    confirmed = 0
+    for number, read in enumerate(old.pending_reads, start=1):
+        if is_quorum(old.configuration, (*read.acks, given.source if number <= heard else NONE)):
+            confirmed = number
+    due = [(read.context, read.index) for read in old.pending_reads[:confirmed]]
+    for context, index in answered:
+        if (context, index) not in due:
+            yield f"answers {context} with index {index}, which no quorum has confirmed"
+
+
+@of_inputs(*OF_READS, source="etcd-io/raft raft.go MsgReadIndex")
+def no_read_is_lost(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """A follower passes a read on; with a leader that stays, each waits or is answered."""
+    is_asked = given.type is Type.READ_INDEX
+    if goes_on_leading(old, new):
+        had = len(old.pending_reads) + len(old.postponed_reads) + is_asked
+        has = len(new.pending_reads) + len(new.postponed_reads) + len(_answered(old, new))
+        if has != had:
+            yield f"was asked for {had} reads; {has} wait or are answered"
+    elif old.role is Role.FOLLOWER and old.leader != NONE:
+        if is_asked and [m.target for m in sent(old, new, Type.READ_INDEX)] != [old.leader]:
+            yield f"does not pass {given.context} on to {old.leader}"
+        is_answer = given.type is Type.READ_INDEX_RESP and given.term == old.term
+        if is_answer and not _answered(old, new):
+            yield f"drops the answer to {given.context}"

@@ -1,0 +1,143 @@
+"""A backend for Hypothesis, ``settings(backend="wavetank")``: tests go on from rare situations.
+
+In any test a situation is what it tells with ``event()``: the choices up to there are kept, and
+later cases begin with those of the rarer events; so they do with a part of the case that has the
+best ``target()``. A machine of a layer begins with a whole run instead, out of a corpus or an
+earlier case, which costs none of its steps. All else is drawn as Hypothesis draws it, from its
+seed; shrinking, the database and replays are its own.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Iterator
+from contextlib import contextmanager
+from random import Random
+from typing import Any
+
+from hypothesis.control import current_build_context, currently_in_test_context
+from hypothesis.internal.conjecture.choice import choice_permitted
+from hypothesis.internal.conjecture.data import ConjectureData
+from hypothesis.internal.conjecture.providers import PrimitiveProvider
+
+from wavetank.drivers.pool import SIZE, WEAR, Pool
+from wavetank.drivers.random_walk import FRESH
+
+Choices = tuple[Any, ...]
+
+EVENTS_MOST = 1000
+"""Events that are kept; a test may tell a new one in every case."""
+
+
+class TankProvider(PrimitiveProvider):
+    """One for a whole test. ``pools``: the runs of layers' machines, which these keep here."""
+
+    lifetime = "test_function"
+
+    def __init__(self, conjecturedata: ConjectureData | None, /) -> None:
+        super().__init__(conjecturedata)
+        self.random = Random(0)
+        self.pools: dict[type[Any], Pool[Any]] = {}
+        self._ways: dict[str, deque[Choices]] = {}
+        self._visits: dict[str, float] = {}
+        self._best: dict[str, tuple[float, Choices]] = {}
+        self._given: deque[Choices] = deque()
+        self._begun_at: Counter[str] = Counter()
+        self._new_case(None)
+
+    def _new_case(self, case: ConjectureData | None) -> None:
+        self._case, self._origin, self._events = case, "", 0
+        self._made: list[Any] = []
+        self._next: deque[Any] = deque()
+        if case is not None and case._random is not None:
+            self.random.seed(case._random.getrandbits(64))
+        self._fresh = ConjectureData(random=self.random).provider
+
+    @contextmanager
+    def per_test_case_context_manager(self) -> Iterator[None]:
+        """Choose how a case begins; afterwards, keep what it has come to."""
+        self._new_case(current_build_context().data if currently_in_test_context() else None)
+        if self._given:
+            self.begin_with(self._given.popleft(), "given choices")
+        elif (self._ways or self._best) and self.random.random() > FRESH:
+            self._go_on()
+        try:
+            yield
+        finally:
+            self._begun_at[self._origin or "the start"] += 1
+            scores = {} if self._case is None else self._case.target_observations
+            for label, score in scores.items():
+                if label not in self._best or score >= self._best[label][0]:
+                    self._best[label] = score, tuple(self._made)
+
+    def begin_with(self, choices: Choices, origin: str) -> None:
+        """These are the next choices, as far as they fit; ``origin``: where they lead, in words."""
+        self._next, self._origin = deque(choices), origin
+
+    def is_after_a_target(self) -> bool:
+        """Whether this case begins as the one with the best score did."""
+        return self._origin.startswith("target ")
+
+    def _go_on(self) -> None:
+        if self._best and (not self._ways or self.random.random() < WEAR):
+            label = self.random.choice(list(self._best))
+            choices = self._best[label][1]
+            self.begin_with(choices[: self.random.randrange(len(choices) or 1)], f"target {label}")
+            return
+        weights = [1 / (visits * visits) for visits in self._visits.values()]
+        (event,) = self.random.choices(list(self._visits), weights)
+        self._visits[event] += WEAR
+        self.begin_with(min(self.random.choices(self._ways[event], k=2), key=len), event)
+
+    def _note_events(self) -> None:
+        """Keep the way to each event that the test has told since its last choice."""
+        if self._case is None or len(self._case.events) == self._events:
+            return
+        for name, payload in list(self._case.events.items())[self._events :]:
+            event = f"{name}: {payload}" if payload != "" else name
+            if event in self._ways or len(self._ways) < EVENTS_MOST:
+                self._visits[event] = self._visits.get(event, 0) + 1
+                self._ways.setdefault(event, deque(maxlen=SIZE)).append(tuple(self._made))
+        self._events = len(self._case.events)
+
+    def _draw(self, kind: type[Any], name: str, constraints: Any) -> Any:
+        self._note_events()
+        choice: Any = self._next.popleft() if self._next else None
+        if type(choice) is not kind or not choice_permitted(choice, constraints):
+            self._next.clear()
+            choice = getattr(self._fresh, f"draw_{name}")(**constraints)
+        self._made.append(choice)
+        return choice
+
+    def draw_boolean(self, p: float = 0.5) -> Any:
+        """True with the chance ``p``."""
+        return self._draw(bool, "boolean", {"p": p})
+
+    def draw_integer(self, min_value: Any = None, max_value: Any = None, **more: Any) -> Any:
+        """A whole number within the bounds."""
+        return self._draw(int, "integer", {"min_value": min_value, "max_value": max_value, **more})
+
+    def draw_float(self, **constraints: Any) -> Any:
+        """A float within the constraints."""
+        return self._draw(float, "float", constraints)
+
+    def draw_string(self, intervals: Any, **sizes: Any) -> Any:
+        """A text of these code points."""
+        return self._draw(str, "string", {"intervals": intervals, **sizes})
+
+    def draw_bytes(self, min_size: int = 0, max_size: int = 10**10) -> Any:
+        """So many bytes."""
+        return self._draw(bytes, "bytes", {"min_size": min_size, "max_size": max_size})
+
+    def replay_choices(self, choices: Choices) -> None:
+        """One of the next cases begins so."""
+        self._given.append(choices)
+
+    def observe_test_case(self) -> dict[str, Any]:
+        """For Hypothesis's observations: where the case has begun."""
+        return {"begun_at": self._origin or "the start"}
+
+    def observe_information_messages(self, *, lifetime: str) -> Iterator[Any]:
+        """At the end of a test: how many cases have begun where."""
+        if lifetime == "test_function":
+            yield {"type": "info", "title": "wavetank: begun at", "content": dict(self._begun_at)}

@@ -1,0 +1,83 @@
+"""How soon each driver finds each defect: hunt by hunt, each kept as soon as it is over."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from statistics import median
+from typing import Any
+
+from attrs import asdict, evolve, frozen
+
+from wavetank.bad_input import BadInput
+from wavetank.hunts.hunt import HuntResult
+from wavetank.hunts.order import Order
+from wavetank.traces.trace_file import replace_file
+
+
+@frozen
+class Shot:
+    """One hunt: ``steps`` and ``seconds`` of CPU time until its finding, or until its end.
+
+    ``invariant``: what broke, "" for nothing; ``length``: of the shrunk trace.
+    """
+
+    steps: int
+    seconds: float
+    invariant: str = ""
+    length: int = 0
+
+    @classmethod
+    def of(cls, result: HuntResult) -> Shot:
+        """What the table wants to know of a hunt."""
+        if not result.traces or result.found_after is None:
+            return cls(result.steps, result.seconds)
+        return cls(*result.found_after, result.traces[0].invariant, len(result.traces[0].actions))
+
+
+class Shots:
+    """The hunts that are ``known``, by name; with a ``path``, also those of earlier commands."""
+
+    def __init__(self, path: Path | None) -> None:
+        self._path = path
+        self.known: dict[str, Shot] = {}
+        try:
+            if path is not None and path.exists():
+                data = json.loads(path.read_text(encoding="utf-8"))
+                self.known = {name: Shot(**shot) for name, shot in data["hunts"].items()}
+        except (OSError, ValueError, LookupError, TypeError, AttributeError):
+            raise BadInput(
+                f"--keep {path}: expected a new file, or one that `wavetank bench defects` wrote"
+            ) from None
+
+    def add(self, name: str, shot: Shot) -> None:
+        """One more is known. Raises ``BadInput`` when the file cannot be written."""
+        self.known[name] = shot
+        if self._path is not None:
+            hunts = {name: asdict(shot) for name, shot in self.known.items()}
+            replace_file(self._path, json.dumps({"hunts": hunts}, indent=1) + "\n")
+
+
+def order_for(defect: str, driver: str, budget: str) -> Order:
+    """The hunt of a defect, with seconds of CPU time: the same on a crowded machine."""
+    order = Order.of(defect=defect, budget=budget, driver=driver)
+    return evolve(order, budget=evolve(order.budget, of_cpu=True))
+
+
+def figures(shots: list[Shot]) -> dict[str, Any]:
+    """One row. Medians are of all seeds, a miss counting as never: None unless most have found."""
+    found = [shot for shot in shots if shot.invariant]
+    never = [float("inf")] * (len(shots) - len(found))
+
+    def middle(values: list[float]) -> float | None:
+        return round(median(values + never), 3) if len(found) > len(never) else None
+
+    return {
+        "found": len(found),
+        "seeds": len(shots),
+        "median_steps": middle([shot.steps for shot in found]),
+        "median_seconds": middle([shot.seconds for shot in found]),
+        "max_seconds": max((round(shot.seconds, 3) for shot in found), default=None),
+        "length_min": min((shot.length for shot in found), default=None),
+        "length_max": max((shot.length for shot in found), default=None),
+    }
