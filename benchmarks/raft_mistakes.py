@@ -20,6 +20,7 @@ HERE = Path(__file__).parent
 
 def seen_by(variant: str, seconds: float) -> str:
     """The invariant that breaks, and when."""
+    from wavetank.defects.bank import defect_named
     from wavetank.drivers.random_walk import episodes
     from wavetank.extensions import invariants_for
     from wavetank.invariants.checker import Checker
@@ -27,8 +28,9 @@ def seen_by(variant: str, seconds: float) -> str:
 
     layer = layer_named("raft")
     checker = Checker.of(layer, invariants_for(layer))
+    config = variants_of("raft").get(variant) or defect_named(variant).config
     began = process_time()
-    for number, run in enumerate(episodes(layer, variants_of("raft")[variant], checker, Random(0))):
+    for number, run in enumerate(episodes(layer, config, checker, Random(0))):
         if run.findings or (number % 3 == 0 and run.settle()):
             return f"{process_time() - began:5.1f} s  {run.findings[0].invariant.name}"
         if process_time() - began > seconds:

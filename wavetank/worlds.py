@@ -83,6 +83,7 @@ OF_RAFT = tuple(
     f"wavetank.invariants.raft.{subject}"
     for subject in (
         "agreement",
+        "doorsteps",
         "durability",
         "elections",
         "following",

@@ -210,3 +210,18 @@ def what_is_handed_out_can_be_applied(member_id: MemberId, member: Member) -> It
         yield f"member {member_id} is to apply {last.sentence()} while a snapshot waits"
     if node.config.async_storage_writes and not has(member.disk.synced.log, last.index, last.term):
         yield f"member {member_id} is to apply {last.sentence()}, which is not on its disk"
+
+
+@always("raft", source="etcd-io/raft node.go Ready: Entries", each=members_of)
+def the_whole_log_is_written(member_id: MemberId, member: Member) -> Iterator[str]:
+    """Once its disk has done all that it was asked for, it ends where the node's log does."""
+    memory = member.memory
+    if memory is None:
+        return
+    log = memory.node.log
+    asked = (memory.writes[-1].stable if memory.writes else member.disk.written).log
+    if (asked.last_index, asked.last_term) != (log.last_index, log.last_term):
+        yield (
+            f"the log of member {member_id} ends at {log.last_term}/{log.last_index}, what it "
+            f"writes at {asked.last_term}/{asked.last_index}"
+        )

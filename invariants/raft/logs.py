@@ -138,6 +138,8 @@ def committed_entries_are_kept(before: Members, action: Action, after: Members) 
         first = max(old.log.compacted, new.log.compacted)
         if new.log.between(first, old.commit) != old.log.between(first, old.commit):
             yield f"member {member_id} has changed its log at or below commit {old.commit}"
+        if first <= old.commit and new.log.term_at(first) != old.log.term_at(first):
+            yield f"member {member_id} has changed the term of {first}, where its log begins"
         if new.log.compacted > max(old.commit, new.commit):
             yield (
                 f"member {member_id} has dropped its log up to {new.log.compacted}, "

@@ -43,6 +43,13 @@ def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[st
         if is_quorum(old.configuration, (*read.acks, given.source if number <= heard else NONE)):
             confirmed = number
     due = [(read.context, read.index) for read in old.pending_reads[:confirmed]]
+    if (
+        given.context.isdigit()
+        and given.term == old.term
+        and len(answered) < len(due)
+        and given.source in old.progress
+    ):
+        yield f"does not answer {due[-1][0]}, which a quorum has confirmed"
     for context, index in answered:
         if (context, index) not in due:
             yield f"answers {context} with index {index}, which no quorum has confirmed"

@@ -1,11 +1,18 @@
 """A hunt by several processes finds what the same tasks find one after the other."""
 
 import json
+import os
+import signal
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
+from wavetank.hunts import rounds
+from wavetank.hunts.hunt import Progress
+from wavetank.hunts.on_dask import OnDask
 from wavetank.hunts.order import Order
-from wavetank.hunts.rounds import Whole, carry_out, tasks_of
+from wavetank.hunts.rounds import Whole, carry_out, hunt_by, tasks_of
 
 WORDS = {"world": "raft", "defect": "R3", "seed": 7, "budget": "4000"}
 
@@ -36,3 +43,32 @@ def test_tasks_share_the_steps_of_the_budget() -> None:
     tasks = list(tasks_of(whole, 0, ()))
     assert [task.words["budget"] for task in tasks] == ["20000", "20000", "10000"]
     assert len({task.words["seed"] for task in tasks}) == 3
+
+
+def test_a_dask_worker_that_is_killed_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    distributed = pytest.importorskip("distributed")
+    monkeypatch.setattr(rounds, "TASK_STEPS", 40)
+    words = {
+        "defect": "R26",
+        "invariant": "pre_candidates_keep_term_and_vote",
+        "budget": "160",
+        "samples": 99,
+    }
+    whole = Whole(Order.of(**words), words)
+    alone = [carry_out(task).result for task in tasks_of(whole, 0, ())]
+    with distributed.LocalCluster(
+        n_workers=1,
+        threads_per_worker=1,
+        dashboard_address=None,
+        scheduler_kwargs={"dashboard_address": "127.0.0.1:0"},
+    ) as cluster:
+        doomed = [cluster.workers[0].pid]
+
+        def kill_one(now: Progress) -> None:
+            if now.steps and doomed:
+                os.kill(doomed.pop(), signal.SIGKILL)
+
+        result = hunt_by(OnDask(cluster.scheduler_address), whole, kill_one)
+    assert not doomed
+    assert result.steps == sum(part.steps for part in alone)
+    assert result.causes[0].times == sum(part.counts[0][1] for part in alone)

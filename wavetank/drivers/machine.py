@@ -187,7 +187,7 @@ def machine_for(
     """The machine of a layer; its ``TestCase`` is an ordinary Hypothesis test.
 
     It has no rule for what the configuration does not allow. ``corpus``: the folder of
-    ``wavetank hunt --corpus``, for our backend to draw from. ``on_run`` is shown each run at its end.
+    ``wavetank hunt --corpus``, for our backend to draw from. ``on_run`` sees each run's end.
     """
     start = layer.start(config)
     rules = {

@@ -29,7 +29,7 @@ BETWEEN_WAYS = 2
 class Walks(Generic[W]):
     """Runs without end, by turns in ``configs``; as many again in those that ``swarm`` draws.
 
-    The ways that ``corpus`` knows are run among the first.
+    The ways that ``corpus`` knows are run among the first. ``turns``: runs of one round.
     """
 
     def __init__(
@@ -49,6 +49,7 @@ class Walks(Generic[W]):
         ]
         if swarm is not None:
             self._walks += [self._drawn(swarm, Random(random.getrandbits(32)))] * len(configs)
+        self.turns = len(self._walks)
 
     def __iter__(self) -> Iterator[Run[W]]:
         while True:

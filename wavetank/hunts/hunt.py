@@ -37,7 +37,10 @@ from wavetank.runs.shrink import shrink
 from wavetank.traces.trace import Trace
 
 CALM_EVERY = 3
-"""Every so many episodes end with a calm phase; it costs as much as the episode itself."""
+CALM_EVERY_LATER = 11
+EARLY = 120
+"""Every so many episodes end with a calm phase, which costs as much as several of them: among the
+first so many of each configuration, and later."""
 
 POLISH_STEPS = 10_000
 POLISH_STEPS_EACH = 500
@@ -248,7 +251,15 @@ class _Hunt:
             return
         for run in chain(self.ground.first(checker), walks):
             self.count(run)
-            if not run.findings and run.calm is None and self.episodes % CALM_EVERY == 0:
+            is_early = self.episodes < EARLY * (1 + len(self.ground.variants))
+            every = CALM_EVERY if is_early else CALM_EVERY_LATER
+            # Each round begins one further, or some configurations would never have a calm.
+            turn = (
+                sum(divmod(self.episodes, walks.turns))
+                if walks.turns % every == 0
+                else self.episodes
+            )
+            if not run.findings and run.calm is None and turn % every == 0:
                 run.settle()
             self._tick_off(run)
             yield run
@@ -270,7 +281,8 @@ class _Hunt:
                     if self.ground.corpus is not None:
                         way = {broke.name: [way_of(self.layer, run.actions)]}
                         ways = merged(ways, {shelf_of(self.layer, run.config): way})
-                    self._keep(run, polished=samples == 1 and self.ground.driver == WALK)
+                    is_easy = self.ground.driver == WALK and self.steps < POLISH_STEPS
+                    self._keep(run, polished=samples == 1 and is_easy)
                     if self.broken[broke.name] == samples or broke is NO_STEP_HANGS:
                         return broke
                 if self.spent() or self.interrupted:

@@ -25,18 +25,41 @@ _FEW = FrozenMap({"crash": 1, "cut": 1})
 
 VARIANTS = {
     "replication": _only(entries_max=2, faults=_LOSSY.update({"crash": 2, "tear": 1})),
+    "one-leader": _only(terms=1, proposals=8, snapshots=6, reads=8, faults=_LOSSY),
     "membership": _only(
-        spares=1, learners=1, changes=6, proposals=0, terms=3, joint_demotions=True, faults=_FEW
+        members=2, learners=1, changes=12, proposals=0, terms=6, joint_demotions=True, faults=_FEW
     ),
     "small-membership": _only(
-        members=2, spares=1, changes=6, proposals=0, reads=8, transfers=2, snapshots=2, faults=_FEW
+        members=2,
+        spares=1,
+        changes=12,
+        proposals=0,
+        reads=30,
+        transfers=4,
+        snapshots=2,
+        terms=2,
+        faults=_FEW,
     ),
-    "snapshots": _only(members=2, learners=1, snapshots=6, proposals=6, terms=2, faults=_LOSSY),
+    "snapshots": _only(snapshots=6, proposals=8, terms=3, faults=_LOSSY),
+    "slow-learners": _only(
+        members=1, learners=2, snapshots=12, proposals=16, max_inflight=2, faults=_LOSSY
+    ),
     "transfers": _only(learners=1, transfers=4, forgets=2, terms=2, **_GUARDED),
     "reads": _only(reads=10, terms=2, minority_stays_down=True, faults=_LOSSY),
     "lease-reads": _only(reads=6, check_quorum=True, read_only=ReadOnly.LEASE_BASED, clock_skew=1),
     "pre-votes": _only(clock_skew=2, faults=_LOSSY.set("break", 2), **_GUARDED),
     "asynchronous-writes": _only(async_storage_writes=True, snapshots=3, terms=3),
+    "asynchronous-elections": _only(
+        async_storage_writes=True, proposals=0, faults=FrozenMap({"crash": 3})
+    ),
+    "asynchronous-learner": _only(
+        members=1,
+        learners=1,
+        snapshots=12,
+        proposals=16,
+        async_storage_writes=True,
+        faults=FrozenMap(dict.fromkeys(_LOSSY, 10)),
+    ),
     "limits": _only(
         proposals=8, terms=2, max_inflight=2, max_uncommitted_size=4, minority_stays_down=True
     ),

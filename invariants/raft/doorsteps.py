@@ -1,0 +1,110 @@
+"""Situations just before the inputs that a node seldom gets; sought where Raft runs alone."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from wavetank.invariants.invariant import sometimes
+from wavetank.invariants.raft.majorities import members_of, nodes_of
+from wavetank.model.raft.group.application import ValueList
+from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.group.member import Member
+from wavetank.model.raft.message import Message, MessageType
+from wavetank.model.raft.node import NONE, Node, Role
+from wavetank.model.sorts import MemberId
+
+
+def _with(*bounds: str) -> Callable[[RaftGroup], bool]:
+    """Whether Raft runs alone, and may use some of each."""
+    return lambda group: (
+        all(getattr(group.config, name) for name in bounds)
+        and isinstance(group.members[group.ids[0]].application, ValueList)
+    )
+
+
+def _on_the_way(group: RaftGroup, kind: MessageType) -> Iterator[tuple[Message, Node]]:
+    """Messages of a kind, each with the node that will heed it."""
+    for queue in group.network.queues.values():
+        for message in queue:
+            if message.type is kind:
+                node = group.node(message.target)
+                if node is not None and node.term <= message.term:
+                    yield message, node
+
+
+def _changes_until(node: Node, index: int) -> bool:
+    return any(e.change and e.index <= index for e in node.log.entries_after(node.applied))
+
+
+@sometimes("raft", source="Raft paper, figure 2: AppendEntries", needs=_with("proposals"))
+def an_append_is_late(group: RaftGroup) -> bool:
+    """An append is on its way to a member that has more already, and not all of it committed."""
+    return any(
+        node.log.last_index > max(node.commit, message.index + len(message.entries))
+        for message, node in _on_the_way(group, MessageType.APP)
+    )
+
+
+@sometimes("raft", source="Raft paper, section 7", needs=_with("snapshots"), when=members_of)
+def a_leader_has_applied_what_a_follower_may_lack(group: RaftGroup) -> bool:
+    """Were the leader to compact its log now, it would have to send a snapshot."""
+    return any(
+        progress.next <= node.applied
+        for node in nodes_of(group.members)
+        if node.role is Role.LEADER and node.applied
+        for progress in node.progress.values()
+    )
+
+
+@sometimes("raft", source="Raft paper, figure 13, step 6", needs=_with("snapshots"))
+def a_snapshot_meets_a_log(group: RaftGroup) -> bool:
+    """A snapshot is on its way to a member that has an uncommitted entry at its index or beyond."""
+    return any(
+        message.snapshot and node.log.last_index >= max(message.snapshot.index, node.commit + 1)
+        for message, node in _on_the_way(group, MessageType.SNAP)
+    )
+
+
+@sometimes(
+    "raft", source="Raft paper, figure 13, step 8", needs=_with("snapshots"), when=members_of
+)
+def a_follower_lags_in_log_and_application(group: RaftGroup) -> bool:
+    """A member has entries to apply, and another has applied beyond the end of its log."""
+    nodes = nodes_of(group.members)
+    return any(
+        node.log.last_index < other.applied
+        for node in nodes
+        if node.applied < node.commit
+        for other in nodes
+    )
+
+
+@sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_with("snapshots"), each=members_of)
+def a_snapshot_waits_for_the_disk(member_id: MemberId, member: Member) -> bool:
+    """A node has taken a snapshot for its log, and has not heard that it is written."""
+    return member.memory is not None and member.memory.node.unstable.snapshot is not None
+
+
+@sometimes("raft", source="dissertation 4.1", needs=_with("changes"), each=members_of)
+def a_follower_has_a_change_to_apply(member_id: MemberId, member: Member) -> bool:
+    """A follower knows that a change is committed, and does not act on it yet."""
+    node = member.memory and member.memory.node
+    return node is not None and node.role is Role.FOLLOWER and _changes_until(node, node.commit)
+
+
+@sometimes("raft", source="dissertation 4.3", needs=_with("changes"), each=members_of)
+def a_follower_votes_only_in_the_outgoing_half(member_id: MemberId, member: Member) -> bool:
+    """A follower is on its way out, and may still have to lead."""
+    node = member.memory and member.memory.node
+    if node is None or node.role is not Role.FOLLOWER:
+        return False
+    return member_id in node.configuration.outgoing and member_id not in node.configuration.voters
+
+
+@sometimes("raft", source="dissertation 3.10", needs=_with("changes", "transfers"), each=members_of)
+def a_leader_hands_over_during_a_change(member_id: MemberId, member: Member) -> bool:
+    """A leader hands over while it has a change of the configuration that is not applied."""
+    node = member.memory and member.memory.node
+    return (
+        node is not None and node.transferee != NONE and _changes_until(node, node.log.last_index)
+    )

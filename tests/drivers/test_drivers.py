@@ -1,0 +1,75 @@
+"""The draw, canonical traces, the corpus, causes, and the drivers besides the random walk."""
+
+from collections import Counter
+from pathlib import Path
+from random import Random
+
+import pytest
+from attrs import evolve
+
+from wavetank.bad_input import BadInput
+from wavetank.defects.bank import put_back
+from wavetank.drivers.choice import Choice
+from wavetank.drivers.corpus import read_corpus, write_corpus
+from wavetank.drivers.random_walk import episodes
+from wavetank.hunts.kill_table import Shot, Shots, figures
+from wavetank.hunts.order import Order
+from wavetank.invariants.checker import Checker
+from wavetank.model.raft.group.rules import Sync, TimeOut
+from wavetank.model.worlds.raft import RAFT
+from wavetank.runs.shrink import shrink
+
+
+def test_the_draw_is_as_a_blind_one_and_tells_its_refusals() -> None:
+    world = RAFT.step(RAFT.start(RAFT.config()), TimeOut(1)).world
+    choice, random = Choice(RAFT, {"time_out": 4, "sync": 12, "deliver": 44}), Random(0).random
+    draws = [choice.draw(world, random, 1000) for _ in range(1000)]
+    assert Counter(action for (_, action), _ in draws)[Sync(1)] == pytest.approx(500, rel=0.1)
+    assert sum(refusals for _, refusals in draws) == pytest.approx(9000, rel=0.1)  # 6 of 60 can be
+    assert Choice(RAFT, {"deliver": 1}).draw(world, random, float("inf"))[0] is None
+
+
+def canonical(defect: str, seed: int):
+    order = Order.of(defect=defect)
+    checker = Checker.of(order.layer, [i for i in order.asked if i.name == order.defect.breaks[0]])
+    with put_back(order.defect):
+        runs = episodes(order.layer, order.config, checker, Random(seed))
+        return shrink(next(run for run in runs if run.findings), canonical=True).run
+
+
+def test_equal_causes_give_equal_traces_without_bystanders() -> None:
+    one, two = canonical("R20", 0), canonical("R20", 1)
+    assert (one.actions, one.config) == (two.actions, two.config)
+    assert (len(one.actions), one.config.members, dict(one.config.faults)) == (6, 2, {})
+
+
+def test_nodes_and_objects_that_take_no_part_go() -> None:
+    config = canonical("B1", 0).config
+    assert (config.nodes, [obj.kind for obj in config.objects]) == ((), ["Deployment"])
+
+
+def test_findings_are_grouped_and_the_next_hunt_begins_with_them(tmp_path: Path) -> None:
+    order = Order.of(defect="R25", invariant="a_transferee_has_caught_up", budget="9000", samples=3)
+    first = evolve(order, corpus={}).carry_out()
+    assert len(first.causes) < sum(cause.times for cause in first.causes) == 3
+    write_corpus(tmp_path, first.learned)
+    again = evolve(order, seed=1, budget=evolve(order.budget, steps=1))
+    assert not again.carry_out().traces
+    assert evolve(again, corpus=read_corpus(tmp_path, "raft")).carry_out().traces
+    (tmp_path / "raft-0.corpus").write_text("[")
+    with pytest.raises(BadInput, match="not a file of a corpus"):
+        read_corpus(tmp_path, "raft")
+
+
+@pytest.mark.parametrize("driver", ["explore", "machine", "backend", "binary"])
+def test_every_driver_comes_to_the_same_trace(driver: str) -> None:
+    (trace,) = Order.of(defect="R26", driver=driver, budget="5000").carry_out().traces
+    assert (trace.driver, trace.actions) == (driver, (TimeOut(1),))
+
+
+def test_the_kill_table_keeps_its_hunts_and_counts_a_miss_as_never(tmp_path: Path) -> None:
+    shots = Shots(tmp_path / "kills.json")
+    for shot in (Shot(10, 1.0, "law", 5), Shot(30, 3.0, "law", 7), Shot(5, 60.0)):
+        shots.add(str(shot.steps), shot)
+    row = figures(list(Shots(tmp_path / "kills.json").known.values()))
+    assert (row["found"], row["median_steps"], row["length_max"]) == (2, 30, 7)

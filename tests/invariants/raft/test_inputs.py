@@ -1,0 +1,97 @@
+"""What a node does with one input: each law holds of the real answer, and fires on a wrong one."""
+
+from typing import Any
+
+from tests.invariants.raft.by_hand import group_of, holds, leader, log_of, member, node_of, said
+from wavetank.model.evolve import evolve
+from wavetank.model.raft.group.member import Local, Member, step_member
+from wavetank.model.raft.group.observed import Handled
+from wavetank.model.raft.log import unplaced
+from wavetank.model.raft.message import Message
+from wavetank.model.raft.message import MessageType as Type
+from wavetank.model.raft.node import NodeConfig, ReadState, Role
+
+GUARDED = NodeConfig(pre_vote=True, check_quorum=True)
+FOLLOWER = member(2, term=2, log=log_of(1, 2), limits=GUARDED, leader=1)
+ALONE = member(2, term=2, log=log_of(1, 2), limits=GUARDED)
+LEADER = leader(1, term=2, log=log_of(1, 2), commit=2, limits=GUARDED)
+
+
+def given(who: Member, what: Message | Local, **wrong: Any) -> tuple[Any, ...]:
+    """A step in which the member handles this; its node is then ``wrong`` in these fields."""
+    seen = step_member(who, what).observed[0]
+    assert isinstance(seen, Handled)
+    return group_of(who), group_of(who), evolve(seen, after=evolve(seen.after, **wrong))
+
+
+def test_a_pre_vote_is_not_granted_to_an_older_log() -> None:
+    asked, granted = Message(Type.PRE_VOTE, 3, 2, 3, 1, 5), Message(Type.PRE_VOTE_RESP, 2, 3, 3)
+    assert holds("no_vote_for_an_older_log", *given(ALONE, asked))
+    assert said("no_vote_for_an_older_log", *given(ALONE, asked, after_append=(granted,))) == [
+        "member 2 grants 3->2 MsgPreVote term 3 log 1/5, its own log ends at 2/2"
+    ]
+
+
+def test_a_rival_is_ignored_within_a_lease_and_answered_outside() -> None:
+    asked = Message(Type.VOTE, 3, 2, 3, 2, 2)
+    assert holds("nobody_helps_to_unseat_a_leader", *given(FOLLOWER, asked))
+    assert said("nobody_helps_to_unseat_a_leader", *given(FOLLOWER, asked, term=3))
+    assert holds("a_candidate_is_answered", *given(FOLLOWER, asked))
+    assert said("a_candidate_is_answered", *given(ALONE, asked, after_append=()))
+
+
+def test_who_hears_its_leader_does_not_stand() -> None:
+    beat, asks = Message(Type.HEARTBEAT, 1, 2, 2), (Message(Type.PRE_VOTE, 2, 3, 3),)
+    assert holds("nobody_stands_against_a_leader_it_hears", *given(FOLLOWER, beat))
+    for step in (
+        given(FOLLOWER, beat, election_elapsed=2),
+        given(FOLLOWER, Local.TICK, outbox=asks),
+    ):
+        assert said("nobody_stands_against_a_leader_it_hears", *step)
+
+
+def test_whose_timer_fires_asks_all_voters() -> None:
+    assert holds("who_may_stand_does", *given(ALONE, Local.TIME_OUT))
+    assert said("who_may_stand_does", *given(ALONE, Local.TIME_OUT, outbox=(), after_append=()))
+    assert holds("elections_are_fair", *given(ALONE, Local.TIME_OUT))
+    assert len(said("elections_are_fair", *given(ALONE, Local.TIME_OUT, outbox=()))) == 2
+
+
+def test_a_leader_beats_and_looks_at_its_quorum() -> None:
+    assert holds("a_leader_sends_heartbeats", *given(LEADER, Local.TICK))
+    assert said("a_leader_sends_heartbeats", *given(LEADER, Local.TICK, outbox=()))
+    unheard = leader(1, limits=GUARDED, election_elapsed=2)
+    assert holds("a_leader_without_a_quorum_steps_down", *given(unheard, Local.TICK))
+    assert said(
+        "a_leader_without_a_quorum_steps_down", *given(unheard, Local.TICK, role=Role.LEADER)
+    ) == ["member 1 has heard [1] and goes on leading"]
+
+
+def test_a_leader_of_before_learns_the_term() -> None:
+    beat = Message(Type.HEARTBEAT, 3, 2, 1)
+    assert holds("a_deposed_leader_is_told", *given(FOLLOWER, beat))
+    assert said("a_deposed_leader_is_told", *given(FOLLOWER, beat, after_append=()))
+
+
+def test_a_leader_does_what_it_is_asked_for() -> None:
+    value = Message(Type.PROP, 1, 1, entries=(unplaced("x"),))
+    assert holds("proposals_are_taken", *given(LEADER, value))
+    assert said("proposals_are_taken", *given(LEADER, value, log=node_of(LEADER).log))
+    transfer = Message(Type.TRANSFER_LEADER, 2, 1)
+    assert holds("transfers_go_ahead", *given(LEADER, transfer))
+    assert said("transfers_go_ahead", *given(LEADER, transfer, transferee=0))
+
+
+def test_a_read_waits() -> None:
+    read = Message(Type.READ_INDEX, 1, 1, context="r1")
+    assert holds("no_read_is_lost", *given(LEADER, read))
+    assert said("no_read_is_lost", *given(LEADER, read, pending_reads=()))
+    assert holds("reads_wait_for_a_quorum", *given(LEADER, read))
+    assert said("reads_wait_for_a_quorum", *given(LEADER, read, ready_reads=(ReadState("r1", 2),)))
+
+
+def test_what_follows_an_append_is_not_acknowledged() -> None:
+    append, too_much = Message(Type.APP, 3, 2, 3, 1, 1), Message(Type.APP_RESP, 2, 3, 3, index=2)
+    assert holds("acknowledgements_are_of_the_leaders_entries", *given(FOLLOWER, append))
+    wrong = given(FOLLOWER, append, after_append=(too_much,))
+    assert said("acknowledgements_are_of_the_leaders_entries", *wrong)
