@@ -7,6 +7,7 @@ from wavetank.defects.bank import defect_named, put_back
 from wavetank.extensions import invariants_for
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.hunt import Progress, hunt
+from wavetank.hunts.order import Order
 from wavetank.runs.replay import replay, replay_clean
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
@@ -16,11 +17,7 @@ STEPS = Budget(steps=20_000)
 
 
 def hunt_for(name: str, seed: int = 0, budget: Budget = STEPS):
-    defect = defect_named(name)
-    layer = layer_named(defect.layer)
-    config = layer.config() if defect.config is None else defect.config
-    asked = invariants_for(layer, defect.id)
-    return hunt(layer, config, asked, budget=budget, seed=seed, defect=defect)
+    return Order.of(defect=name, seed=seed, budget=str(budget.steps)).carry_out()
 
 
 FOUND = {"R2": 0, "R3": 0, "R6": 0, "R7": 0, "R13": 4, "R20": 0, "R25": 1, "R26": 0, "R28": 0}

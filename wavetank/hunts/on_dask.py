@@ -41,7 +41,7 @@ class OnDask:
         except ImportError:
             raise BadInput("--dask needs Dask: pip install 'wavetank[dask]'") from None
         try:
-            self._client = self._dask.Client(address, timeout=CONNECT_WITHIN, set_as_default=False)
+            self._client = self._dask.Client(address, timeout=CONNECT_WITHIN)
         except (OSError, ValueError, TypeError) as error:
             raise BadInput(
                 f"--dask {shortened(address)}: {error}; expected the address of a scheduler that "

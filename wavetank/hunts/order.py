@@ -22,6 +22,7 @@ from wavetank.hunts.fault_choice import check_faults, spared
 from wavetank.hunts.hunt import Ground, HuntResult, Progress, hunt
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
+from wavetank.model.raft.group.observed import Handled
 from wavetank.model.world import Layer
 from wavetank.runs.run import Run
 from wavetank.shipped import is_there
@@ -148,10 +149,16 @@ class Order:
 
     @property
     def asked(self) -> tuple[Invariant, ...]:
-        """The invariants that are asked."""
+        """The invariants that are asked.
+
+        A defect of the bank is to show what it costs, a stale read say: the invariants of single
+        inputs, which would stop at the mistake itself, are left out.
+        """
         if self.invariant is not None:
             return (invariant_named(self.layer, self.invariant),)
         every = invariants_for(self.layer, self.defect.id if self.defect else "")
+        if self.defect is not None and not is_own(self.defect):
+            every = tuple(inv for inv in every if inv.sees != (Handled,))
         if self.driver == "explore":
             every = tuple(inv for inv in every if inv.kind is not Kind.EVENTUALLY)
         return tuple(inv for inv in every if inv.name not in self.but)

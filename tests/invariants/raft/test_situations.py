@@ -365,6 +365,7 @@ def test_a_situation_is_asked_for_only_where_it_is_possible() -> None:
         "a_leader_holds_an_uncommitted_entry_of_an_older_term",
         "a_rival_log_could_overwrite_an_older_entry",
         "a_vote_of_an_older_term_is_in_flight",
+        "an_append_is_late",
         "an_older_entry_is_on_a_majority_and_not_committed",
         "logs_have_diverged",
         "two_members_believe_they_lead",

@@ -6,6 +6,7 @@ from typing import Any, TypeVar
 
 from wavetank.model.raft.group.group import RaftConfig, RaftGroup
 from wavetank.model.raft.group.member import Memory
+from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.group.rules import Apply, Deliver, HearDisk, Sync, TimeOut
 from wavetank.model.raft.node import Node, Role
 from wavetank.model.raft.progress import Progress
@@ -21,12 +22,12 @@ def begin(**config: Any) -> RaftGroup:
 
 
 def watched(group: RaftGroup, *actions: Action) -> tuple[RaftGroup, list[Observation]]:
-    """The group after these actions, and all that was observed."""
+    """The group after these actions, and all that was observed but the inputs."""
     seen: list[Observation] = []
     for action in actions:
         moved = RAFT.step(group, action)
         group = moved.world
-        seen.extend(moved.observed)
+        seen.extend(each for each in moved.observed if not isinstance(each, Handled))
     return group, seen
 
 
