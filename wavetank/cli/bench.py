@@ -125,7 +125,7 @@ def _show(rows: list[dict[str, Any]], *, clean: bool) -> None:
 
 def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots) -> dict[str, Any]:
     """One row: the defect hunted from each seed; a search is the same from all, and made once."""
-    order = order_for(name, driver, options.budget)
+    order = evolve(order_for(name, driver, options.budget), polishes=options.save is not None)
     traces: list[Trace] = []
 
     def shot(order: Order) -> Shot:

@@ -132,6 +132,7 @@ class Ground:
     ``swarm``: draws still others. ``first``: runs to begin with, before the random ones.
     ``corpus``: ways that earlier hunts have come; None: none are read, and none are told.
     ``driver``: who chooses; all but the random walk stay in the one configuration.
+    ``polishes``: what was easy to find is looked for again, for a shorter counterexample.
     """
 
     variants: Sequence[Any] = ()
@@ -140,6 +141,7 @@ class Ground:
     first: Callable[[Checker[Any]], Iterator[Run[Any]]] = lambda checker: iter(())
     corpus: Corpus | None = None
     driver: str = WALK
+    polishes: bool = True
 
 
 def hunt(
@@ -282,7 +284,7 @@ class _Hunt:
                         way = {broke.name: [way_of(self.layer, run.actions)]}
                         ways = merged(ways, {shelf_of(self.layer, run.config): way})
                     is_easy = self.ground.driver == WALK and self.steps < POLISH_STEPS
-                    self._keep(run, polished=samples == 1 and is_easy)
+                    self._keep(run, polished=samples == 1 and is_easy and self.ground.polishes)
                     if self.broken[broke.name] == samples or broke is NO_STEP_HANGS:
                         return broke
                 if self.spent() or self.interrupted:

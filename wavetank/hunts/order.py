@@ -51,6 +51,7 @@ class Order:
     not asked, by name. ``names``: of the variants. ``swarm``: draws further configurations.
     ``samples``: findings of each invariant, to be grouped by cause. ``corpus``: ways of earlier
     hunts, None for a hunt that keeps none. ``driver``: who chooses the steps.
+    ``polishes``: as in :class:`Ground`.
     """
 
     layer: Layer[Any]
@@ -69,6 +70,7 @@ class Order:
     swarm: Callable[[Any], Any] | None = None
     samples: int = 1
     driver: str = WALK
+    polishes: bool = True
     corpus: Corpus | None = None
 
     @classmethod
@@ -185,7 +187,13 @@ class Order:
                 evolve(now, found=now.found and sourced(now.found))
             ),
             ground=Ground(
-                self.variants, self.names, self.swarm, self._first, self.corpus, self.driver
+                self.variants,
+                self.names,
+                self.swarm,
+                self._first,
+                self.corpus,
+                self.driver,
+                self.polishes,
             ),
             samples=self.samples,
         )
