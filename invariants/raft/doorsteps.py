@@ -88,14 +88,14 @@ def a_snapshot_waits_for_the_disk(member_id: MemberId, member: Member) -> bool:
 @sometimes("raft", source="dissertation 4.1", needs=_with("changes"), each=members_of)
 def a_follower_has_a_change_to_apply(member_id: MemberId, member: Member) -> bool:
     """A follower knows that a change is committed, and does not act on it yet."""
-    node = member.memory and member.memory.node
+    node = None if member.memory is None else member.memory.node
     return node is not None and node.role is Role.FOLLOWER and _changes_until(node, node.commit)
 
 
 @sometimes("raft", source="dissertation 4.3", needs=_with("changes"), each=members_of)
 def a_follower_votes_only_in_the_outgoing_half(member_id: MemberId, member: Member) -> bool:
     """A follower is on its way out, and may still have to lead."""
-    node = member.memory and member.memory.node
+    node = None if member.memory is None else member.memory.node
     if node is None or node.role is not Role.FOLLOWER:
         return False
     return member_id in node.configuration.outgoing and member_id not in node.configuration.voters
@@ -104,7 +104,7 @@ def a_follower_votes_only_in_the_outgoing_half(member_id: MemberId, member: Memb
 @sometimes("raft", source="dissertation 3.10", needs=_with("changes", "transfers"), each=members_of)
 def a_leader_hands_over_during_a_change(member_id: MemberId, member: Member) -> bool:
     """A leader hands over while it has a change of the configuration that is not applied."""
-    node = member.memory and member.memory.node
+    node = None if member.memory is None else member.memory.node
     return (
         node is not None and node.transferee != NONE and _changes_until(node, node.log.last_index)
     )
