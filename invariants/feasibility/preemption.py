@@ -13,6 +13,7 @@ from math import inf
 
 from attrs import evolve
 
+from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility.answers import (
     NO_TIME,
     Answer,
@@ -65,39 +66,45 @@ def _decide(problem: Problem, left: Left) -> Answer:
     emptied = after(problem, victims, (unaided(group, helpers) for group in problem.groups))
     most = feasible(emptied, left=share(left, 0.4))
     if isinstance(most, Infeasible):
-        gone = f"even with all {len(victims):,} pods of lower priority gone"
+        gone = f"even without the {counted(len(victims), 'pod')} of lower priority"
         return evolve(most, summary=", ".join(filter(None, (most.summary, gone))))
-    steps = None
+    found: Answer = Undecided(NO_TIME)
     with suppress(OutOfTime):
-        steps = _by_priority(problem, share(left, 0.6))
-    if steps is None:
-        hints = most.steps if isinstance(most, Feasible) else ()
-        course = _Preempting(problem, hints, left)
-        steps = course.search()
-        if steps is None:
-            return course.dead_end(RULE, left) if isinstance(plain, Infeasible) else plain
-    return Feasible(steps=steps, by="search")
+        found = _by_priority(problem, share(left, 0.6))
+    if isinstance(found, Feasible):
+        return found
+    with suppress(OutOfTime):
+        course = _Preempting(problem, most.steps if isinstance(most, Feasible) else (), left)
+        if (steps := course.search()) is not None:
+            return Feasible(steps=steps, by="search")
+        return course.dead_end(RULE, left) if isinstance(plain, Infeasible) else plain
+    return found
 
 
-def _by_priority(problem: Problem, left: Left) -> tuple[Step, ...] | None:
+def _by_priority(problem: Problem, left: Left) -> Feasible | Undecided:
     """Each priority by itself, with victims of as low a priority as will do."""
     steps: tuple[Step, ...] = ()
     for level in sorted({group.spec.priority for group in problem.groups}, reverse=True):
         now = after(problem, steps, (g for g in problem.groups if g.spec.priority == level))
-        victims = possible_victims(now, now.groups)
+        victims, more = possible_victims(now, now.groups), None
         for rank in (-inf, *sorted({step.group.spec.priority for step in victims})):
             go_on(left)
             gone = [step for step in victims if step.group.spec.priority <= rank]
             answer = feasible(after(now, gone, now.groups), left=share(left, 0.5), explain=False)
             if isinstance(answer, Feasible):
+                more = _Preempting(now, answer.steps, left).search() if gone else answer.steps
                 break
-        else:
-            return None
-        more = _Preempting(now, answer.steps, left).search() if gone else answer.steps
         if more is None:
-            return None
+            placed = sum(max(step.count, 0) for step in steps)
+            why = answer.summary if isinstance(answer, Infeasible) else ""
+            return Undecided(
+                f"after {counted(placed, 'pod')} of higher priority, no room was found for those "
+                f"of priority {level}{f' ({why})' if why else ''}; not all other orders and "
+                "victims were tried within the limit",
+                placed,
+            )
         steps += more
-    return steps
+    return Feasible(steps=steps, by="search")
 
 
 class _Preempting(Course):

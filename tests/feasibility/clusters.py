@@ -23,11 +23,11 @@ def made(kind: str, name: str, version: str = "v1", meta: Any = (), **parts: Any
     return decode_object({"apiVersion": version, "kind": kind, "metadata": metadata, **parts})
 
 
-def cluster(seed: int, filters: Collection[str] = (), waiting: int = 4) -> list[Any]:
+def cluster(seed: int, filters: Collection[str] = (), waiting: int = 4, more: int = 0) -> list[Any]:
     """Nodes, pods that run and up to so many that wait, with rules for these filters or for any."""
     dice = Random(seed)
     filters = filters or dice.sample(FILTERS, dice.randint(1, 3))
-    names = [f"n{i}" for i in range(dice.choice([2, 3, 3, 4]))]
+    names = [f"n{i}" for i in range(dice.choice([2, 3, 3, 4]) + more)]
     objects = [node(name, dice, filters) for name in names]
     if "volumes" in filters:
         objects += storage(names, dice)
@@ -39,9 +39,9 @@ def cluster(seed: int, filters: Collection[str] = (), waiting: int = 4) -> list[
         waiting -= len(on)
         for number, name in enumerate(on + dice.choices(names, k=dice.choice([0, 0, 1, 2]))):
             stops = name and dice.random() < 0.1
-            more = {"deletionTimestamp": "2026-01-01T00:00:00Z"} if stops else {}
+            ends = {"deletionTimestamp": "2026-01-01T00:00:00Z"} if stops else {}
             own = spec | {"nodeName": name}
-            objects.append(made("Pod", f"{app}{number}", meta=meta | more, spec=own))
+            objects.append(made("Pod", f"{app}{number}", meta=meta | ends, spec=own))
     return objects
 
 

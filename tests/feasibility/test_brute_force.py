@@ -36,7 +36,7 @@ from wavetank.invariants.feasibility import (
     feasible,
     with_preemption,
 )
-from wavetank.invariants.feasibility.changes import cordoned
+from wavetank.invariants.feasibility.changes import cordoned, without_nodes
 from wavetank.invariants.feasibility.check import Placing
 from wavetank.invariants.feasibility.deadline import unlimited, within
 from wavetank.invariants.feasibility.deciders.chain import by_group
@@ -129,6 +129,14 @@ def test_losses(lose: Any) -> None:
         seen.add(holds := agrees(outcome.answer, all(truths.values()), seed))
         assert outcome.cases == len(truths) if holds else not truths[frozenset(outcome.nodes)]
     assert seen == {True, False}
+
+
+def test_the_short_cuts_through_losses_pass_over_no_case_that_fails() -> None:
+    for seed in range(8 * TIMES):
+        asked, lose = problem(cluster(seed, waiting=seed % 3, more=5)), 1 + seed % 2
+        losses = combinations((room.name for room in asked.nodes), lose)
+        each = (feasible(without_nodes(asked, names), explain=False) for names in losses)
+        agrees(after_losing(asked, lose).answer, all(isinstance(a, Feasible) for a in each), seed)
 
 
 def test_drains_with_a_budget_of_one() -> None:

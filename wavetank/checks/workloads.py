@@ -207,7 +207,7 @@ def with_at_most(obj: Any, replicas: int) -> Any:
 
 def namespace_labels(manifests: Manifests) -> dict[str, FrozenMap[str, str]]:
     """The labels of each namespace that is there or that something is in."""
-    found = {obj.metadata.namespace: FrozenMap[str, str]() for obj in manifests.objects}
+    found = dict.fromkeys((o.metadata.namespace for o in manifests.objects), FrozenMap[str, str]())
     found["default"] = FrozenMap()
     for space in manifests.of_kind("Namespace"):
         found[space.metadata.name] = space.metadata.labels

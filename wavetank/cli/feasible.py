@@ -39,6 +39,9 @@ that a scheduler asks was not looked at
 
 TIMEOUT_S = 20.0
 
+AROUND_S = 0.3
+"""What starting and printing take of a time limit."""
+
 TIMEOUT_MAX = 86_400.0
 """Seconds; the solver counts milliseconds in 32 bits."""
 
@@ -85,10 +88,10 @@ def run(options: argparse.Namespace) -> int:
     seconds, question = options.timeout, _question(options)
     if seconds is not None and not (math.isfinite(seconds) and 0 < seconds <= TIMEOUT_MAX):
         raise BadInput(f"--timeout {seconds:g}: expected seconds above 0, at most {TIMEOUT_MAX:g}")
-    left = within(seconds) if seconds else None
+    left = within(max(0.97 * seconds - AROUND_S, 0.6 * seconds)) if seconds else None
     try:
         with status("reading") as show:
-            with _reading(seconds):
+            with _reading(None if left is None else max(left(), 1e-4)):
                 wanted = read_wanted(options.paths)
             show(f"deciding, on {counted(len(wanted.nodes), 'node')}")
             placement = decide(wanted, question, left or within(TIMEOUT_S))
