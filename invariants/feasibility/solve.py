@@ -70,19 +70,19 @@ def _by_the_chain(problem: Problem, left: Left, explain: bool) -> Answer:
     if problem.pods > PODS_MAX:
         return Undecided(f"{pods}: more than {PODS_MAX:,} are not placed one by one")
     placed, by = found
-    steps = tuple(Step(problem.groups[g], name, count) for g, name, count in placed)
-    wrong = Placing(problem, left).take(steps, left)
-    if wrong is not None:
-        binds = any(claim.choices for group in problem.groups for claim in group.claims)
-        assert binds, f"the checker rejects the placement by {by}: {wrong}"
-        return Undecided(f"no way was found to give each claim a volume of its own: {wrong}")
+    placing, steps = Placing(problem, left), []
     assignment: dict[tuple[int, str], int] = {}
     waiting = [group.count for group in problem.groups]
     for g, name, count in placed:
+        steps.append(Step(problem.groups[g], name, count))
+        if wrong := placing.take(steps[-1:], left):
+            binds = any(claim.choices for group in problem.groups for claim in group.claims)
+            assert binds, f"the checker rejects the placement by {by}: {wrong}"
+            return Undecided(f"no way was found to give each claim a volume of its own: {wrong}")
         assignment[g, name] = assignment.get((g, name), 0) + count
         waiting[g] -= count
     if not any(waiting):
-        return Feasible(FrozenMap(assignment), steps, by)
+        return Feasible(FrozenMap(assignment), tuple(steps), by)
     inside = problem.pods - sum(waiting)
     return Undecided(
         f"{inside:,} of {pods} fit together; for the other {sum(waiting):,} neither a place nor a "

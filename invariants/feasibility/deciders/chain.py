@@ -68,7 +68,7 @@ CHAIN = (
     Decider("parts", by_parts, pairs=(PAIRS_MAX + 1, inf)),
 )
 
-Placed = list[tuple[int, str, int]]
+Placed = Iterator[tuple[int, str, int]]
 """In order: the number of a group, a node, and how many of its pods go there."""
 
 Reason = int | str
@@ -98,7 +98,7 @@ def place(problem: Problem, left: Left, explain: bool) -> tuple[Placed, str] | I
     for_the_checker = 0.05 + 0.2 * min(problem.pods / 100_000, 1)
     found, by = decide(instance, share(left, 1 - for_the_checker))
     if not isinstance(found, Refuted):
-        return list(by_group(instance, instance.best if found is None else found)), by
+        return by_group(instance, instance.best if found is None else found), by
     summary, out = found.summary, _stay_out(instance, found)
     sets: list[tuple[str, ...]] = []
     minimal, wanted = explain, set(filters.groups)
@@ -121,7 +121,7 @@ def place(problem: Problem, left: Left, explain: bool) -> tuple[Placed, str] | I
     return Infeasible(sets[0], tuple(sets[1:]), minimal, summary, max(out, len(sets)), by)
 
 
-def by_group(instance: Instance, plan: Plan) -> Iterator[tuple[int, str, int]]:
+def by_group(instance: Instance, plan: Plan) -> Placed:
     """The plan in groups and names of nodes again."""
     names = [room.name for room in instance.problem.nodes]
     waiting = [group.count for group in instance.problem.groups]

@@ -105,6 +105,7 @@ def fill(
                 )
             done, rounded = master.rounded()
             placed[np.ix_(nodes, kinds)] = rounded
+            go_on(left)
             best = min(packing.topped_up(placed), best, key=packing.lack)
             nodes = nodes[~done]
             placed[nodes] = 0
