@@ -13,7 +13,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.invariants.selection import node_is_wanted, selects
-from wavetank.model.api.codec import decode, encode
+from wavetank.model.api.codec import Undecodable, decode, encode
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec
@@ -124,8 +124,12 @@ class Storage:
             elif said := volume.get("ephemeral"):
                 asked = thaw((said.get("volumeClaimTemplate") or {}).get("spec")) or {}
                 meta = ObjectMeta(volume.get("name", ""), namespace)
-                claim = PersistentVolumeClaim(meta, decode(PersistentVolumeClaimSpec, asked))
-                yield evolve(self._read(claim), each=True, one_pod=False)
+                try:
+                    claim = PersistentVolumeClaim(meta, decode(PersistentVolumeClaimSpec, asked))
+                except Undecodable as error:
+                    yield Claim(meta.name, each=True, unknown=f"claim templates with {error}")
+                else:
+                    yield evolve(self._read(claim), each=True, one_pod=False)
             elif any(source in volume for source in (*MIGRATED, "iscsi", "rbd")):
                 key = f"{namespace}/{volume.get('name')}"
                 yield Claim(key, each=True, unknown="disks that a pod names without a claim")

@@ -20,6 +20,10 @@ WEB = {"matchLabels": {"app": "web"}}
 APART = {"labelSelector": WEB, "topologyKey": HOST}
 DISK = {"accessModes": ["ReadWriteOnce"], "storageClassName": "disks"}
 CLAIM = {**DISK, "resources": {"requests": {"storage": "1Gi"}}}
+SIZELESS = {
+    "metadata": {"name": "d"},
+    "spec": CLAIM | {"resources": {"requests": {"storage": None}}},
+}
 
 
 @pytest.fixture
@@ -196,6 +200,7 @@ def test_a_node_attaches_so_many_volumes(ask: Ask) -> None:
             3,
             "default/c",
         ),
+        ([web(spec(), "StatefulSet", volumeClaimTemplates=[SIZELESS])], 3, "claim templates with"),
         ([pod("a", "1e30")], 2, "larger than the largest quantity"),
         ([obj("Pod", "a")], 2, "(Pod a), line 1: spec.containers"),
         ([pod(f"p{n}") for n in range(12)], 0, "12 pods in 1 group"),

@@ -63,7 +63,7 @@ def _with_one_more(
     problem, more = wanted.problem, {workload.title: workload for workload in some}
     groups = tuple(
         evolve(each, count=each.count + 1)
-        if _is_one_kind(each) and more.pop(each.name, None)
+        if _is_one_kind(each) and more.pop(each.name, None) is not None
         else each
         for each in problem.groups
     )

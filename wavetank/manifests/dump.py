@@ -101,7 +101,7 @@ class _Dump:
         return ()
 
     def _pod(self, data: dict[str, Any]) -> Pod:
-        said, spec, status = data["metadata"], dict(data["spec"]), data.get("status") or {}
+        said, spec, status = data["metadata"], dict(data["spec"]), data.get("status")
         name, uid, node = said["name"], said.get("uid", ""), spec.pop("nodeName", "")
         if not (name and type(name) is type(uid) is type(node) is str) or len(data) > 4 + (
             "status" in data
@@ -126,7 +126,7 @@ class _Dump:
         return Pod(
             evolve(self._metadata[of_meta], name=name, uid=uid),
             evolve(self._specs[of_spec], node_name=node) if node else self._specs[of_spec],
-            self._status(status),
+            self._status({} if status is None else status),
         )
 
     def _status(self, said: dict[str, Any]) -> PodStatus:

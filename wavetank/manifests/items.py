@@ -91,6 +91,8 @@ def _of_json(text: str) -> Iterator[Item]:
 
 def _of_list(data: dict[str, Any], fields: dict[str, Any]) -> dict[str, Any]:
     """In the lists of an API server only the list says what its items are."""
+    if not data:
+        raise Unusual
     if "kind" in data or fields.get("kind") == "List":
         return data
     if "kind" not in fields:
