@@ -27,7 +27,6 @@ from wavetank.invariants.feasibility.deadline import Left, share, within
 from wavetank.invariants.feasibility.preemption import possible_victims
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump import read_dump
-from wavetank.model.api.node import Node
 
 CONFIRMED_MAX = 10_000
 """Pods up to which the model's scheduler goes over a placement too."""
@@ -44,11 +43,6 @@ LOOKED_AT = (
     "Ingress",
 )
 """Kinds that are run, or of which a check says what is wrong; others only serve these."""
-
-
-def manifest_problem(manifests: Manifests, nodes: Sequence[Node]) -> Problem:
-    """All that the manifests want to run on ``nodes``, next to what runs there already."""
-    return Wanted(manifests, nodes).problem
 
 
 def unseen_workloads(manifests: Manifests, seen: Sequence[str]) -> tuple[str, ...]:
