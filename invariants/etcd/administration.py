@@ -129,9 +129,14 @@ def a_snapshot_waits_to_be_opened(world: EtcdWorld) -> bool:
     needs=lambda world: works_behind(world) and "compaction" in world.config.operator.subjects,
     when=servers_and_disks,
 )
-def a_compaction_runs_behind(world: EtcdWorld) -> bool:
-    """A compaction has yet to delete records."""
-    return any(server.file.garbage for _, server in world.servers())
+def a_compaction_runs_behind_a_delete(world: EtcdWorld) -> bool:
+    """A compaction has yet to delete records, and the newest of all is a tombstone."""
+    return any(
+        server.file.garbage
+        and server.store.revision == server.store.compact_revision
+        and all(event.kind == "delete" for event in server.store.history)
+        for _, server in world.servers()
+    )
 
 
 @sometimes(

@@ -7,6 +7,7 @@ report on etcd 3.4.3.
 from __future__ import annotations
 
 from collections.abc import Generator
+from operator import attrgetter
 from typing import Any
 
 from attrs import frozen
@@ -26,6 +27,7 @@ from wavetank.model.etcd.requests import (
     Refused,
     Reply,
 )
+from wavetank.model.etcd.server import Server
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.observed import Restarted
@@ -45,9 +47,13 @@ def _may_wait(state: Any, request: Any, result: Any) -> bool:
 
 
 def origin_of(world: EtcdWorld) -> KeySpace:
-    """What all servers begin with, in the initial world."""
-    store = world.backend(world.group.ids[0]).store
-    return state_of(store)
+    """What the server has that is furthest in the initial world, which may be warmed up."""
+    return state_of(furthest(world).store)
+
+
+def furthest(world: EtcdWorld) -> Server:
+    """The server that has applied most; one must run."""
+    return max((server for _, server in world.servers()), key=attrgetter("applied"))
 
 
 @ghost("etcd", start=origin_of, sees=(Invoked,))

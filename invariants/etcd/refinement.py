@@ -11,7 +11,7 @@ from collections.abc import Generator, Iterator
 
 from attrs import frozen
 
-from wavetank.invariants.etcd.answers import origin_of, was_not_taken
+from wavetank.invariants.etcd.answers import furthest, origin_of, was_not_taken
 from wavetank.invariants.etcd.servers import describe, members_of, servers_and_disks
 from wavetank.invariants.etcd.specification import KeySpace, answer_to
 from wavetank.invariants.ghosts import ghost
@@ -30,20 +30,27 @@ from wavetank.model.world import Action
 class AtomicStore:
     """The atomic store as some server may still have to find it.
 
-    ``indexes``: of the log entries that it has taken, from the last that every disk has; 0 for its
-    beginning. ``states``: what it was after each. ``results``: what the first server answered.
+    ``indexes``: of the log entries that it has taken, from the last that every disk has.
+    ``states``: what it was after each. ``results``: what the first server answered.
+    ``began``: the index in the initial world; what was before is not known.
     """
 
     states: tuple[KeySpace, ...]
-    indexes: tuple[int, ...] = (0,)
+    indexes: tuple[int, ...]
     results: tuple[Reply | None, ...] = (None,)
+    began: int = 0
 
     def place_of(self, index: int) -> int:
         """Where in its rows it stands once the log is applied up to there."""
         return max(bisect_right(self.indexes, index) - 1, 0)
 
 
-@ghost("etcd", start=lambda world: AtomicStore((origin_of(world),)), sees=(Executed,))
+def _at_first(world: EtcdWorld) -> AtomicStore:
+    index = furthest(world).applied
+    return AtomicStore((origin_of(world),), (index,), began=index)
+
+
+@ghost("etcd", start=_at_first, sees=(Executed,))
 def atomic_store(
     atomic: AtomicStore, before: EtcdWorld, seen: Executed, after: EtcdWorld
 ) -> AtomicStore:
@@ -58,6 +65,7 @@ def atomic_store(
         (*atomic.states[first:], latest),
         (*atomic.indexes[first:], seen.index),
         (*atomic.results[first:], seen.result),
+        atomic.began,
     )
 
 
@@ -81,14 +89,18 @@ def refines_the_atomic_store(
             held.append(("the disk of server", disk.store, disk.consistent_index))
         for who, store, index in held:
             words = _difference(store, atomic.states[atomic.place_of(index)])
-            if words:
+            if words and index >= atomic.began:
                 yield f"at index {index} {who} {server_id} {words}"
 
 
 @once
 def _difference(store: Store, expected: KeySpace) -> str:
     if store.revision != expected.revision or store.keys != expected.keys:
-        return f"has {describe(store, expected)}; the atomic store {describe(expected, store)}"
+        ours, theirs = describe(store, expected), describe(expected, store)
+        if ours == theirs:
+            key = next(key for key, kv in store.keys.items() if kv != expected.keys[key])
+            ours, theirs = (f"{each.keys[key]!s:.200}" for each in (store, expected))
+        return f"has {ours}; the atomic store {theirs}"
     if store.compact_revision != expected.compact_revision:
         return f"is compacted at {store.compact_revision}, not at {expected.compact_revision}"
     has = {number: (lease.ttl, lease.keys) for number, lease in store.leases.items()}
@@ -109,7 +121,7 @@ def members_answer_alike(
     nothing: None, seen: Executed, atomic: AtomicStore
 ) -> Generator[str, None, None]:
     """What one server has done or refused at an index of the log, all do or refuse."""
-    if seen.index <= atomic.indexes[-1]:
+    if atomic.began < seen.index <= atomic.indexes[-1]:
         first = atomic.results[atomic.place_of(seen.index)]
         if first is not seen.result and _error(first) != _error(seen.result):
             yield f"{seen.sentence()}: {_error(seen.result)}; on another: {_error(first)}"

@@ -150,7 +150,7 @@ def watch_atomic(nothing: None, seen: Watched, had: Watches) -> Monitor:
     expected = had.watches[seen.client, seen.watch].wanted(written)
     if seen.events != expected:
         words = ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in expected) or "nothing"
-        other = " with other contents" if seen.sentence().endswith(words) else ""
+        other = " with other contents" if seen.sentence().endswith(f"sees {words}") else ""
         yield f"{seen.sentence()}, but what was written then is {words}{other}"
 
 

@@ -19,6 +19,7 @@ from wavetank.model.etcd.auth_requests import (
 )
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.cluster import EtcdWorld, send
+from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.maintenance_requests import (
     NOSPACE,
     Alarm,
@@ -114,6 +115,9 @@ def _cannot_operate(world: EtcdWorld, action: Operate) -> str | None:
         return f"server {action.server} is down or knows no leader"
     if action.task not in _tasks(world):
         return "the operator has no such task"
+    voters = newest_configuration(world.group).voters
+    if action.task == "remove {}" and action.target in voters and len(voters) == 2:
+        return "of two voters one may be left without a leader for good (anomaly W3)"
     is_about = "{}" in action.task or action.target == action.server
     return None if is_about else "that is about no other member"
 

@@ -23,9 +23,6 @@ from wavetank.model.world import Transition
 
 Moved = Transition["FullWorld"]
 
-STREAM_CAPACITY = 4
-"""Responses on their way from etcd to an API server at most."""
-
 
 @frozen
 class FullConfig:
@@ -36,6 +33,7 @@ class FullConfig:
 
     ``kube``: of the control plane. ``raft``: of the group. ``works_behind``: etcd's servers run
     compactions and open snapshots in steps of their own. ``operator``: what he asks of etcd.
+    ``stream_capacity``: responses on their way from etcd to an API server at most.
     """
 
     kube: KubeConfig = KubeConfig()
@@ -47,6 +45,7 @@ class FullConfig:
     )
     works_behind: bool = False
     operator: OperatorConfig = OperatorConfig()
+    stream_capacity: int = 4
 
 
 @frozen
@@ -77,7 +76,7 @@ def start_full(cast: Cast, config: FullConfig, begins: Moment = 0) -> FullWorld:
         requests=0,
         watches=0,
         watch_ids=(WATCH,),
-        stream_capacity=STREAM_CAPACITY,
+        stream_capacity=config.stream_capacity,
         raft=config.raft,
         servers=ServerConfig(works_behind=config.works_behind),
         operator=config.operator,

@@ -31,7 +31,7 @@ class Defect:
     for the layer's default. ``breaks``: the invariants that it may break, the telling one first.
     ``breaks_of_kubernetes``: the invariants of Kubernetes that it may break in ``full``, where the
     control plane stands on it. ``faults``: what it takes, in words. ``replaces``: the functions of
-    the model that change.
+    the model that change. ``variant_of_full``: in which variant of ``full`` it is hunted there.
     """
 
     id: str
@@ -44,6 +44,7 @@ class Defect:
     replaces: tuple[Replacement, ...] = ()
     faults: str = "none"
     config: Any = None
+    variant_of_full: str = ""
 
 
 @frozen(kw_only=True)

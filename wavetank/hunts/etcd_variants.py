@@ -17,8 +17,10 @@ CUT_OFF = evolve(
 )
 """A group whose members fall behind, and are sent snapshots."""
 
-CHANGING = evolve(_RAFT, terms=5, spares=1, changes=4, transfers=2)
-"""A group whose members and leaders an operator changes."""
+CHANGING = evolve(
+    _RAFT, terms=5, spares=1, changes=4, transfers=2, pre_vote=True, check_quorum=True
+)
+"""A group that an operator changes; as in etcd, who was removed unseats nobody."""
 
 _LEASES = EtcdConfig(
     requests=24, watches=1, servers=ServerConfig(counts_leases=True), raft=evolve(_RAFT, terms=4)

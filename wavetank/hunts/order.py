@@ -114,6 +114,8 @@ class Order:
             )
         if bug is not None and bug.config is not None and layer.name == bug.layer and not manifests:
             config = bug.config
+        if bug is not None and bug.variant_of_full and layer.name == "full":
+            config = variants_of(layer.name)[bug.variant_of_full]
         check_faults(config, without)
         config = spared(config, without)
         kind = None if invariant is None else invariant_named(layer, invariant).kind

@@ -1,6 +1,8 @@
 """E10: a compaction at the revision of a delete forgets the delete."""
 
 from wavetank.defects.defect import Defect, Replacement
+from wavetank.model.etcd.cluster import EtcdConfig
+from wavetank.model.etcd.config import OperatorConfig
 from wavetank.model.etcd.mvcc import Event
 
 
@@ -18,6 +20,7 @@ DEFECT = Defect(
     "a watch that still needs it misses the delete.",
     source="etcd issue 18089",
     layer="etcd",
+    config=EtcdConfig(keys=("a",), operator=OperatorConfig(("compaction",))),
     breaks=("watch_reliable", "watch_bookmarkable", "watch_atomic"),
     faults="a compaction while a watch lags",
     replaces=(Replacement("wavetank.model.etcd.mvcc", "is_kept", is_kept),),

@@ -1,6 +1,8 @@
 """E13: a watch that begins at the compacted revision misses the deletes of that revision."""
 
 from wavetank.defects.defect import Defect, Replacement
+from wavetank.model.etcd.cluster import EtcdConfig
+from wavetank.model.etcd.config import OperatorConfig
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.watch import Watch, concerns
 
@@ -21,7 +23,10 @@ DEFECT = Defect(
     title="A watch from exactly the compacted revision misses a delete of that revision.",
     source="etcd issue 19179",
     layer="etcd",
+    config=EtcdConfig(keys=("a",), operator=OperatorConfig(("compaction",))),
     breaks=("watch_reliable", "watch_bookmarkable", "watch_atomic"),
     faults="a compaction while a watch lags",
+    breaks_of_kubernetes=("a_watch_cache_shows_a_state_that_was",),
+    variant_of_full="one member",
     replaces=(Replacement("wavetank.model.etcd.watch", "events_for", events_for),),
 )

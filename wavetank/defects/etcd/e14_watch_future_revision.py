@@ -17,5 +17,7 @@ DEFECT = Defect(
     layer="etcd",
     breaks=("watch_ordered", "watch_bookmarkable", "watch_reliable"),
     faults="a member that lags",
+    breaks_of_kubernetes=("a_watch_cache_shows_a_state_that_was",),
+    variant_of_full="slow watches",
     replaces=(Replacement("wavetank.model.etcd.watch", "start_position", start_position),),
 )

@@ -16,5 +16,7 @@ DEFECT = Defect(
     source="variant; etcd server/etcdserver/v3_server.go, linearizableReadNotify",
     layer="etcd",
     breaks=("linearizable_reads_and_writes",),
+    breaks_of_kubernetes=("a_get_shows_the_present",),
+    variant_of_full="slow watches",
     replaces=(Replacement("wavetank.model.etcd.server", "is_read_ready", is_read_ready),),
 )

@@ -22,5 +22,7 @@ DEFECT = Defect(
     config=VARIANTS["snapshots"],
     breaks=("watch_ordered", "watch_unique"),
     faults="a member that is cut off",
+    breaks_of_kubernetes=("a_watch_cache_shows_a_state_that_was",),
+    variant_of_full="snapshots",
     replaces=(Replacement("wavetank.model.etcd.server", "recovered_watch", recovered_watch),),
 )

@@ -17,5 +17,7 @@ DEFECT = Defect(
     layer="etcd",
     breaks=("watch_reliable", "watch_bookmarkable"),
     faults="a slow client",
+    breaks_of_kubernetes=("a_watch_cache_shows_a_state_that_was",),
+    variant_of_full="slow watches",
     replaces=(Replacement("wavetank.model.etcd.watch", "position_after", position_after),),
 )

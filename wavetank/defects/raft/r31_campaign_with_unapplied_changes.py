@@ -19,7 +19,12 @@ DEFECT = Defect(
     source="etcd-io/raft issues 234 and 456",
     layer="raft",
     config=evolve(REPLICATION_ONLY, spares=2, changes=2, proposals=0, terms=2, entries_max=8),
-    breaks=("election_safety", "leader_completeness", "elected_by_a_quorum_of_voters"),
+    breaks=(
+        "election_safety",
+        "one_leader_a_term",
+        "leader_completeness",
+        "elected_by_a_quorum_of_voters",
+    ),
     faults="a member that is slow to apply",
     replaces=(
         Replacement(

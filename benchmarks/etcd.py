@@ -1,0 +1,64 @@
+"""What it costs to check etcd: its monitors, refinement, recorded histories, a real server.
+
+``python benchmarks/etcd.py [FOLDER]``; the folder has Jepsen's histories ``etcd_*.log``.
+"""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from time import process_time
+
+from steps import STEPS, steps_a_second
+
+from wavetank.conform.etcd.campaign import WITH_QUOTA, compare, connected
+from wavetank.conform.etcd.real_server import find_binary
+from wavetank.conform.etcd.releases import model_as
+from wavetank.extensions import invariants_for
+from wavetank.histories import read_history
+from wavetank.invariants.histories.recorded import check
+from wavetank.worlds import layer_named
+
+PORCUPINE = 0.64 / 102
+"""Seconds that Porcupine takes for one of Jepsen's 102 histories on a machine of this kind."""
+
+
+def monitors(name: str) -> None:
+    """The same random walks with all invariants, and without those of refinement."""
+    layer = layer_named(name)
+    every = invariants_for(layer)
+    fewer = [each for each in every if not each.check.__module__.endswith("etcd.refinement")]
+    rates = [steps_a_second(layer, asked, STEPS[name])[0] for asked in (every, fewer) * 2]
+    with_it, without = max(rates[::2]), max(rates[1::2])
+    print(f"{name}: {with_it:,.0f} steps/s with all {len(every)} invariants")
+    print(f"{name}: time with refinement to without {without / with_it:.2f} (at most 2)")
+
+
+def histories(folder: Path) -> None:
+    """The search alone, as Porcupine's figure is."""
+    read = [read_history(path) for path in sorted(folder.glob("etcd_*.log"))]
+    began = process_time()
+    for history in read:
+        check(history.operations, history.specification)
+    spent = process_time() - began
+    ratio = spent / (PORCUPINE * len(read))
+    print(f"{len(read)} histories: {spent:.3f} s, {ratio:.2f} of Porcupine's time (goal 0.5)")
+
+
+def real_server() -> None:
+    """By the clock on the wall, for much of it is the server's."""
+    with connected(find_binary(), WITH_QUOTA) as (server, client), model_as(server.version):
+        began = process_time()
+        outcome = compare(server, client, 2_000, 0)
+    asked, own = outcome.asked.total(), process_time() - began
+    print(
+        f"conform etcd: {asked / outcome.seconds:,.0f} requests/s; {asked / own:,.0f} a CPU second"
+    )
+
+
+if __name__ == "__main__":
+    monitors("etcd")
+    monitors("full")
+    for given in sys.argv[1:]:
+        histories(Path(given))
+    real_server()
