@@ -24,7 +24,5 @@ DEFECT = Defect(
     config=VARIANTS["maintenance"],
     breaks=("refines_the_atomic_store", "members_agree"),
     faults="a crash before the last batch of a compaction",
-    breaks_of_kubernetes=("nothing_vanishes_without_a_deletion", "resource_versions_only_grow"),
-    variant_of_full="one member",
     replaces=(Replacement("wavetank.model.etcd.backend", "revision_at_start", revision_at_start),),
 )
