@@ -91,6 +91,8 @@ def _skewed(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[str]:
     nodes = plane.objects(Node.kind)
     if any(node.spec.unschedulable for node in nodes) or not all(p.spec.node_name for p in pods):
         return
+    if len({node.metadata.creation_timestamp for node in nodes}) > 1:
+        return  # that nobody moves pods to a new node is another story
     wanted = sum(each.spec.replicas for each in plane.objects("Deployment"))
     if len(pods) != wanted or len(set(map(controller_of, pods))) > 1:
         return

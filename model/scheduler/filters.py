@@ -42,7 +42,7 @@ def taint_toleration(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | 
     taint = untolerated(taints, pod.spec.tolerations) if taints else None
     if taint is None:
         return None
-    return never(f"node(s) had untolerated taint {{{taint.key}: {taint.value}}}")
+    return never("node(s) had untolerated taint(s)")
 
 
 def asks_for_nodes(pod: Pod, added: NodeAffinity) -> NodeAffinity | None:

@@ -10,6 +10,7 @@ from typing import Any
 
 from wavetank.model.api.affinity import NodeAffinity
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import untolerated
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.affinity import Counts, inter_pod_affinity
 from wavetank.model.scheduler.config import ProfileConfig
@@ -36,6 +37,7 @@ from wavetank.model.scheduler.spread import (
     SOFT,
     constraints_of,
     crowding,
+    limits,
 )
 
 
@@ -47,11 +49,10 @@ def node_affinity_1_20(pod: Pod, info: NodeInfo, added: NodeAffinity) -> Refusal
 
 def taint_toleration_1_20(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
     """The same in other words."""
-    refusal = taint_toleration(pod, info, snapshot)
-    if refusal is None:
+    taint = untolerated(info.node.spec.taints, pod.spec.tolerations)
+    if taint_toleration(pod, info, snapshot) is None or taint is None:
         return None
-    taint = refusal.reasons[0].removeprefix("node(s) had untolerated taint ")
-    return never(f"node(s) had taint {taint}, that the pod didn't tolerate")
+    return never(f"node(s) had taint {{{taint.key}: {taint.value}}}, that the pod didn't tolerate")
 
 
 def inter_pod_affinity_1_20(pod: Pod, info: NodeInfo, counts: Counts) -> Refusal | None:
@@ -112,14 +113,19 @@ def plugins_1_20(args: ProfileConfig) -> tuple[Plugin, ...]:
 
     def spread(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
         """Cut off, not rounded; and the system's constraints want both labels, too."""
-        soft = constraints_of(pod, snapshot, SOFT, args.default_constraints)
+        soft = constraints_of(pod, snapshot, SOFT, args.default_constraints, empty_is_all=True)
         return list(map(int, crowding(pod, nodes, snapshot, soft, needs_all=True)))
 
     otherwise: dict[str, dict[str, Any]] = {
         "TaintToleration": {"filter": taint_toleration_1_20, "weight": 1},
         "NodeAffinity": {"filter": node_affinity_1_20, "weight": 1},
         "NodeResourcesFit": {"filter": node_resources_fit_1_20, "score": None},
-        "PodTopologySpread": {"score": spread},
+        "PodTopologySpread": {
+            "score": spread,
+            "pre_filter": lambda pod, seen: limits(
+                pod, seen, args.default_constraints, empty_is_all=True
+            ),
+        },
         "InterPodAffinity": {
             "filter": inter_pod_affinity_1_20,
             "normalize": lambda raw: stretched(raw, min((0, *raw)), max((0, *raw))),

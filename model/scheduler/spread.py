@@ -47,15 +47,24 @@ UNLABELLED = never(f"{SKEWED.reasons[0]} (missing required label)")
 
 
 def constraints_of(
-    pod: Pod, snapshot: Snapshot, effect: str, defaults: Constraints | None
+    pod: Pod,
+    snapshot: Snapshot,
+    effect: str,
+    defaults: Constraints | None,
+    *,
+    empty_is_all: bool = False,
 ) -> Constraints:
     """The pod's constraints that are HARD, or SOFT. If it has none at all, the ``defaults`` (None:
-    the system's) spread it with the other pods of its Services and of its controller."""
+    the system's) spread it with the other pods of its Services and of its controller.
+
+    An empty selector counts nobody; in old releases everybody (``empty_is_all``).
+    """
     own, labels = pod.spec.topology_spread_constraints, pod.metadata.labels
     if own:
+        pairs = ((c, narrowed(c.label_selector, c.match_label_keys, "In", labels)) for c in own)
         return tuple(
-            evolve(c, label_selector=narrowed(c.label_selector, c.match_label_keys, "In", labels))
-            for c in own
+            evolve(c, label_selector=its if empty_is_all or _asks_something(its) else None)
+            for c, its in pairs
             if c.when_unsatisfiable == effect
         )
     if not snapshot.services and not snapshot.owners:
@@ -63,6 +72,10 @@ def constraints_of(
     said = [c for c in (SYSTEM if defaults is None else defaults) if c.when_unsatisfiable == effect]
     selector = _default_selector(pod, snapshot) if said else None
     return () if selector is None else tuple(evolve(c, label_selector=selector) for c in said)
+
+
+def _asks_something(selector: LabelSelector | None) -> bool:
+    return selector is not None and bool(selector.match_labels or selector.match_expressions)
 
 
 def _default_selector(pod: Pod, snapshot: Snapshot) -> LabelSelector | None:
@@ -129,9 +142,11 @@ def _there(namespace: str, selector: LabelSelector | None, info: NodeInfo) -> in
     return number
 
 
-def limits(pod: Pod, snapshot: Snapshot, defaults: Constraints | None) -> list[Limit] | None:
+def limits(
+    pod: Pod, snapshot: Snapshot, defaults: Constraints | None, *, empty_is_all: bool = False
+) -> list[Limit] | None:
     """PreFilter: one limit for each constraint that has to hold; None where none has."""
-    constraints = constraints_of(pod, snapshot, HARD, defaults)
+    constraints = constraints_of(pod, snapshot, HARD, defaults, empty_is_all=empty_is_all)
     if not constraints:
         return None
     needed = frozenset(each.topology_key for each in constraints)

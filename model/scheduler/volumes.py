@@ -53,8 +53,8 @@ TOPOLOGY = (
 
 IN_USE = Refusal(
     (
-        "node has pod using PersistentVolumeClaim with the same name and "
-        "ReadWriteOncePod access mode",
+        "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode "
+        "already in-use by another pod",
     )
 )
 
