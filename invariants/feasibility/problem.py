@@ -202,11 +202,13 @@ def host_ports_of(spec: PodSpec) -> tuple[HostPort, ...]:
 def spread_counts(
     spread: TopologySpreadConstraint, namespace: str, labels: FrozenMap[str, str], own: PodGroup
 ) -> bool:
-    """Whether a pod like this counts for the spread of ``own``'s pods."""
+    """Whether a pod like this counts for the spread of ``own``'s pods; none for no labels."""
     if namespace != own.namespace or not selects(spread.label_selector, labels):
         return False
     keys = [key for key in spread.match_label_keys if key in own.labels]
-    return all(labels.get(key) == own.labels[key] for key in keys)
+    said = spread.label_selector
+    asks = said is not None and bool(keys or said.match_labels or said.match_expressions)
+    return asks and all(labels.get(key) == own.labels[key] for key in keys)
 
 
 def spreads_over(spread: TopologySpreadConstraint, group: PodGroup, node: Node) -> bool:

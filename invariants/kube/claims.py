@@ -69,7 +69,9 @@ def _has_all(term: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
 
 def allowed_by_claims(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]) -> list[Node]:
     """The nodes on which the pod may have its volumes; none while a claim keeps it from all."""
-    found = list(nodes)
+    disks = _disks(pod)
+    taken = {p.spec.node_name for p in (plane.objects("Pod") if disks else ()) if disks & _disks(p)}
+    found = [node for node in nodes if node.metadata.name not in taken]
     keys = claimed_by(pod)
     if not keys or not are_bound(plane):
         return found
@@ -87,6 +89,18 @@ def allowed_by_claims(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]) -> l
     return [
         node for node in found if not _over_limit(plane.object, pod, node, plane.objects("Pod"))
     ]
+
+
+def _disks(pod: Pod) -> set[tuple[str, Any]]:
+    """Those that it names without a claim: a node may refuse a second pod with the same."""
+    named = {
+        "awsElasticBlockStore": "volumeID",
+        "gcePersistentDisk": "pdName",
+        "iscsi": "iqn",
+        "rbd": "image",
+    }
+    volumes = pod.spec.rest.get("volumes") or ()
+    return {(key, each[key].get(named[key])) for each in volumes for key in named if each.get(key)}
 
 
 def _over_limit(get: Callable[[str, str], Any], pod: Pod, node: Node, pods: Iterable[Pod]) -> str:

@@ -27,7 +27,7 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
     pods = plane.objects("Pod")
     running = [pod for pod in pods if pod.spec.node_name]
     for pod in pods:
-        if not is_owed_a_node(plane, pod):
+        if not is_owed_a_node(plane, pod) or _has_indirect_terms(plane):
             continue
         # It would be bound now, so what is asked at binding alone counts too.
         nodes = plane.objects("Node")
@@ -47,6 +47,8 @@ def what_is_bound_is_a_placement(plane: ControlPlane) -> Iterator[str]:
     """The pods that the scheduler has bound could be placed together: z3 finds a placement."""
     if plane.config.controller_replicas > 1 or len(plane.config.schedulers) > 1:
         return  # each knows only what it has bound itself
+    if _has_indirect_terms(plane):
+        return
     nodes = plane.objects("Node")
     names = {node.metadata.name for node in nodes}
     there = [
@@ -61,3 +63,10 @@ def what_is_bound_is_a_placement(plane: ControlPlane) -> Iterator[str]:
     if not isinstance(answer, Feasible):
         reasons = getattr(answer, "reasons", (getattr(answer, "why", ""),))
         yield f"the {len(there)} pods that are bound cannot be placed: {'; '.join(reasons)}"
+
+
+def _has_indirect_terms(plane: ControlPlane) -> bool:
+    """Whether a term selects by namespaces' or its pod's own labels: the solver reads neither."""
+    said = (pod.spec.affinity for pod in plane.objects("Pod"))
+    keys = ("namespaceSelector", "matchLabelKeys", "mismatchLabelKeys")
+    return any(k in t.rest for each in said if each for t in each.pod + each.pod_anti for k in keys)

@@ -58,13 +58,16 @@ def wants_a_node(pod: Pod) -> bool:
 def is_owed_a_node(plane: ControlPlane, pod: Pod) -> bool:
     """Whether a scheduler has to bind the pod if the rules of Kubernetes let it.
 
-    Of what a user's plugin or a profile's own affinity holds back nothing is known here.
+    Of what a user's plugin or a profile's own rules hold back nothing is known here.
     """
     configs, name, key = plane.config.schedulers, pod.spec.scheduler_name, key_of(pod)
     if not wants_a_node(pod) or name not in names_of(configs):
         return False
     if any(
-        p.added_affinity.required for c in configs for p in c.profiles if p.scheduler_name == name
+        p.added_affinity.required or p.default_constraints
+        for c in configs
+        for p in c.profiles
+        if p.scheduler_name == name
     ):
         return False
     for memory in (each.memory for who, each in plane.processes.items() if is_scheduler(who)):
