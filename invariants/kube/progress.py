@@ -10,11 +10,12 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 from typing import Any
 
-from wavetank.invariants.invariant import eventually, history
+from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.service import Service
 from wavetank.model.api.times import parse_time
@@ -22,7 +23,9 @@ from wavetank.model.api.workloads import Deployment, DeploymentStatus
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.sorts import ProcessName
+from wavetank.model.world import Action
 
 DEPLOYMENTS = ProcessName("deployment-controller")
 QUOTAS = ProcessName("resourcequota-controller")
@@ -139,3 +142,25 @@ def a_quota_tells_what_is_used(plane: ControlPlane) -> Iterator[str]:
         for name in hard:
             if name in there and _amount(used.get(name, -1)) != there[name]:
                 yield f"ResourceQuota {key_of(quota)}: {name} {used.get(name)}, not {there[name]}m"
+
+
+@transition(
+    "kube",
+    source="Resource Quotas documentation [QUOTA-1]",
+    sees=(ApiEvent,),
+    of=(ResourceQuota.kind,),
+)
+def no_quota_is_charged_beyond_its_limit(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """What admission adds to a quota stays within it. Who writes the quota itself may tell more."""
+    for seen in observed:
+        written, path = getattr(seen.request, "obj", None), getattr(seen.request, "path", "")
+        is_direct = isinstance(written, ResourceQuota) or "/resourcequotas/" in path
+        if (seen.kind, seen.verb) != (ResourceQuota.kind, "updated") or is_direct:
+            continue
+        hard, used = (seen.obj.status.rest.get(name) or {} for name in ("hard", "used"))
+        was = seen.before.status.rest.get("used") or {}
+        for name in (each for each in used if each in hard and used[each] != was.get(each)):
+            if parse_quantity(str(used[name]), 1000) > parse_quantity(str(hard[name]), 1000):
+                yield f"{seen.sentence()}: {used[name]} of {name} are used, {hard[name]} allowed"

@@ -162,7 +162,7 @@ class ControlPlane:
         if not controller.may_watch:
             return controller.watches
         informers, name = self.informers, controller.name
-        more = [each for each in controller.may_watch if name in informers.get(each, ())]
+        more = [e for e in controller.may_watch if e in informers and name in informers[e]]
         return (*controller.watches, *more)
 
     def next_change(self, process: ProcessName, stream: str) -> Change | None:

@@ -180,14 +180,14 @@ def _is_hopeless(inquiry: Inquiry, names: Sequence[str], surge: int) -> bool:
             is_final = len(its) > 1 or (its and its[0] in closed and its[0] not in waiting)
             if is_final and not base.may_evict(pod):
                 held.setdefault(its, []).append(name)
-    for number, name in enumerate(dict.fromkeys(nodes[0] for nodes in held.values())):
+    for name in dict.fromkeys(nodes[0] for nodes in held.values()):
         event = partial(events.wave, [name], surge)
         after = played(base, event)
         inquiry.judge(base, after, event)
-        if not number:
+        if inquiry.answer.problems and not inquiry.answer.schedule:
             inquiry.conclude(after.steps, ())
     blocked = sorted({name for nodes in held.values() for name in nodes})
-    if blocked:
+    if inquiry.answer.problems:
         inquiry.answer.figures = f"{len(blocked):,} of {counted(len(names), 'node')} blocked"
         inquiry.answer.remarks.append(f"no order and no surge gets past {some(blocked, 12)}")
-    return bool(blocked)
+    return bool(inquiry.answer.problems)
