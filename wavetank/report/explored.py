@@ -62,7 +62,8 @@ def verdict(explored: Explored, means: Means) -> Iterator[str]:
 
 
 def _bounds(question: Question) -> Iterator[str]:
-    yield f"within {' '.join(_words(plain(question.config, terse=True))) or 'its defaults'}"
+    words = " ".join(_words(plain(question.config), plain(question.config, terse=True)))
+    yield f"within {words or 'its configuration'}"
     if question.at_most:
         yield "growing by at most " + ", ".join(f"{b.name}={b.most}" for b in question.at_most)
     if question.after:
@@ -76,14 +77,18 @@ def _bounds(question: Question) -> Iterator[str]:
         yield f"left out: {'; '.join(left_out)}"
 
 
-def _words(config: dict[str, Any]) -> Iterator[str]:
+def _words(config: dict[str, Any], unusual: dict[str, Any]) -> Iterator[str]:
+    """All numbers but 0, and whatever else is not as usual."""
     for name, value in config.items():
-        if isinstance(value, dict) and value:
-            yield from (word if name == "faults" else f"{name}.{word}" for word in _words(value))
-        elif isinstance(value, list):
-            yield f"{name}=[{','.join(map(_called, value))}]"
-        else:
-            yield f"{name}={'none' if value == {} else json.dumps(value)}"
+        if isinstance(value, dict):
+            inner = _words(value, unusual.get(name) or {})
+            yield from (word if name == "faults" else f"{name}.{word}" for word in inner)
+        elif type(value) is int:
+            yield from [f"{name}={value}"] * bool(value)
+        elif name in unusual and isinstance(value, list):
+            yield f"{name}=[{','.join(map(_called, unusual[name]))}]"
+        elif name in unusual:
+            yield f"{name}={json.dumps(value)}"
 
 
 def _called(item: Any) -> str:

@@ -1,7 +1,12 @@
-"""R31: a member stands for election although it has not applied a committed change."""
+"""R31: a member stands for election in a configuration that it knows to be replaced.
+
+{1,2,3} adds 4, then 5. Member 2 has applied both and wins a term with 4 and 5; member 3 has applied
+neither and wins the same term with 1. etcd's library has the guard; its specification had not.
+"""
+
+from attrs import evolve
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.config import REPLICATION_ONLY
 from wavetank.model.raft.node import Node
 
@@ -14,18 +19,18 @@ def has_unapplied_conf_changes(node: Node) -> bool:
 DEFECT = Defect(
     id="R31",
     name="campaign-with-unapplied-changes",
-    title="A member that is two changes behind is elected by a majority of its old configuration, "
-    "beside a leader of the new one.",
-    source="etcd-io/raft issues 234 and 456",
+    title="A member stands for election although a committed membership change is not applied.",
+    source="etcd-io/raft issues 234 and 456, pull request 469",
     layer="raft",
-    config=evolve(REPLICATION_ONLY, spares=2, changes=2, proposals=0, terms=2, entries_max=8),
+    config=evolve(REPLICATION_ONLY, members=1, spares=2, changes=2, proposals=0),
     breaks=(
         "election_safety",
         "one_leader_a_term",
         "leader_completeness",
-        "elected_by_a_quorum_of_voters",
+        "every_quorum_has_what_is_applied",
+        "more_up_to_date_is_correct",
     ),
-    faults="a member that is slow to apply",
+    faults="none: a member that is slow to apply, or one that restarts",
     replaces=(
         Replacement(
             "wavetank.model.raft.election", "has_unapplied_conf_changes", has_unapplied_conf_changes
