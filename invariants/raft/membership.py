@@ -56,6 +56,18 @@ def one_change_at_a_time(member_id: MemberId, member: Member) -> Iterator[str]:
         yield f"leader {member_id} has appended {words}, and has applied neither"
 
 
+@always("raft", source="etcd issue 7625; etcd-io/raft issue 234", each=members_of, anomaly="W5")
+def at_most_one_change_is_in_doubt(member_id: MemberId, member: Member) -> Iterator[str]:
+    """A member knows all changes in its log committed but the last. Not so after a torn write."""
+    if member.memory is None:
+        return
+    node = member.memory.node
+    beyond = node.log.between(node.commit, node.log.last_index)
+    changes = [entry.sentence() for entry in beyond if entry.change is not None]
+    if len(changes) > 1:
+        yield f"member {member_id} has {' and '.join(changes)}, and knows none of them committed"
+
+
 @always(
     "raft",
     source="Raft paper, section 6; state machine safety",

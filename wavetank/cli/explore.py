@@ -133,6 +133,8 @@ def run(options: argparse.Namespace) -> int:
     except OSError as error:
         where = error.filename or means.spill or means.checkpoint or "memory (see --spill)"
         raise BadInput(f"{where}: the search cannot be kept there: {error.strerror}") from None
+    if defect is not None and explored.trace is None and not options.json:
+        say(f"{defect.id} does not show in these worlds; the faults that it takes: {defect.faults}")
     return _report(explored, means, folder, as_json=options.json)
 
 

@@ -1,0 +1,91 @@
+"""The explorer's figures: ``python benchmarks/explore.py [rate|monitors|reductions|workers|large]``.
+
+All of three members with two messages a link and no clocks, all invariants of worlds, steps and
+histories asked. Times are of the CPU, tables and all; only ``workers`` needs two free cores.
+"""
+
+from __future__ import annotations
+
+import resource
+import sys
+from time import process_time
+from typing import Any
+
+from wavetank.explore.bounds import question_of
+from wavetank.explore.explore import explore
+from wavetank.explore.search import Limits, Means, Searched
+from wavetank.explore.space import ASKED
+from wavetank.extensions import invariants_for
+from wavetank.invariants.invariant import Kind
+from wavetank.model.worlds.raft import RAFT
+
+TLC_LOADED, TLC_FREE = 1_650, 3_500
+"""Distinct states a second of TLC on etcd-io/raft's specification, measured elsewhere."""
+
+SMALL = "terms=1 proposals=1"
+ASYNCHRONOUS = "terms=1 proposals=0 async_storage_writes=true"
+
+
+def measured(words: str, kinds: tuple[Kind, ...] = ASKED, **way: Any) -> tuple[Searched, float]:
+    """Search, and say so; with its distinct worlds a second."""
+    asked = [inv for inv in invariants_for(RAFT) if inv.kind in kinds]
+    began = process_time()
+    explored = explore(question_of(RAFT, words.split(), asked), **way)
+    found, seconds = explored.searched, process_time() - began
+    assert explored.trace is None
+    assert not explored.method.given_up, explored.method.given_up
+    seconds = found.seconds if "means" in way else seconds
+    print(
+        f"  {words}, {len(asked)} invariants: {found.distinct:,} distinct, {found.generated:,} "
+        f"generated, {found.depth} deep, {'complete' if found.is_complete else 'cut off'}, "
+        f"{seconds:.1f} s: {found.distinct / seconds:,.0f} and "
+        f"{found.generated / seconds:,.0f} a second",
+        flush=True,
+    )
+    return found, found.distinct / seconds
+
+
+def rate() -> str:
+    _, speed = measured(SMALL)
+    return (
+        f"{speed / TLC_LOADED:.0f} times TLC under load (25 asked), "
+        f"{speed / TLC_FREE:.0f} times TLC on a free machine (or 20)"
+    )
+
+
+def monitors() -> str:
+    ratio = measured(SMALL)[1] / measured(SMALL, (Kind.ALWAYS, Kind.TRANSITION))[1]
+    return f"{ratio:.2f} of the rate without (0.8 asked)"
+
+
+def reductions() -> str:
+    ratios = []
+    for words in (SMALL, ASYNCHRONOUS):
+        reduced, _ = measured(words, how="symmetry", confluence=True)
+        ratios.append(f"{measured(words)[0].generated / reduced.generated:.0f}")
+    return f"{' and '.join(ratios)} times fewer transitions (100 asked)"
+
+
+def workers() -> str:
+    one, two = (measured(ASYNCHRONOUS, means=Means(workers=n))[0] for n in (1, 2))
+    assert (one.distinct, one.generated) == (two.distinct, two.generated)
+    return f"two are {one.seconds / two.seconds:.2f} times one, by the wall clock (1.7 asked)"
+
+
+def large() -> str:
+    found, speed = measured("terms=2 proposals=1 crashes=1", limits=Limits(places=10_000_000))
+    resident = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 2**20
+    trail = 16 * found.distinct / 2**30
+    return (
+        f"{found.distinct / speed:.0f} s (300 asked), {resident:.2f} GiB resident and "
+        f"{trail:.2f} of the trail (2 asked)"
+    )
+
+
+FIGURES = {each.__name__: each for each in (large, rate, monitors, reductions, workers)}
+
+if __name__ == "__main__":
+    if not set(sys.argv[1:]) <= set(FIGURES):
+        sys.exit(f"expected some of: {', '.join(FIGURES)}")
+    for name in sys.argv[1:] or FIGURES:
+        print(f"{name}: {FIGURES[name]()}")

@@ -1,0 +1,88 @@
+"""Can a member that stands in an old configuration be a second leader? See the page of that name.
+
+``python benchmarks/old_configurations.py [WORD...]`` runs the searches whose line has these words;
+traces go to ``build/``. Each begins where the membership has changed twice without member 3, which
+has just been sent all that it has missed, and where the network splits between old and new.
+"""
+
+from __future__ import annotations
+
+import sys
+from itertools import product
+from pathlib import Path
+from time import process_time
+
+from attrs import evolve
+
+from wavetank.defects.bank import defect_named
+from wavetank.explore.bounds import question_of
+from wavetank.explore.explore import explore
+from wavetank.explore.space import Question
+from wavetank.extensions import invariant_named
+from wavetank.invariants.checker import Checker
+from wavetank.model.raft.group.administration import ChangeMember, ReplaceMember
+from wavetank.model.raft.group.chores import ApplyEntry, HearDisk, Sync
+from wavetank.model.raft.group.clocks import TimeOut
+from wavetank.model.raft.group.links import Deliver
+from wavetank.model.raft.group.requests import Propose
+from wavetank.model.worlds.raft import RAFT
+from wavetank.runs.run import Run
+from wavetank.traces.keep import keep
+
+CHANGES = {
+    "single": ("spares=2 changes=2", (ChangeMember(1, "voter", 4), ChangeMember(1, "voter", 5))),
+    "joint": ("spares=1 changes=1", (ReplaceMember(1, 4, 2),)),
+}
+WRITES = {"synchronous": "", "asynchronous": "async_storage_writes=true"}
+CASES = {"whole": ("crash=1", None), "torn": ("tear=1", "W5"), "unguarded": ("", "R31")}
+ONLY = (
+    "deliver source=2,3 target=2,3",
+    "deliver source=1,4,5 target=1,4,5",
+    "time_out member=2,3,4",
+    "crash kept=nothing,everything",
+)
+
+
+def come_to_rest(run: Run, among: list[int]) -> None:
+    """These members do all that they have to, and hear each other."""
+    chores = [do(member) for member in among for do in (Sync, HearDisk, ApplyEntry)]
+    chores += [Deliver(*link) for link in product(among, among)]
+    while sum(map(run.try_step, chores)):
+        pass
+
+
+def question(changes: str, writes: str, case: str) -> Question:
+    """The bounds, and what has happened before."""
+    words = f"terms=2 entries_max=4 link_capacity=8 {CHANGES[changes][0]} {WRITES[writes]}"
+    asked = [invariant_named(RAFT, "election_safety")]
+    bounds = f"{words} {CASES[case][0]}".split()
+    found = question_of(RAFT, bounds, asked, only=ONLY, without=["report_unreachable"])
+    run = Run(RAFT, found.config, Checker.of(RAFT, ()))
+    others = [member for member in run.world.ids if member != 3]
+    for action in (TimeOut(1), *CHANGES[changes][1]):
+        run.step(action)
+        come_to_rest(run, others)
+    run.step(Propose(1))
+    come_to_rest(run, [member for member in others if member != 2])
+    while run.world.running(3).log.last_index < run.world.running(1).log.last_index:
+        run.follow((Sync(3), HearDisk(3), Deliver(3, 1), Deliver(1, 3)))
+    return evolve(found, after=tuple(run.actions))
+
+
+def main(words: set[str]) -> None:
+    """One line a search."""
+    for line in product(CHANGES, WRITES, CASES):
+        if words <= set(line):
+            began, defect = process_time(), CASES[line[2]][1]
+            found = explore(
+                question(*line), defect=defect and defect_named(defect), confluence=True
+            )
+            said = "complete, one leader a term" if found.searched.is_complete else "undecided"
+            if found.trace is not None:
+                said = f"{found.trace.evidence[0]}: {keep([found.trace], Path('build')).paths[0]}"
+            spent = f"{found.searched.distinct:,} places, {process_time() - began:.0f} s"
+            print(*line, f"({spent}): {said}", *found.method.given_up, flush=True)
+
+
+if __name__ == "__main__":
+    main(set(sys.argv[1:]))

@@ -1,0 +1,35 @@
+"""W5: a write that is torn between its entries and its commit index can elect two leaders.
+
+Who is sent a second change of the membership is told in the same message that the first is
+committed, and will not stand before it has applied that. But etcd's log has the entries first and
+the commit index after them. A follower that loses power in between comes back with both changes,
+takes neither for committed, and stands two configurations behind. Found in the model, whose disk
+writes in that order; not tried on a real cluster (``docs/old_configurations.md``).
+"""
+
+from attrs import evolve
+
+from wavetank.defects.defect import Anomaly
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.group.config import REPLICATION_ONLY
+
+DEFECT = Anomaly(
+    id="W5",
+    name="torn-write-hides-a-change",
+    title="After a torn write a member stands two configurations behind: two lead one term.",
+    source="etcd-io/raft issue 234; etcd server/storage/wal/wal.go, Save",
+    layer="raft",
+    config=evolve(
+        REPLICATION_ONLY,
+        members=1,
+        spares=3,
+        terms=9,
+        changes=20,
+        proposals=20,
+        entries_max=8,
+        faults=FrozenMap({"tear": 40}),
+    ),
+    breaks=("at_most_one_change_is_in_doubt", "election_safety", "one_leader_a_term"),
+    holds=("one_vote_a_term", "log_matching"),
+    faults="a follower that loses power while it catches up",
+)
