@@ -1,4 +1,4 @@
-"""The explorer's figures: ``python benchmarks/explore.py [rate|monitors|reductions|workers|large]``.
+"""Exhaustive search: ``python benchmarks/explore.py [rate|monitors|reductions|workers|large]``.
 
 All of three members with two messages a link and no clocks, all invariants of worlds, steps and
 histories asked. Times are of the CPU, tables and all; only ``workers`` needs two free cores.

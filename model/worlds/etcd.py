@@ -127,6 +127,5 @@ ETCD: Layer[EtcdWorld] = Layer(
     ),
     calm=calm_etcd,
     shape=etcd_shape,
-    parts=("group.members.*", "group.network", "clients.*"),
     symmetries=(of_members(_group), Symmetry("clients", str, lambda start: start.clients)),
 )

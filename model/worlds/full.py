@@ -44,7 +44,7 @@ from wavetank.model.worlds.full_world import (
     with_group,
     with_plane,
 )
-from wavetank.model.worlds.kube import PARTS, STOCK, cast_of
+from wavetank.model.worlds.kube import STOCK, cast_of
 from wavetank.model.worlds.raft import calm_raft
 
 Moved = Transition[FullWorld]
@@ -337,7 +337,6 @@ def full_layer(
         calm=calm_full,
         shape=form_of,
         alike=lambda one, two: go_on_alike(one.plane, two.plane),
-        parts=tuple(f"plane.{part}" for part in (*PARTS, "etcd")),
     )
     return layer
 

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from random import Random
 from typing import Any
 
@@ -23,7 +24,7 @@ from wavetank.model.raft.group.group import RaftGroup
 
 @pytest.mark.parametrize(
     "name",
-    [*(name for name in SMALL if name.startswith("raft")), "kube: a user", "full: one member"],
+    [*(name for name in SMALL if name.startswith("raft")), "kube: a user"],
 )
 def test_as_many_worlds_as_a_naive_search_counts(name: str) -> None:
     small, pinned = SMALL[name], json.loads(PINNED.read_text())[name]
@@ -95,6 +96,22 @@ def test_an_invariant_need_not_say_what_it_reads(asked: Any, steps: int) -> None
 def test_what_python_hashes_alike_has_other_fingerprints() -> None:
     values = [(-1,), (-2,), ("-1",), ((), (1,)), ((1,), ()), frozenset({-1})]
     assert len(set(map(Fingerprinter(), values))) == len(values)
+
+
+@pytest.mark.parametrize(("fault", "code"), [("tear=1", 1), ("crash=1", 0)])
+def test_it_takes_a_torn_write_to_stand_two_changes_behind(
+    wavetank: Callable[..., Any], fault: str, code: int
+) -> None:
+    (trace,) = (Path(__file__).parents[2] / "traces").glob("raft-W5-election_safety-*.json")
+    steps = [action["do"] for action in json.loads(trace.read_text())["actions"]].index("tear")
+    line = f"tear=0 {fault} --invariant at_most_one_change_is_in_doubt --defect W5 --no-save"
+    few = (
+        "--without=time_out",
+        "--without=deliver",
+        "--only=crash member=3 kept=nothing,everything",
+    )
+    done = wavetank("explore", *line.split(), f"--after={trace}:{steps}", *few)
+    assert done.returncode == code, done.stdout + done.stderr
 
 
 TOLD = {

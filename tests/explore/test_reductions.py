@@ -19,6 +19,7 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.raft.majorities import Members, members_of, nodes_of
 from wavetank.model.raft.election import grants_vote
 from wavetank.model.raft.group.observed import Applied
+from wavetank.model.raft.group.symmetry import anonymous
 
 
 def places_of(space: Space, depth: int = 99) -> set[Any]:
@@ -104,6 +105,13 @@ def test_confluence_that_is_broken_on_purpose_is_noticed(monkeypatch: pytest.Mon
     explored = explore(asking("raft members=2"), confluence=True)
     assert not explored.method.confluence
     assert explored.searched.distinct == COUNTS["raft members=2"][0]
+
+
+def test_symmetry_that_forgets_too_much_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
+    forgetful = "wavetank.explore.raft.places.anonymous"
+    monkeypatch.setattr(forgetful, lambda memory: evolve(anonymous(memory), writes=()))
+    explored = explore(asking("raft members=2 proposals=0"), how="symmetry")
+    assert "what is taken off a member" in explored.method.given_up[0]
 
 
 def test_a_member_that_is_special_ends_symmetry() -> None:

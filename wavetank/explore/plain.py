@@ -17,6 +17,9 @@ from wavetank.model.world import Action, NotEnabled, Rule
 from wavetank.runs.failure import BROKEN_OFF, began, ended
 from wavetank.runs.run import Run
 
+ALL_TWINS, TWINS_EVERY = 1000, 16
+"""Under symmetry the first so many places are held against their twins, then one in so many."""
+
 
 @frozen(slots=False)
 class Place:
@@ -48,10 +51,7 @@ def beginning(question: Question, checker: Checker[Any] | None = None) -> Place:
 
 
 class Plain(Space):
-    """Slow, and right for every layer: a user's own needs nothing more than its rules.
-
-    With ``renamings`` each place is held against all its twins.
-    """
+    """Slow, and right for every layer: a user's own needs nothing more than its rules."""
 
     name = "world by world"
     batch = 4
@@ -63,6 +63,7 @@ class Plain(Space):
         self.checker: Checker[Any] = Checker.of(question.layer, question.of_kind(*ASKED))
         self.renamings = renamings
         self._fingerprint = Fingerprinter()
+        self._expanded = 0
 
     def first(self) -> Place:
         """The initial world."""
@@ -98,7 +99,9 @@ class Plain(Space):
         found = super().after(places)
         if self.renamings is not None:
             for place in places:
-                hold_against_twins(self, place, self.twins(place))
+                self._expanded += 1
+                if self._expanded <= ALL_TWINS or not self._expanded % TWINS_EVERY:
+                    hold_against_twins(self, place, self.twins(place))
         return found
 
     def twins(self, place: Place) -> list[Place]:

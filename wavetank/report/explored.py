@@ -44,7 +44,7 @@ def verdict(explored: Explored, means: Means) -> Iterator[str]:
     if method.symmetry:
         yield (
             f"symmetry of {' and '.join(method.symmetry)}, {explored.renamings} renamings: checked "
-            f"in this run, in the {counted(checks.get('symmetry', 0), 'world')} with anything new"
+            f"in this run, in {counted(checks.get('symmetry', 0), 'world')} and their twins"
         )
     if method.confluence:
         yield (

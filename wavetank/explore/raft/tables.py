@@ -7,6 +7,7 @@ further table for what depends on more (room on the links that it sends on, the 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from itertools import islice, product
 from typing import Any
@@ -22,6 +23,7 @@ from wavetank.explore.raft.wire import Link, queue_after
 from wavetank.explore.space import ASKED, Broken, DoesNotApply, Question, Space
 from wavetank.explore.symmetry import Renamings, hold_against_twins
 from wavetank.invariants.invariant import Kind
+from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.links import Reorder
 from wavetank.model.raft.group.transport import ReportSnapshot
 from wavetank.model.sorts import MemberId
@@ -164,6 +166,18 @@ class Tables(Space):
                 raise DoesNotApply("tables", "they lead elsewhere than the rules")
         elif not all(self._is_among(then, [place, *after]) for then in truly):
             raise DoesNotApply("confluence", "a step of the rules leads to a world that it lacks")
+        if self.places.renamings is not None and truly:
+            self._look_at_names(truly[place % len(truly)])
+
+    def _look_at_names(self, there: Place) -> None:
+        """A world goes on alike without what was said to make no difference."""
+        places = self.places
+        members = [places.values.values[places.value(m)] for m in there.world.members.values()]
+        tidied = evolve(there, world=evolve(there.world, members=places.by_id(members)))
+        with suppress(Broken):  # it has its turn later
+            one, other = self.plain.after([there, tidied])
+            if set(map(self.number, one)) != set(map(self.number, other)):
+                raise DoesNotApply("symmetry", "what is taken off a member makes a difference")
 
     def _is_among(self, there: Place, numbers: list[int]) -> bool:
         places, own = self.places, self.number(there)
