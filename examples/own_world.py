@@ -1,7 +1,7 @@
 """A world of your own, for exhaustive search: candidates who are too polite to get a lease.
 
-    wavetank explore lease candidates=4 --with examples/own_world.py --symmetry
-    wavetank explore lease --with examples/own_world.py --liveness
+    wavetank explore polite candidates=4 --with examples/own_world.py --symmetry
+    wavetank explore polite --with examples/own_world.py --liveness
 
 Never do two lead. But they can give way to each other for ever, which no fixed order of turns
 shows. ``parts``, ``touches`` and ``symmetries`` only make the search quicker.
@@ -80,7 +80,7 @@ def its_own(action: Ask | GiveWay) -> tuple[str]:
 
 add_world(
     Layer(
-        name="lease",
+        name="polite",
         config=Config,
         start=lambda config: Lease(FrozenMap({n + 1: "idle" for n in range(config.candidates)})),
         rules=(
@@ -88,7 +88,7 @@ add_world(
             rule(LookAround, "asking", look_around),
             rule(GiveWay, "yielding", lambda lease, a: lease.where(a.who, "idle"), its_own),
         ),
-        components=(Component("lease", lambda lease: lease),),
+        components=(Component("polite", lambda lease: lease),),
         calm=lambda lease: tuple(
             do(who) for who in lease.states for do in (Ask, LookAround, GiveWay)
         ),
@@ -98,7 +98,7 @@ add_world(
 )
 
 
-@always("lease", source="what a lease is for")
+@always("polite", source="what a lease is for")
 def at_most_one_leads(lease: Lease) -> Iterator[str]:
     """No two candidates lead."""
     leaders = [who for who, state in lease.states.items() if state == "leading"]
@@ -106,7 +106,7 @@ def at_most_one_leads(lease: Lease) -> Iterator[str]:
         yield f"candidates {leaders} lead"
 
 
-@eventually("lease", source="what a lease is for", within=3)
+@eventually("polite", source="what a lease is for", within=3)
 def some_candidate_leads(lease: Lease) -> Iterator[str]:
     """One of the candidates comes to lead."""
     if "leading" not in lease.states.values():

@@ -55,22 +55,22 @@ def one_bind_a_pod(
             yield f"pod {key_of(now)} moved from {was.spec.node_name} to {now.spec.node_name}"
 
 
-def _configured_by_hand(plane: ControlPlane) -> tuple[str, ...]:
+def _configured_by_hand(plane: ControlPlane) -> frozenset[str]:
     found = (
         plane.object(Pod.kind, key_of(obj))
         for obj in plane.config.objects
         if isinstance(obj, Pod) and obj.spec.node_name
     )
-    return tuple(pod.metadata.uid for pod in found if pod is not None)
+    return frozenset(pod.metadata.uid for pod in found if pod is not None)
 
 
 @ghost("kube", start=_configured_by_hand, sees=(ApiEvent,))
 def placed_by_hand(
-    uids: tuple[str, ...], before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> tuple[str, ...]:
+    uids: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
     """The uids of the pods that were created with a node, so that no scheduler has placed them."""
     by_hand = seen.kind == Pod.kind and seen.verb == "created" and seen.obj.spec.node_name
-    return (*uids, seen.uid) if by_hand else uids
+    return uids | {seen.uid} if by_hand else uids
 
 
 @transition(
@@ -85,7 +85,7 @@ def node_is_not_overcommitted(
     action: Action,
     after: ControlPlane,
     observed: tuple[Bound, ...],
-    by_hand: tuple[str, ...],
+    by_hand: frozenset[str],
 ) -> Iterator[str]:
     """With one scheduler, the pods that it has bound to a node never request more than it has.
 

@@ -15,6 +15,7 @@ from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.renaming import Renaming, Symmetry
+from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.sorts import Revision
 
 
@@ -43,7 +44,9 @@ def _tidy(start: ControlPlane) -> Renaming:
         return evolve(plane, config=start.config, **ordered)
 
     def of_process(process: Process) -> Process:
-        """Any key of a work queue may be the next."""
+        """Any key of a work queue may be the next, but of the scheduler's."""
+        if process.name.startswith(SCHEDULER.name):
+            return process
         later = tuple(sorted(process.later, key=lambda due: (due[0], repr(due))))
         return evolve(process, queue=tuple(sorted(process.queue, key=repr)), later=later)
 

@@ -53,8 +53,8 @@ def test_which_loops_are_livelocks(doors: str, lasso: tuple[str, str] | None) ->
 
 def test_a_livelock_is_saved_with_its_loop(wavetank: Callable[..., Any], tmp_path: Path) -> None:
     own = ("--with", str(Path(__file__).parents[2] / "examples/own_world.py"))
-    assert wavetank("explore", "lease", "--liveness", *own).returncode == 1
-    (saved,) = tmp_path.rglob("lease-*.json")
+    assert wavetank("explore", "polite", "--liveness", *own).returncode == 1
+    (saved,) = tmp_path.rglob("polite-*.json")
     replayed = wavetank("replay", str(saved), *own).stdout
     assert "again and again: give way who=2" in replayed
     assert "still broken" in replayed

@@ -26,7 +26,7 @@ UNBOUNDED = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.pass_time
 
 CLUSTERS = ("kube", "network", "full")
 SIZES = ("nodes", "replicas", "pods")
-"""Of a cluster: how many equal nodes, replicas of its Deployment, pods that nobody owns."""
+"""Of a cluster: how many equal nodes, replicas of its Deployment, bare pods on the first node."""
 
 MEASURES: dict[str, Callable[[Any], int]] = {
     "objects": lambda plane: len(plane.store.keys),
@@ -134,7 +134,8 @@ def _small_cluster(usual: Any, nodes: int = 1, pods: int = 0, replicas: int | No
     from wavetank.model.cluster.config import example_node, web_deployment
 
     web = web_deployment(int(not pods) if replicas is None else replicas)
-    bare = [Pod(ObjectMeta(f"p{n + 1}"), web.spec.template.spec) for n in range(pods)]
+    bound = evolve(web.spec.template.spec, node_name="n1")
+    bare = [Pod(ObjectMeta(f"p{n + 1}"), bound) for n in range(pods)]
     return evolve(
         usual,
         nodes=tuple(example_node(f"n{n + 1}", "zone-a") for n in range(nodes)),

@@ -25,7 +25,9 @@ DEFECT = Defect(
     config=evolve(REPLICATION_ONLY, members=1, spares=2, changes=2, proposals=0),
     breaks=(
         "election_safety",
+        "who_may_stand_does",
         "one_leader_a_term",
+        "elected_by_a_quorum_of_voters",
         "leader_completeness",
         "every_quorum_has_what_is_applied",
         "more_up_to_date_is_correct",
