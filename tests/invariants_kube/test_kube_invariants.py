@@ -135,9 +135,9 @@ def test_a_pod_that_is_created_with_a_node_while_the_run_goes_on() -> None:
     created = ApiEvent(
         "created", "Pod", key_of(pod), pod.metadata.uid, 9, "kubectl", pod, None, Create(pod), 0
     )
-    assert kube.placed_by_hand((), PLANE, created, PLANE) == (pod.metadata.uid,)
+    assert kube.placed_by_hand(frozenset(), PLANE, created, PLANE) == {pod.metadata.uid}
     unbound = evolve(created, obj=evolve(pod, spec=evolve(pod.spec, node_name="")))
-    assert kube.placed_by_hand((), PLANE, unbound, PLANE) == ()
+    assert not kube.placed_by_hand(frozenset(), PLANE, unbound, PLANE)
 
 
 def placed(checker: Checker, plane: ControlPlane, bound: Transition) -> tuple[Finding, ...]:
