@@ -16,6 +16,7 @@ from wavetank.model.api.webhooks import (
     MutatingWebhookConfiguration,
     ValidatingWebhookConfiguration,
 )
+from wavetank.model.apiserver.requests import Create
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
@@ -73,3 +74,24 @@ def what_a_webhook_denies_is_not_made(
         for name, hook in _denying(before):
             if any(_asks_of(rule, event.kind) for rule in hook.get("rules") or ()):
                 yield f"{event.sentence()}, which webhook {name} denies"
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: Resource Quotas [QUOTA-1]",
+    sees=(ApiEvent,),
+    of=("ResourceQuota",),
+)
+def no_quota_is_overdrawn(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A new pod is charged to a quota as one, and only while that has room for it."""
+    for seen in observed:
+        is_pod = isinstance(seen.request, Create) and seen.request.obj.kind == "Pod"
+        if seen.kind == "ResourceQuota" and is_pod:
+            had, has, most = (
+                str((each.status.rest.get(part) or {}).get("pods"))
+                for each, part in ((seen.before, "used"), (seen.obj, "used"), (seen.obj, "hard"))
+            )
+            if (had + has + most).isdecimal() and not int(had) + 1 == int(has) <= int(most):
+                yield f"{seen.sentence()}: it counted {had} pods of {most}, and now {has}"

@@ -11,9 +11,10 @@ from attrs import frozen
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.kube.owners import COLLECTORS, FOREGROUND, all_objects
+from wavetank.invariants.kube.owners import COLLECTORS, FOREGROUND
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.apiserver.requests import Delete, Update
+from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -68,14 +69,21 @@ class LeftBehind:
 def left_behind(
     left: LeftBehind, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> LeftBehind:
-    """What had an owner whose deletion was asked for with the policy Orphan."""
+    """What had an owner whose deletion was asked for with the policy Orphan.
+
+    As far as the garbage collector knew: what it hears of after the owner is gone it collects.
+    """
     metadata = seen.obj.metadata
     if ORPHAN not in metadata.finalizers or not is_deleting(seen.obj):
         return left
     if seen.before is not None and is_deleting(seen.before):
         return left
     owners = left.owners
-    for obj in all_objects(after):
+    watching = (*after.informers.get(seen.kind, ()), *after.informers.get(EVERYTHING, ()))
+    its = [name for name in COLLECTORS if name in watching]
+    informers = (who[name] for who in after.informers.values() for name in its if name in who)
+    shown = [each.obj for informer in informers for each in informer.objects.objects.values()]
+    for obj in shown:
         if any(owner.uid == seen.uid for owner in obj.metadata.owner_references):
             uid = obj.metadata.uid
             owners = owners.set(uid, (*owners.get(uid, ()), seen.uid))

@@ -8,6 +8,7 @@ kubelet's cache shows; what a node has room for is added up here.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.pods import has_ended, in_all
@@ -145,11 +146,20 @@ def containers_are_ready_once_they_answer(
             if sandbox is not was.pods.get(uid):
                 for run in _got_ready(sandbox, was.pods.get(uid)):
                     pod = _pod(after, name, sandbox.key)
-                    if pod is not None and pod.metadata.uid == uid and _is_probed(pod, run.name):
+                    if pod is None or _is_taken_over(before, name, pod, run):
+                        continue
+                    if pod.metadata.uid == uid and _is_probed(pod, run.name):
                         yield (
                             f"container {run.name} of pod {key_of(pod)} counts as ready on {name}, "
                             "though its probe has not succeeded"
                         )
+
+
+def _is_taken_over(plane: ControlPlane, node: str, pod: Pod, run: ContainerRun) -> bool:
+    """Whether a kubelet that begins goes by what the API says of this very container."""
+    memory: Any = plane.processes[ProcessName(f"kubelet-{node}")].memory
+    told = ((each.name, each.restart_count) for each in pod.status.container_statuses if each.ready)
+    return not memory.has_begun and (run.name, run.restarts) in told
 
 
 def _got_ready(now: Sandbox, before: Sandbox | None) -> Iterator[ContainerRun]:

@@ -247,7 +247,7 @@ def a_node_takes_what_it_has_room_for(
         elif seen.reason == "Evicted":
             if not short:
                 yield f"{seen.sentence()}, which is short of nothing that matters to it"
-        elif not _is_full(after.machines[node], pod):
+        elif seen.reason != "NodeAffinity" and not _is_full(after.machines[node], pod):
             yield f"{seen.sentence()}, and there is room"
 
 

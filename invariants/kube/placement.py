@@ -41,7 +41,7 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
 
 
 @eventually(
-    "kube", source="Kubernetes scheduler filters; z3 [NODE-1, AFF-1]", within=rounds_to_rest
+    "kube", source="Kubernetes scheduler filters; z3 [NODE-1, AFF-1, AFF-2]", within=rounds_to_rest
 )
 def what_is_bound_is_a_placement(plane: ControlPlane) -> Iterator[str]:
     """The pods that the scheduler has bound could be placed together: z3 finds a placement."""
@@ -49,6 +49,8 @@ def what_is_bound_is_a_placement(plane: ControlPlane) -> Iterator[str]:
         return  # each knows only what it has bound itself
     if _has_indirect_terms(plane):
         return
+    if any(each.kind == "Node" for each in plane.config.edits):
+        return  # pods stay where they are when labels change
     nodes = plane.objects("Node")
     names = {node.metadata.name for node in nodes}
     there = [

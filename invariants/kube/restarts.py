@@ -24,6 +24,9 @@ from wavetank.model.worlds.kube import ON_REQUEST, STOCK
 SECONDS = 30
 """It is asked once in so long a time."""
 
+WAKES_NOBODY = "ControllerRevision"
+"""One that is lost is made again with the next sync, whenever that is."""
+
 LEVEL_TRIGGERED = (
     "attachdetach-controller",
     "batch-garbage-collector",
@@ -94,6 +97,7 @@ def a_restart_finds_nothing_undone(
             and each.name in before.processes
             and _is_idle(before, each)
         ):
-            for seen in started_anew(each, before, turns=1).changes[:1]:
+            changes = started_anew(each, before, turns=1).changes
+            for seen in changes[:1] if all(c.kind != WAKES_NOBODY for c in changes) else ():
                 deed = f"{seen.kind} {seen.key} {seen.verb}"
                 yield f"{each.name} does nothing more, and would if it started again: {deed}"

@@ -59,8 +59,8 @@ def nothing_is_killed_before_its_time(
         if is_static(after.machines[seen.node], seen.pod):
             continue
         pod = known_pod(after, seen.node, there)
-        if pod is None or has_ended(pod):
-            continue
+        if pod is None or has_ended(pod) or seen.why.startswith("it is refused"):
+            continue  # whether it is refused rightly is asked in kubelets.py
         if there.is_known and not any(run.state == "running" for run in there.containers):
             continue
         deadline = pod.metadata.deletion_timestamp

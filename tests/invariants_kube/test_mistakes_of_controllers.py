@@ -4,16 +4,23 @@ from importlib import import_module
 
 import pytest
 
-from wavetank.defects.bank import put_back
+from wavetank.defects.bank import defect_named, put_back
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.extensions import invariant_named
+from wavetank.extensions import invariant_named, invariants_for
 from wavetank.hunts.kube_variants import VARIANTS
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.kube.admission import no_quota_is_overdrawn
 from wavetank.invariants.kube.services import a_service_keeps_its_address
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.service import Service, ServiceSpec
-from wavetank.model.apiserver.requests import Update
+from wavetank.model.api.wire import freeze
+from wavetank.model.apiserver.requests import Create, Update
 from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.config import DEFAULT_FAULTS
+from wavetank.model.cluster.containers import LoseReadiness
+from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.rare_wishes import SwitchOff
 from wavetank.model.cluster.users import Apply, DeleteObject, DeletePod, RollOut, Scale
@@ -171,3 +178,32 @@ def test_an_address_that_changes_is_told() -> None:
     seen = ApiEvent("updated", "Service", "default/web", "", 2, "kubectl", now, was, Update(now), 0)
     assert list(a_service_keeps_its_address(None, None, None, (seen,)))
     assert not list(a_service_keeps_its_address(None, None, None, (evolve(seen, obj=was),)))
+
+
+@pytest.mark.parametrize(("had", "has", "is_told"), [(1, 2, False), (2, 3, True), (0, 2, True)])
+def test_a_quota_of_two_pods_that_is_overdrawn_is_told(had: int, has: int, is_told: bool) -> None:
+    was, now = (
+        ResourceQuota(
+            ObjectMeta("q"),
+            status=Unread(freeze({"hard": {"pods": "2"}, "used": {"pods": str(n)}})),
+        )
+        for n in (had, has)
+    )
+    seen = ApiEvent(
+        "updated", now.kind, "default/q", "", 2, "", now, was, Create(Pod(ObjectMeta("p"))), 0
+    )
+    assert bool(list(no_quota_is_overdrawn(None, None, None, (seen,)))) is is_told
+
+
+@pytest.mark.parametrize(
+    ("world", "actions"),
+    [
+        ("F4", (Crash("kubelet-n2"), LoseReadiness("default/web-2"))),
+        ("H15", (Apply("Node n1"), Crash("kubelet-n1"))),
+    ],
+)
+def test_what_is_unusual_and_right_is_no_alarm(world: str, actions) -> None:
+    config = evolve(defect_named(world).config, faults=DEFAULT_FAULTS, rare_wishes=True)
+    run = Run(KUBE, config, Checker.of(KUBE, invariants_for(KUBE)))
+    assert not any(map(run.step, actions))
+    assert not run.settle()

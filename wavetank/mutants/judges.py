@@ -44,6 +44,7 @@ WORLDS = {
     "model/controllers/resource_quota": ("served",),
     "model/controllers/deployment.py": ("kube", "served"),
     "model/controllers/hints.py": ("network",),
+    "model/apiserver/": ("served", "kube"),
     "model/services/": ("network",),
     "model/machines/forwarding.py": ("network",),
 }

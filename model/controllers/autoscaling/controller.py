@@ -17,7 +17,7 @@ from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerStatus,
 )
-from wavetank.model.api.meta import Condition, condition, is_deleting
+from wavetank.model.api.meta import Condition, condition
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import NotAQuantity, format_cpu, parse_quantity
 from wavetank.model.api.rows import KINDS
@@ -83,8 +83,6 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Program[Ask, Any, Reconc
     hpa = view.get(HorizontalPodAutoscaler, key)
     if hpa is None:
         return Reconciled(note="it is gone")
-    if is_deleting(hpa):
-        return Reconciled()
     reference, namespace = hpa.spec.scale_target_ref, hpa.metadata.namespace
     found = Response(404, "NotFound", f"no kind {reference.kind}")
     if reference.kind in KINDS:
