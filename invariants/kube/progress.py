@@ -13,7 +13,7 @@ from typing import Any
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
-from wavetank.model.api.meta import Condition, key_of
+from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
@@ -66,8 +66,8 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
         return
     now, was = request.obj, seen.view.get(Deployment, str(seen.key))
     told = _told(now.status)
-    if told is None or was is None:
-        return  # where no client looks it is not told
+    if told is None or was is None or is_deleting(was):
+        return  # where no client looks it is not told, nor of what is on its way out
     said = f"{seen.sentence()}: Progressing is {told.status}, {told.reason}"
     before = _told(was.status)
     if now.spec.paused:

@@ -208,7 +208,7 @@ def _resize(
                 notes = notes.set(REVISION, str(next_revision(owned, new)))
             if spec.min_ready_seconds != deployment.spec.min_ready_seconds:
                 spec = evolve(spec, min_ready_seconds=deployment.spec.min_ready_seconds)
-        if notes != rs.metadata.annotations or spec is not rs.spec:
+        if notes != rs.metadata.annotations or spec != rs.spec:
             metadata = evolve(rs.metadata, annotations=notes)
             writes.append(view.update(evolve(rs, metadata=metadata, spec=spec)))
     return writes

@@ -25,6 +25,8 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.processes import crash, start_process
+from wavetank.model.controllers.garbage_collector import COLLECTOR_OF_ALL
 from wavetank.model.evolve import evolve as changed
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.served import served_layer
@@ -102,6 +104,8 @@ def test_what_was_to_stay_is_collected() -> None:
     orphaning = config_map("owner", deletion_timestamp=5, finalizers=("orphan",))
     plane = plane_with(orphaning, CHILD)
     asked = event("updated", orphaning, OWNER, by="kubectl")
+    assert endings.left_behind(LeftBehind(), plane, asked, plane) == LeftBehind(), "not heard of"
+    plane = start_process(crash(plane, COLLECTOR_OF_ALL), COLLECTOR_OF_ALL)
     left = endings.left_behind(LeftBehind(), plane, asked, plane)
     (sentence,) = endings.orphans_stay(plane, TICK, plane, (COLLECTED,), left)
     assert "was to leave it" in sentence
