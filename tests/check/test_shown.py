@@ -12,7 +12,8 @@ from wavetank.checks.parts import parts
 from wavetank.checks.requests import request_causes
 from wavetank.checks.showing import shown
 from wavetank.checks.suspicions import suspicions
-from wavetank.manifests.read import read_manifests_text
+from wavetank.cli import main
+from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.runs.replay import replay
 
 
@@ -142,3 +143,18 @@ def test_a_static_check_is_confirmed_or_harmless_only_where_all_was_run() -> Non
     assert said["kube-score/deployment-replicas"] == "confirmed: a drain is an outage"
     assert said["kube-linter/dangling-service"] == "no harm in what was explored"
     assert set(verdicts([], is_whole=False).values()) == {"not explored"}
+
+
+def test_gated_pods_are_let_through() -> None:
+    (web,) = read(shop(pod="schedulingGates: [{name: example.org/quota}]"))[1].objects
+    assert "schedulingGates" not in web.spec.template.spec.rest
+
+
+def test_a_manifest_with_braces_in_a_text_is_no_template(tmp_path) -> None:
+    (tmp_path / "alerts.yaml").write_text(small("ConfigMap", "a", "data: {say: '{{ $value }}'}"))
+    assert len(read_manifests([str(tmp_path)]).objects) == 1
+
+
+def test_a_warning_is_a_problem_for_who_is_strict(tmp_path) -> None:
+    (tmp_path / "shop.yaml").write_text(shop("paused: true"))
+    assert main(["check", str(tmp_path), "--budget", "1", "--no-save", "--strict"]) == 1

@@ -25,7 +25,7 @@ from wavetank.checks.days import Days, ordinary_days
 from wavetank.checks.deadline import at_most
 from wavetank.checks.needs import granted, made_up_pod_classes, need_causes
 from wavetank.checks.nodes import nodes_of, nodes_remark, schedulers_for
-from wavetank.checks.outcomes import joined
+from wavetank.checks.outcomes import CHURN, joined
 from wavetank.checks.parts import is_large, parts
 from wavetank.checks.placement import (
     RUN,
@@ -305,6 +305,10 @@ def check(
         if suspecting.passed or asking.passed or not days.is_whole:
             causes.append(_out_of_time(limit))
         left = evolve(limit, seconds=share(1))
+        churning = {cause.about for cause in causes if cause.name.startswith(CHURN)}
+        config = evolve(
+            config, objects=tuple(o for o in config.objects if about(o) not in churning)
+        )
         result = _hunted(config, left, seed, on_progress) or result
         if not result.episodes and not result.interrupted:
             not_hunted = f"the time was up before a single run of this cluster was over: {limit}"

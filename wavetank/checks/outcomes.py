@@ -170,7 +170,8 @@ def _explains(cause: Cause, outcome: Outcome) -> bool:
         return True
     if kind is Kind.ROLLOUT and is_same and cause.name == "a rollout waits for a volume":
         return True
-    return cause.name.startswith((NO_ROOM, REFUSED))
+    has_no_node = any("without a node" in line for line in outcome.evidence)
+    return cause.name.startswith(NO_ROOM if has_no_node else REFUSED)
 
 
 def _words(outcome: Outcome) -> _Words:

@@ -21,7 +21,7 @@ from wavetank.model.api.config import Secret
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
@@ -101,4 +101,18 @@ def as_created(obj: Any) -> Any:
             data=FrozenMap(dict.fromkeys(keys, BLANK)),
             rest=obj.rest.discard("stringData"),
         )
-    return evolve(obj, spec=evolve(obj.spec, node_name="")) if isinstance(obj, Pod) else obj
+    if isinstance(obj, Pod):
+        obj = evolve(obj, spec=evolve(obj.spec, node_name=""))
+    pod = pod_of(obj)
+    return _let_through(obj) if pod is not None and GATES in pod.spec.rest else obj
+
+
+GATES = "schedulingGates"
+
+
+def _let_through(obj: Any) -> Any:
+    """Without the scheduling gates of its pods: whoever would lift them does not run here."""
+    if isinstance(obj, PodSpec):
+        return evolve(obj, rest=obj.rest.discard(GATES))
+    name = next(each for each in ("spec", "job_template", "template") if hasattr(obj, each))
+    return evolve(obj, **{name: _let_through(getattr(obj, name))})

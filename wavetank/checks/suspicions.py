@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight, about, the_same_of
 from wavetank.checks.experiment import Experiment, doing, rollout_of, rounds, waiting
 from wavetank.checks.outcomes import CHURN
+from wavetank.checks.trials import sorts
 from wavetank.checks.workloads import Workload, behind, scaler_of, with_pods, workloads
 from wavetank.invariants.operations.purposes import (
     a_deletion_ends,
@@ -48,10 +49,15 @@ def suspicions(manifests: Manifests) -> Iterator[Cause]:
     """What may come about, each with its experiment."""
     yield from _deletions(manifests)
     yield from _webhooks(manifests)
+    in_order = (
+        ((spec.update_strategy, spec.replicas), each.title, each)
+        for each in workloads(manifests)
+        if getattr(spec := each.template_of.spec, "pod_management_policy", "") == "OrderedReady"
+    )
+    for first, others in sorts(in_order):
+        yield from _rollback(first, others)
     for workload in with_pods(manifests):
         yield from _churn(manifests, workload)
-        if workload.kind == "StatefulSet":
-            yield from _rollback(workload)
         if workload.kind == "Deployment" and workload.scaled_by:
             yield from _surge(workload, scaler_of(manifests, workload))
 
@@ -159,17 +165,16 @@ def _churn(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
             )
 
 
-def _rollback(workload: Workload) -> Iterator[Cause]:
+def _rollback(workload: Workload, others: Sequence[str]) -> Iterator[Cause]:
     """A version that never gets ready is rolled out, and back (kubernetes/kubernetes#67250)."""
     owner, good = workload.template_of, workload.spec.containers[0].image
-    if owner.spec.pod_management_policy == "Parallel":
-        return
     bad = f"{good}-bad"
     yield Cause(
         "a bad version cannot be rolled back",
         (
             f"{workload.title} waits for a pod that never gets ready before it replaces any, that "
             "one included: after a bad version no good one arrives",
+            *the_same_of(others),
         ),
         "delete that pod by hand after the rollback, or podManagementPolicy Parallel",
         Weight.WARNING,

@@ -55,21 +55,21 @@ def trials(manifests: Manifests, config: KubeConfig) -> Iterator[Trial]:
         for each in workloads(manifests)
         if each.scaled_by and about(each.template_of) in manifests.sized
     )
-    for workload, others in _sorts(scaled):
+    for workload, others in sorts(scaled):
         for trial in _applied_again(manifests, config, workload):
             yield evolve(trial, others=others)
-    for (budget, workload), others in _sorts(_guarded(manifests)):
+    for (budget, workload), others in sorts(_guarded(manifests)):
         yield evolve(_drained_while_failing(config, budget, workload), others=others)
     runs = (
         (_ends_by(obj), about(obj), obj)
         for obj in (*manifests.of_kind(Job.kind), *manifests.of_kind(CronJob.kind))
         if controller_of(obj) is None and not obj.spec.suspend
     )
-    for obj, others in _sorts(runs):
+    for obj, others in sorts(runs):
         yield Trial(alone(config, (_hanging(obj),)), Plan(Kind.RUN), others)
 
 
-def _sorts(some: Iterable[tuple[Hashable, str, Any]]) -> Iterator[tuple[Any, tuple[str, ...]]]:
+def sorts(some: Iterable[tuple[Hashable, str, Any]]) -> Iterator[tuple[Any, tuple[str, ...]]]:
     """Of (sort, name, thing): the first thing of each sort, with the names of the others."""
     alike: dict[Hashable, list[tuple[str, Any]]] = {}
     for sort, name, thing in some:
