@@ -4,7 +4,7 @@ Both machines run the same number of examples and steps with the same settings a
 the empty one has rules without effect and always-true preconditions, so the ratio is what the
 model and the invariants add to Hypothesis's own work. How much that is depends on the seed (how
 many rules a swarm leaves on), and what a seed stands for on the constants in the code around: so
-there are several. Limits: raft 2.0, etcd and kube 3.0.
+there are several. Limits: raft 1.3, kube 1.5, etcd and full 1.6.
 """
 
 from __future__ import annotations
@@ -75,6 +75,9 @@ def costs(name: str) -> tuple[float, float]:
     """Microseconds a step: of a layer's machine, and of an empty one."""
     ours, rules = counting_machine(name)
     empty: Any = empty_machine(rules)
+    for machine in (ours, empty):  # Hypothesis reads all new modules for constants, once
+        run_state_machine_as_test(machine, settings=settings(SETTINGS, max_examples=2))
+        machine.done = 0
     spent = [0.0, 0.0]
     for number in SEEDS:
         spent[0] += seconds(ours, number)

@@ -1,8 +1,8 @@
 """The rule machine: a layer as a Hypothesis ``RuleBasedStateMachine``.
 
-One rule an action kind, each with a precondition, so that Hypothesis's swarm choice can switch
-kinds off and its shrinker can work on each step alone. A rule draws from the actions that are
-enabled now, in the order of the table. Invariants are asked within the step; each raises its own
+One rule an action kind, each with a precondition. A case switches some kinds off (swarm); a step
+draws a kind by its weight and one of its actions that are enabled now, in the order of the table.
+Invariants are asked within the step; each raises its own
 exception class, which carries the run, reduced by our own shrinker. It needs a second for what
 Hypothesis's would work on for minutes, so ``TestCase`` leaves out Hypothesis's shrinking phase;
 with settings of your own, ``unshrunk(settings(...))`` does the same. The calm phase runs at
@@ -15,7 +15,9 @@ import json
 import zlib
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from itertools import chain
 from pathlib import Path
+from random import Random
 from typing import Any
 
 from hypothesis import Phase, event, settings, target
@@ -27,7 +29,7 @@ from wavetank.drivers.backend import TankProvider
 from wavetank.drivers.corpus import actions_of, read_corpus, way_of, ways_in
 from wavetank.drivers.entry_point import BACKEND, register
 from wavetank.drivers.pool import Pool
-from wavetank.drivers.random_walk import FRESH
+from wavetank.drivers.random_walk import FRESH, RARE
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, InvariantViolation
 from wavetank.model.world import Action, Layer, Row
@@ -71,11 +73,14 @@ class LayerMachine(RuleBasedStateMachine):
     layer_config: Any
     checker: Checker[Any]
     corpus: Path | None
+    places: tuple[tuple[int, str], ...]
     on_run: staticmethod[[Run[Any]], None]
 
     def __init__(self) -> None:
         super().__init__()
         self.tank: Run[Any] = Run(self.layer, self.layer_config, self.checker)
+        if "places" in vars(type(self)):  # a subclass may have rules of its own
+            self._rules_strategy = _NextStep(self)  # type: ignore[assignment]
         self._possible = self.tank.readings.unreached
         self._is_enabled: dict[int, bool] = {}
         self._pool: Pool[Any] | None = None
@@ -163,6 +168,36 @@ class _Enabled(st.SearchStrategy[Action]):
         return action
 
 
+class _NextStep(st.SearchStrategy[Any]):
+    """A rule with its action, by two draws: from a place on, the first kind that is enabled.
+
+    Hypothesis's own way is to try rules until one fits, and then to ask all. Here few ever fit.
+    """
+
+    def __init__(self, machine: LayerMachine) -> None:
+        super().__init__()
+        self._machine, self._usual = machine, machine._rules_strategy
+        self._rules = {each.function.__name__: each for each in machine.rules}
+        self._on: list[tuple[int, str]] = []
+
+    def do_draw(self, data: Any) -> Any:
+        machine = self._machine
+        rows = machine.layer.rules
+        if not self._on:
+            lots = data.draw_bytes(len(rows), len(rows))
+            self._on = [
+                (number, name)
+                for number, name in machine.places
+                if lots[number]
+                < (128 if rows[number].fault or rows[number].weight <= RARE else 243)
+            ] or list(machine.places)
+        at = data.draw_integer(0, len(self._on) - 1)
+        for number, name in dict.fromkeys(chain(self._on[at:], self._on[:at], machine.places)):
+            if enabled := list(rows[number].enabled(machine.tank.world)):
+                return self._rules[name], {"action": data.choice(enabled)}
+        return data.draw(self._usual)  # it says that nothing is enabled
+
+
 def _method(number: int, layer_rule: Row[Any]) -> Any:
     """The Hypothesis rule of one action kind."""
 
@@ -195,7 +230,15 @@ def machine_for(
         for number, layer_rule in enumerate(layer.rules)
         if layer_rule.allowed(start)
     }
+    places = [
+        (number, name)
+        for number, row in enumerate(layer.rules)
+        if (name := row.name.replace(".", "_")) in rules
+        for _ in range(row.weight or 1)
+    ]
+    Random(0).shuffle(places)
     body = {
+        "places": tuple(places),
         **rules,
         "layer": layer,
         "layer_config": config,
