@@ -19,6 +19,7 @@ from attrs import evolve, frozen
 
 import wavetank.model
 from wavetank.bad_input import BadInput, nearest, shortened
+from wavetank.mutants.judges import worlds_for
 from wavetank.mutants.looks import Case, Verdict, put_down
 from wavetank.mutants.mutations import Mutation, mutations_of
 
@@ -159,7 +160,7 @@ class Results:
         A mistake that was noticed stays noticed; one that was not is looked at again where more
         time is given, or another seed.
         """
-        name = "clean" if case.mutation is None else case.mutation.id
+        name = " ".join(("clean", *case.worlds)) if case.mutation is None else case.mutation.id
         seconds, seed, verdict = self.known.get((name, case.judge), (0.0, case.seed, None))
         same = seconds >= case.seconds and seed == case.seed
         if verdict is not None and (same or (verdict.noticed and case.mutation is not None)):
@@ -190,8 +191,9 @@ def campaign(
     ``until_noticed``: those after the first judge who notices it are not asked. The model as it is
     comes first. Raises ``BadInput`` where a judge notices something in it.
     """
+    worlds = tuple(sorted({name for each in mutations for name in worlds_for(each)}))
     for judge in judges:
-        clean = results.of(evolve(case, judge=judge))
+        clean = results.of(evolve(case, judge=judge, worlds=worlds))
         if clean.noticed:
             raise BadInput(
                 f"the model as it is does not pass before {judge}, mend that first: {clean.noticed}"

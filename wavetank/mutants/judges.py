@@ -60,7 +60,8 @@ def by_invariants(case: Case, ran: Ran) -> str:
     Where nothing of its file has run in half the time, it will hardly do so in the other.
     """
     with watched():
-        walks = [walk for name in worlds_for(case.mutation) for walk in _walks(name, case.seed)]
+        worlds = case.worlds or worlds_for(case.mutation)
+        walks = [walk for name in worlds for walk in _walks(name, case.seed)]
         began = time.process_time()
         runs = [0] * len(walks)
         for place in _turns(len(walks), ran):

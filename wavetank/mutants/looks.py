@@ -15,7 +15,8 @@ class Case:
     """Whether ``judge`` notices ``mutation`` (None: the model as it is) in the file ``path``.
 
     ``seconds``: of computing time; ``seed``: of all that is random. ``recordings``: files of what
-    was recorded; ``tests``: test files.
+    was recorded; ``tests``: test files. ``worlds``: where the model as it is is hunted; none:
+    everywhere.
     """
 
     judge: str
@@ -25,6 +26,7 @@ class Case:
     seed: int = 0
     recordings: tuple[Path, ...] = ()
     tests: tuple[Path, ...] = ()
+    worlds: tuple[str, ...] = ()
 
 
 @frozen
@@ -57,5 +59,6 @@ def case_of(data: dict[str, Any]) -> Case:
         path=Path(data["path"]),
         mutation=None if data["mutation"] is None else Mutation(**data["mutation"]),
         recordings=tuple(map(Path, data["recordings"])),
+        worlds=tuple(data["worlds"]),
         tests=tuple(map(Path, data["tests"])),
     )
