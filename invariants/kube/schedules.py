@@ -127,8 +127,8 @@ def a_job_starts_when_its_schedule_says(nothing: None, seen: Asked) -> Generator
         yield f"{said}: nothing says for which time"
         return
     spec, deadline = cron.spec, cron.spec.starting_deadline_seconds
-    when = format_time(at)
-    if at > now or at <= cron.metadata.creation_timestamp:
+    when, made = format_time(at), cron.metadata.creation_timestamp
+    if at > now or at <= min(made, cron.status.last_schedule_time or made):  # clients may say so
         yield f"{said} for {when}: it is {format_time(now)}, and the CronJob younger or not due"
     if deadline is not None and at + deadline < now:
         yield f"{said} for {when}: it is {format_time(now)}, {deadline} s are the most"

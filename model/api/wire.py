@@ -57,7 +57,11 @@ def freeze(value: Any) -> Json:
     if type(value) is str:
         return value
     if isinstance(value, dict):
-        return FrozenMap({key: freeze(item) for key, item in value.items()})
+        if not value:  # as most of managed fields are
+            return NOTHING
+        return FrozenMap(
+            {k: each if type(each) is str else freeze(each) for k, each in value.items()}
+        )
     if isinstance(value, list):
         return tuple(freeze(item) for item in value)
     if isinstance(value, float):
@@ -70,7 +74,7 @@ def thaw(value: Json) -> Any:
     if type(value) is str:  # most are, and asking whether one is a map is slow
         return value
     if isinstance(value, FrozenMap):
-        return {key: thaw(item) for key, item in value.items()}
+        return {key: item if type(item) is str else thaw(item) for key, item in value.items()}
     if isinstance(value, tuple):
         return [thaw(item) for item in value]
     if isinstance(value, Fractional):

@@ -23,7 +23,7 @@ from wavetank.model.apiserver.asks import Handler, Part
 from wavetank.model.apiserver.custom import as_in_storage, custom_causes
 from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
-from wavetank.model.apiserver.managed_fields import but_for_times
+from wavetank.model.apiserver.managed_fields import same_but_for_times
 from wavetank.model.apiserver.requests import Bind, Response, Update, UpdateStatus
 from wavetank.model.apiserver.strategies import prepared_for_status, prepared_for_update
 from wavetank.model.apiserver.strictness import asked_of_clients
@@ -104,7 +104,7 @@ def _written(found: KeyValue, changed: Any, terms: Terms) -> Prepared | Response
     stored = found.value
     if terms.in_full:
         changed = as_in_storage(changed, terms)
-    if changed == stored or (terms.in_full and but_for_times(changed) == but_for_times(stored)):
+    if changed == stored or (terms.in_full and same_but_for_times(stored, changed)):
         return Response(obj=stored, resource_version=found.mod_revision)
     if may_be_removed(changed.metadata) and not is_held(changed):
         return remove(found, changed, by_update=True)

@@ -320,11 +320,15 @@ def with_managed(obj: dict[str, Any], managed: Managed) -> dict[str, Any]:
     return {**obj, "metadata": metadata}
 
 
-def but_for_times(obj: Any) -> Any:
-    """What counts of a typed object for whether it is written: not when its managers last came."""
-    rest = obj.metadata.rest
-    entries = frozenset(each.discard("time") for each in rest.get("managedFields") or ())
-    return entries, evolve(obj, metadata=evolve(obj.metadata, rest=rest.discard("managedFields")))
+def same_but_for_times(old: Any, new: Any) -> bool:
+    """Whether two typed objects differ only in when their managers came: that is not written."""
+    if evolve(new, metadata=evolve(new.metadata, rest=old.metadata.rest)) != old:
+        return False
+    was, now = (
+        frozenset(entry.discard("time") for entry in each.metadata.rest.get("managedFields") or ())
+        for each in (old, new)
+    )
+    return was == now
 
 
 def _entry(owner: Owner, owned: Owned) -> dict[str, Any]:

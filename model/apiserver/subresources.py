@@ -187,7 +187,7 @@ def evict_pod(call: Call) -> Part:
     answer = yield from evict(Evict(route.key), call.now, terms, how)
     if answer.message == SEVERAL:
         return failure(500, SEVERAL)
-    return success(201) if answer.ok else refusal(route, answer)
+    return success(201) if answer.ok else refusal(route, answer, of_kind=answer.code == 409)
 
 
 def finalize_namespace(call: Call) -> Part:

@@ -1,4 +1,4 @@
-"""The API server answers recorded requests as a real kube-apiserver 1.20.2 has."""
+"""The API server answers recorded requests as a real kube-apiserver has."""
 
 from __future__ import annotations
 
@@ -11,11 +11,12 @@ from wavetank.cli import main
 from wavetank.conform.kubernetes.apiserver import run_sequence
 from wavetank.conform.kubernetes.over_http import served_api_server
 from wavetank.conform.kubernetes.recording import Sequence, read_recording
-from wavetank.model.apiserver.release import CURRENT, V1_20
+from wavetank.model.apiserver.release import CURRENT, RELEASES, V1_20
 
 REQUESTS = Path(__file__).parent / "requests"
 OWN = REQUESTS / "kubernetes_1.20.jsonl"
 REASONED = REQUESTS / "reasoned_1.36.jsonl"
+SAMPLE = REQUESTS / "recorded_1.20_and_1.34.jsonl.gz"
 SHARED = Path(__file__).parents[3] / "shared/conformance/kubernetes/apiserver/requests.jsonl.gz"
 
 
@@ -29,6 +30,17 @@ def test_a_recorded_sequence_is_answered_alike(sequence: Sequence) -> None:
 def test_what_nobody_has_recorded_is_answered_as_the_sources_say(sequence: Sequence) -> None:
     for outcome in run_sequence(sequence, CURRENT):
         assert outcome.agrees, outcome.difference()
+
+
+@pytest.mark.parametrize("sequence", tuple(read_recording(SAMPLE)), ids=lambda each: each.name)
+def test_what_the_recorder_has_asked_is_answered_alike(sequence: Sequence) -> None:
+    for outcome in run_sequence(sequence, RELEASES[sequence.release]):
+        assert outcome.agrees, outcome.difference()
+
+
+def test_a_recording_is_never_written_over(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["conform", "apiserver", str(OWN), "--record", "kube-apiserver"]) == 2
+    assert "writes one new file" in capsys.readouterr().err
 
 
 def test_the_served_api_server_answers_by_http_as_the_function_does() -> None:

@@ -150,3 +150,14 @@ def test_who_asks_while_etcd_loses_its_leader_cannot_tell_whether_a_write_took_e
 def test_no_leader_can_be_lost_where_etcd_is_one_store() -> None:
     with pytest.raises(BadInput, match="add --world full"):
         Client("leader")
+
+
+def test_without_send_initial_events_the_closing_bookmark_never_comes() -> None:
+    """A15: an informer that waits for it waits for ever (openyurt issue 2745)."""
+    client = Client("unstreamed@2")
+    client.write("a")
+    query = "watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=1"
+    for expected in (["ADDED", "BOOKMARK"], ["ADDED"]):
+        watch = client.session.call(Call("somebody", "GET", f"{NOTES}?{query}"))
+        assert isinstance(watch, str)
+        assert [each.type for each in client.session.deliver(watch)] == expected

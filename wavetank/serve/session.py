@@ -49,7 +49,7 @@ from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Transition
 from wavetank.runs.failure import EVERY_STEP_ENDS
 from wavetank.runs.record import made_by, trace_of
-from wavetank.runs.run import Run, after_all_of
+from wavetank.runs.run import Run
 from wavetank.serve.fate import Oddity
 from wavetank.traces.keep import keep
 from wavetank.traces.trace import Trace
@@ -97,17 +97,24 @@ def concerned(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
 
 
 class _Seen(Run[ControlPlane]):
-    """A run that keeps what could be ``seen`` of its last step."""
+    """A run that keeps what could be ``seen`` of its last step.
 
-    __slots__ = ("seen",)
+    It reads on where something breaks, so that ghosts miss nothing; ``cut``: the run up to there.
+    """
+
+    __slots__ = ("cut", "seen")
 
     def __init__(self, layer: Layer[ControlPlane], config: Any, checker: Checker[Any]) -> None:
         self.seen: tuple[Observation, ...] = ()
+        self.cut: Run[ControlPlane] | None = None
         super().__init__(layer, config, checker)
 
     def _read(self, action: Action, transition: Transition[ControlPlane]) -> Any:
         self.seen = (*self.seen, *transition.observed)
-        return super()._read(action, transition)
+        if super()._read(action, transition) and self.cut is None:
+            self.cut = Run.resume(self)
+        self.findings = ()
+        return ()
 
 
 @frozen
@@ -311,13 +318,14 @@ class Session:
         return self._step(row, action)
 
     def _step(self, row: Row[Any], action: Action) -> tuple[Observation, ...]:
-        run, before = self.run, self.run.world
+        run = self.run
         moment, revision = self.now, self.plane.store.revision
         if type(action) not in ORDINARY:
             self._told = -1
         run.seen = ()
-        if run.take(row, action):
-            self._note(before, action)
+        if run.take(row, action) or run.cut is not None:
+            self._keep(run.cut or run)
+            run.cut, run.findings = None, ()
         seen = run.seen
         if self._spare and self.now > moment:
             self._past.append((moment, revision))
@@ -360,13 +368,6 @@ class Session:
         broken = Broken(words, keep((trace,), self._folder).paths[0], trace)
         self.broken.append(broken)
         self._on_broken(broken)
-
-    def _note(self, before: ControlPlane, action: Action) -> None:
-        """Keep what the last step has broken, and go on after the whole of it."""
-        run = self.run
-        self._keep(run)
-        run.world = after_all_of(run.layer, before, action)
-        run.findings = ()
 
 
 ORDINARY = (Call, Deliver, Bookmark, HangUp, CatchUp)

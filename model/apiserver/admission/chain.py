@@ -36,6 +36,7 @@ from wavetank.model.apiserver.admission.new_nodes import with_taint
 from wavetank.model.apiserver.admission.priority import one_default, with_priority
 from wavetank.model.apiserver.admission.quota import within_quota
 from wavetank.model.apiserver.admission.runtimes import with_runtime
+from wavetank.model.apiserver.admission.size import too_large
 from wavetank.model.apiserver.admission.storage_in_use import with_protection
 from wavetank.model.apiserver.admission.tolerations import with_tolerations
 from wavetank.model.apiserver.asks import Part
@@ -115,6 +116,8 @@ def refused(about: About, terms: Terms) -> Part:
     if len(admission.plugins) <= 1:
         return None
     found: Response | None = None
+    if terms.api_version and not terms.dry_run and (found := too_large(about.obj, about.old)):
+        return found
     if about.operation != DELETE and (about.sizes or not about.subresource):
         if config.LIMIT_RANGER in admission.plugins:
             found = yield from within_limits(about)
