@@ -113,7 +113,6 @@ class _Seen(Run[ControlPlane]):
         self.seen = (*self.seen, *transition.observed)
         if super()._read(action, transition) and self.cut is None:
             self.cut = Run.resume(self)
-        self.findings = ()
         return ()
 
 
