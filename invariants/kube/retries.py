@@ -81,6 +81,7 @@ def who_was_refused_tries_again(
         sync = syncs.get(process, AS_IT_SHOULD)
         if sync.vain is not None and seen.requeue_after is None:
             yield f"{sync.said}; {seen.sentence()}, and never looks again"
-        if not sync.refused and seen.requeue_after == 0:
+        is_behind = seen.note.startswith("Conflict")  # it has read that its cache is
+        if not sync.refused and not is_behind and seen.requeue_after == 0:
             yield f"{seen.sentence()}: it looks again at once, and nothing was refused"
     return syncs.discard(process) if process in syncs else syncs

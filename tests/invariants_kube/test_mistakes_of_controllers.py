@@ -8,6 +8,7 @@ from wavetank.defects.bank import defect_named, put_back
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.extensions import invariant_named, invariants_for
 from wavetank.hunts.kube_variants import VARIANTS
+from wavetank.hunts.small_worlds import ROLLING, quiet, with_spec
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.admission import no_quota_is_overdrawn
 from wavetank.invariants.kube.services import a_service_keeps_its_address
@@ -18,7 +19,7 @@ from wavetank.model.api.service import Service, ServiceSpec
 from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.requests import Create, Update
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.config import DEFAULT_FAULTS
+from wavetank.model.cluster.config import DEFAULT_FAULTS, web_deployment
 from wavetank.model.cluster.containers import LoseReadiness
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.observed import ApiEvent
@@ -207,3 +208,13 @@ def test_what_is_unusual_and_right_is_no_alarm(world: str, actions) -> None:
     run = Run(KUBE, config, Checker.of(KUBE, invariants_for(KUBE)))
     assert not any(map(run.step, actions))
     assert not run.settle()
+
+
+def test_what_holds_only_before_a_rollout_is_over_is_asked_again(monkeypatch) -> None:
+    monkeypatch.setattr("wavetank.model.controllers.deployment._old_history", lambda *_: [])
+    web = with_spec(web_deployment(1), revision_history_limit=0)
+    names = ("rollout_completes", "replicas_converge", "the_newest_version_has_the_highest_number")
+    checker = Checker.of(KUBE, [invariant_named(KUBE, name) for name in names])
+    run = Run(KUBE, quiet(web, controllers=ROLLING), checker)
+    run.step(RollOut("default/web", "web:2"))
+    assert [each.invariant.name for each in run.settle()] == [names[-1]]

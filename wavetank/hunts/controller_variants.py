@@ -24,7 +24,12 @@ from wavetank.hunts.small_worlds import (
 )
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.batch import JobSpec
-from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
+from wavetank.model.api.daemon_set import (
+    DaemonSet,
+    DaemonSetSpec,
+    DaemonSetUpdateStrategy,
+    NodeByNode,
+)
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Container, ContainerPort, Pod, ResourceRequirements
@@ -153,7 +158,7 @@ def cleanups() -> KubeConfig:
 
 
 def daemons() -> KubeConfig:
-    """A DaemonSet is updated node by node, or is sent to a node that turns its pods away."""
+    """A DaemonSet is updated node by node or with a surge, or a node turns its pods away."""
     web = web_deployment().spec
     log = DaemonSet(ObjectMeta("log"), DaemonSetSpec(web.selector, web.template))
     large = Container("web", "web:bad", ResourceRequirements(FrozenMap({"cpu": 9000})))
@@ -161,7 +166,12 @@ def daemons() -> KubeConfig:
     return _busy(
         ("daemonset-controller", "scheduler", "sets-garbage-collector"),
         log,
-        edits=(with_template(log, node_name="n1", node_selector=first, containers=(large,)),),
+        edits=(
+            with_template(log, node_name="n1", node_selector=first, containers=(large,)),
+            with_spec(
+                log, update_strategy=DaemonSetUpdateStrategy(rolling_update=NodeByNode(2, 0))
+            ),
+        ),
         images=("web:2", "web:bad"),
         nodes=3,
     )
