@@ -20,12 +20,15 @@ from wavetank.explore.raft.moves import Label, Move, Moves, Open
 from wavetank.explore.raft.places import Bundle, Untold
 from wavetank.explore.space import DoesNotApply
 from wavetank.model.raft.group.chores import ApplyEntry, HearDisk
-from wavetank.model.raft.group.observed import Crashed, Restored
+from wavetank.model.raft.group.observed import Applied, Crashed, Restored
 from wavetank.model.sorts import MemberId
 
 SILENT = (ApplyEntry, HearDisk)
 """The actions of which it is asked, each time, whether they are silent. Syncs seldom commute:
 with them there are a quarter more places."""
+
+IN_ORDER = (Applied, Crashed, Restored)
+"""What is never told before what its member has done silently: such a step splits its bundle."""
 
 VALUES_MOST = 5_000
 
@@ -51,10 +54,8 @@ class Bundles:
     def __init__(self, moves: Moves, silent: tuple[type, ...]) -> None:
         self.moves, self.places, self.silent = moves, moves.places, silent
         self.closed = Table(self._closed)
-        self._replaces_memory = Table[int, bool](
-            lambda seen: any(
-                isinstance(s, Crashed | Restored) for s in self.places.seen.values[seen]
-            )
+        self._keeps_order = Table[int, bool](
+            lambda seen: any(isinstance(s, IN_ORDER) for s in self.places.seen.values[seen])
         )
 
     def _after_silent(self, move: Move, untold: Untold, rest: int) -> tuple[int, Untold] | None:
@@ -88,7 +89,7 @@ class Bundles:
         for value, untold in values:
             for move in moves_of(value):
                 if self._after_silent(move, untold, rest) not in values:
-                    first = untold if self._replaces_memory[move.label.seen] else ()
+                    first = untold if self._keeps_order[move.label.seen] else ()
                     alike.setdefault((move.label, first), []).append((move, untold))
         steps = []
         for (label, _), moves in alike.items():
