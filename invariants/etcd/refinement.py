@@ -103,6 +103,8 @@ def _difference(store: Store, expected: KeySpace) -> str:
         return f"has {ours}; the atomic store {theirs}"
     if store.compact_revision != expected.compact_revision:
         return f"is compacted at {store.compact_revision}, not at {expected.compact_revision}"
+    if not store.leases and not expected.leases:
+        return ""
     has = {number: (lease.ttl, lease.keys) for number, lease in store.leases.items()}
     right = {
         number: (ttl, tuple(key for key, kv in expected.keys.items() if kv.lease == number))

@@ -12,7 +12,7 @@ from typing import Any
 from wavetank.invariants.invariant import always, eventually, sometimes, transition
 from wavetank.invariants.raft.majorities import Members, changed
 from wavetank.model.etcd.cluster import EtcdWorld
-from wavetank.model.etcd.hosting import newest_configuration, server_of, servers_of
+from wavetank.model.etcd.hosting import backend_of, newest_configuration, server_of
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
@@ -38,7 +38,10 @@ def servers_and_disks(world: EtcdWorld) -> object:
 def members_agree(members: Members) -> Iterator[str]:
     """Two servers that have applied the log up to the same index have the same store."""
     by_index: dict[int, tuple[int, Store]] = {}
-    for server_id, server in servers_of(members):
+    for server_id, member in members.items():
+        if member.memory is None:
+            continue
+        server = member.memory.state
         other_id, store = by_index.setdefault(server.applied, (server_id, server.store))
         if store is not server.store and store != server.store:
             yield (
@@ -100,7 +103,9 @@ def applied_never_decreases(before: Members, action: Action, after: Members) -> 
             )
 
 
-@sometimes("etcd", source="etcd documentation: serializable reads may be stale", when=members_of)
+@sometimes(
+    "etcd", source="etcd documentation: serializable reads may be stale", when=servers_and_disks
+)
 def a_server_lags_behind(world: EtcdWorld) -> bool:
     """Two running servers are at different revisions."""
     return len({server.store.revision for _, server in world.servers()}) > 1
@@ -110,9 +115,12 @@ def a_server_lags_behind(world: EtcdWorld) -> bool:
 def a_server_lags_behind_its_log(world: EtcdWorld) -> bool:
     """A server knows of committed entries that it has not applied, beside what its backend has."""
     return any(
-        0 < world.backend(server_id).consistent_index < server.applied
-        and world.group.running(server_id).commit > server.applied
-        for server_id, server in world.servers()
+        member.memory.node.commit
+        > member.memory.state.applied
+        > backend_of(member).consistent_index
+        > 0
+        for member in world.group.members.values()
+        if member.memory is not None
     )
 
 

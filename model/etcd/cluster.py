@@ -247,6 +247,8 @@ def react(world: EtcdWorld, moved: Transition[RaftGroup]) -> Moved:
     """The world after a step of its group: what servers have to say reaches their clients."""
     before = world.group.members
     world = evolve(world, group=moved.world)
+    if moved.world.members is before:
+        return Transition(world, moved.observed)
     seen: list[Observation] = [*moved.observed]
     for member_id, member in moved.world.members.items():
         if member is not before[member_id] and member.memory is not None:

@@ -40,9 +40,8 @@ def backend_of(member: Member) -> Backend:
 def servers_of(members: FrozenMap[MemberId, Member]) -> Iterator[tuple[MemberId, Server]]:
     """(id, server) of the members that run, ascending."""
     for member_id, member in members.items():
-        server = server_of(member)
-        if server is not None:
-            yield member_id, server
+        if member.memory is not None:
+            yield member_id, member.memory.state
 
 
 def hosting(group: RaftGroup, server: Server) -> RaftGroup:
