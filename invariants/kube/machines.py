@@ -67,7 +67,7 @@ def a_pod_is_removed_when_nothing_of_it_runs(
     for seen in observed:
         if seen.verb != "deleted" or seen.kind != Pod.kind or not seen.by.startswith(KUBELET):
             continue
-        machine = after.machines[seen.by.removeprefix(KUBELET)]
+        machine = after.machines[seen.by.removeprefix(KUBELET).removesuffix(", given up")]
         there = machine.pods.get(seen.uid)
         if there is not None and there.state != "stopped":
             yield f"{seen.sentence()}, while its containers are {there.state}"
