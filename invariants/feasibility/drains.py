@@ -36,7 +36,8 @@ from wavetank.model.api.selectors import LabelSelector
 class Budget:
     """Of the pods that it selects in its namespace, ``allowed`` many may be without a node.
 
-    ``free``: names of pods that are not ready, and may go whatever it allows.
+    ``free``: names of pods that are not ready, and may go whatever it allows; ``unstarted``: those
+    of them about which no budget is asked. ``why``: it allows no more, in words.
     """
 
     name: str
@@ -44,6 +45,8 @@ class Budget:
     selector: LabelSelector | None
     allowed: int
     free: frozenset[str] = frozenset()
+    unstarted: frozenset[str] = frozenset()
+    why: str = ""
 
     def guards(self, group: PodGroup) -> bool:
         """Whether it is about these pods."""
@@ -51,7 +54,8 @@ class Budget:
 
     def sentence(self) -> str:
         """As a reason."""
-        return f"{self.name} lets {counted(max(self.allowed, 0), 'pod')} go at a time"
+        why = self.why and f" ({self.why})"
+        return f"{self.name} lets {counted(max(self.allowed, 0), 'pod')} go at a time{why}"
 
 
 def during_drain(
@@ -89,7 +93,7 @@ def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: L
         own[:] = [evolve(budget, allowed=budget.allowed + healed[budget]) for budget in own]
     for step in evictions:
         own, must = guards[step.group], f"pod {step.pod} must leave {step.node}"
-        if len(own) > 1:
+        if len(own) > 1 and step.pod not in own[0].unstarted:
             both = f"{own[0].name} and {own[1].name} both select it, and so it cannot be evicted"
             return Infeasible((must, both), minimal=True, by="counting")
         if own and own[0].allowed <= 0 and step not in free:

@@ -167,10 +167,15 @@ def _print(placement: Placement, question: Question) -> None:
         say(f"not looked at: {rule}")
     running = sum(len(room.running) for room in problem.nodes)
     cases = counted(outcome.cases, "case" if question.lose else "state")
+    size = counted(len(problem.nodes), "node")
+    if placement.pods:
+        groups = counted(len(problem.groups), "group")
+        size = f"{counted(placement.pods, 'pod')} in {groups} to place on {size}"
+        size += f" beside {running:,} running" if running else ""
+    else:
+        size = f"{counted(running, 'pod')} on {size} and none waiting"
     say(
-        f"{placement.verdict}: {counted(placement.pods, 'pod')} in "
-        f"{counted(len(problem.groups), 'group')} to place on {counted(len(problem.nodes), 'node')}"
-        + (f" beside {running:,} running" if running else "")
+        f"{placement.verdict}: {size}"
         + (f", {outcome.when}" if outcome.when else "")
         + (f" ({cases} with a placement)" if outcome.cases else "")
     )

@@ -8,6 +8,7 @@ that of its token. Whatever is wrong is told by the ordinary reader, in its word
 from __future__ import annotations
 
 import marshal
+import re
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any
@@ -17,9 +18,9 @@ import attrs
 from wavetank.manifests.items import UNREAD, Item, Unusual, items_of_text
 from wavetank.manifests.read import Manifests, check_names, read_manifests, read_manifests_text
 from wavetank.manifests.source import Place
-from wavetank.model.api.causes import REQUIRED, Cause
+from wavetank.model.api.causes import REQUIRED, UNKNOWN, Cause
 from wavetank.model.api.codec import Undecodable, decode
-from wavetank.model.api.kinds import causes_of_new, find_kind
+from wavetank.model.api.kinds import causes_of, find_kind
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.objects import as_stored, decode_object
 from wavetank.model.api.pod import Pod, PodSpec, PodStatus
@@ -31,6 +32,8 @@ LARGE = 200_000
 
 _OWN_METADATA = frozenset({"name", "uid", "creationTimestamp", "annotations", *UNREAD})
 _MIRROR = "kubernetes.io/config.mirror"
+_NOT_NEEDED = re.compile(r"(\.resources\.limits|ontainers\[\d+]\.image)$")
+_MISSPELT = re.compile(r"did you mean '(allocatable|capacity|conditions|phase|status|type)'")
 
 
 def read_dump(paths: Sequence[str], large: int = LARGE) -> Manifests:
@@ -49,7 +52,7 @@ def read_dump(paths: Sequence[str], large: int = LARGE) -> Manifests:
             return False
         return bool(dumps[-1].objects or dumps[-1].skipped)
 
-    found = read_manifests(paths, is_read, _lacks_a_limit)
+    found = read_manifests(paths, is_read, _does_not_matter)
     if not dumps:
         return found
     objects = (*found.objects, *(obj for dump in dumps for obj in dump.objects))
@@ -92,7 +95,7 @@ class _Dump:
             marks = min(place.document, place.line - 1) if place.document > 1 else 0
             before = "---\n" * marks + "\n" * (place.line - 1 - marks)
             before += "--- " if 0 < marks < place.document else ""
-            found = read_manifests_text([(place.file, before + item.text)], _lacks_a_limit)
+            found = read_manifests_text([(place.file, before + item.text)], _does_not_matter)
             if found.objects or kind.endswith("List"):
                 self.skipped.update(found.skipped)
                 return found.objects
@@ -143,9 +146,11 @@ class _Dump:
         return self._statuses[key]
 
 
-def _lacks_a_limit(cause: Cause) -> bool:
-    """A server wants one beside each request of an extended resource; a scheduler reads none."""
-    return cause.reason == REQUIRED and cause.field.endswith(".resources.limits")
+def _does_not_matter(cause: Cause) -> bool:
+    """What a server refuses and no scheduler reads: dumps are cut down, or of a newer release."""
+    if cause.reason == UNKNOWN:
+        return cause.field.startswith("status.") and not _MISSPELT.search(cause.message)
+    return cause.reason == REQUIRED and _NOT_NEEDED.search(cause.field) is not None
 
 
 def _is_daemon(meta: dict[str, Any]) -> bool:
@@ -174,11 +179,11 @@ def _object(data: dict[str, Any]) -> Any:
     for part in ("metadata", "status") if data.get("status") else ("metadata",):
         data[part] = {key: value for key, value in data[part].items() if key not in UNREAD}
     struct = openapi.struct_of(version, row.kind)
-    if struct is not None and any(openapi.check(data, struct)):
+    if struct is not None and not all(map(_does_not_matter, openapi.check(data, struct))):
         raise Unusual
     obj: Any = decode_object(data)
     namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
-    if not all(map(_lacks_a_limit, causes_of_new(obj))):
+    if not all(map(_does_not_matter, causes_of(obj))):
         raise Unusual
     return obj

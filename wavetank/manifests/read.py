@@ -20,7 +20,7 @@ from wavetank.manifests.stand_ins import as_replica_set, promised_by
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
-from wavetank.model.api.kinds import causes_of_new, defined_kinds, find_kind, kind_named
+from wavetank.model.api.kinds import causes_of, causes_of_new, defined_kinds, find_kind, kind_named
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.objects import Defined, as_stored, decode_object
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -343,7 +343,8 @@ def _read(
     struct = openapi.struct_of(_text(item.value["apiVersion"]), row.kind)
     if struct is not None:
         for cause in openapi.check(data, struct):
-            raise _complaint(cause, item, place)
+            if excused is None or not excused(cause):
+                raise _complaint(cause, item, place)
     if metadata is None or metadata.value is None:
         raise evolve(place, path="metadata").error("the field is missing")
     try:
@@ -352,7 +353,7 @@ def _read(
         raise _complaint(Cause(error.path, error.reason, error.message), item, place) from None
     namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
-    for cause in causes_of_new(obj):
+    for cause in causes_of(obj) if obj.metadata.uid else causes_of_new(obj):
         if excused is None or not excused(cause):
             raise _complaint(cause, item, place)
     return _as_defined(obj, row, item, place), place

@@ -46,8 +46,9 @@ def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> Problem
 
 def look_ahead(inquiry: Inquiry, after: Cluster) -> bool:
     """Remark on whether the pods that had to find a node can all have one; False if surely not."""
-    if any(pod.spec.node_name for pod in after.pending.values()):
-        return True  # it names its node, which is no question of placement
+    waiting = [pod for key, pod in after.pending.items() if key not in inquiry.base.pending]
+    if any(pod.spec.node_name for pod in waiting) or all(map(after.held_back, waiting)):
+        return True  # it names its node, or no scheduler sees it: no question of placement
     inquiry.tell("looking for any placement")
     loose = {*(each.pod for each in after.steps), *after.pending, *after.refused}
     problem = _problem(inquiry.base, after, loose)

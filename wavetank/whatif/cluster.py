@@ -39,6 +39,8 @@ from wavetank.model.scheduler.tally import Nodes, changed
 from wavetank.whatif.answer import Step
 from wavetank.whatif.claims import bound
 from wavetank.whatif.facts import Facts, Owner
+from wavetank.whatif.making import successor
+from wavetank.whatif.quotas import not_made_anew
 
 RUNS, FAILS, WAITS = PodStatus("Running", (Condition(READY),)), PodStatus("Running"), PodStatus()
 
@@ -142,10 +144,7 @@ class Cluster:
         if verb:
             self.steps.append(Step(verb, node, key, why))
         if anew and key in self.facts.owners:
-            workload = self.facts.workloads.get(self.facts.owners[key])
-            pinned = "" if workload is None else workload.spec.template.spec.node_name
-            spec = evolve(pod.spec, node_name=node if self.facts.stays(key) else pinned)
-            self.pending[key] = Pod(pod.metadata, spec, WAITS)
+            self.pending[key] = Pod(pod.metadata, successor(self.facts, pod), WAITS)
             self.replaced.add(key)
 
     def _count(self, pod: Pod, change: int) -> None:
@@ -170,17 +169,21 @@ class Cluster:
             )
             for key, pod in queue:
                 shape = pod.metadata.namespace, pod.metadata.labels, pod.spec
-                if shape != last and not self._held_back(pod):
+                if shape != last and not self.held_back(pod):
                     last = None if self._schedule(key, pod) else shape
             if len(self.steps) == before:
                 return
 
-    def _held_back(self, pod: Pod) -> str:
+    def held_back(self, pod: Pod) -> str:
         """Why the pod does not come to the scheduler, "" when it does."""
         facts = self.facts
         if is_held_back(facts.profile_of(pod), pod):
             return "it is gated"
-        owner = facts.owners[key_of(pod)]
+        own = key_of(pod)
+        gone = (facts.pods[key] for key in self.replaced if key != own)
+        if own in self.replaced and (why := not_made_anew(facts, pod, gone)):
+            return why
+        owner = facts.owners[own]
         workload = facts.workloads.get(owner) if owner.kind == "StatefulSet" else None
         if workload is None or workload.spec.pod_management_policy == "Parallel":
             return ""
@@ -252,5 +255,5 @@ class Cluster:
         """That a pending pod stays so, and why, in the words of ``kubectl describe pod``."""
         pod = self.pending[key]
         profile = self.facts.profile_of(pod)
-        why = self._held_back(pod) or explain(decide(pod, self.snapshot, (), profile).refusals)
+        why = self.held_back(pod) or explain(decide(pod, self.snapshot, (), profile).refusals)
         return Step("strand" if key in self.replaced else "wait", "", key, why)

@@ -93,6 +93,8 @@ def _started(base: Cluster, steps: Sequence[Step]) -> Run[Any] | str:
         return "it takes pods that are all ready, and budgets that can be counted"
     if any(any(claims_of(pod)) for pod in pods):
         return "it takes pods without claims"
+    if any(facts.excess.values()):
+        return "it takes quotas that are not overdrawn"
     likes = {each.node: base.node(each.why).node for each in steps if each.verb == "add"}
     layer = layer_named(ORDINARY_DAYS)
     config = KubeConfig(

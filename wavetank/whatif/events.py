@@ -13,6 +13,7 @@ from itertools import count
 
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.api.node import IS_READY, READY, Node, NodeSpec, NodeStatus
+from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import Taint
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -143,7 +144,16 @@ def _delete(cluster: Cluster, name: str) -> None:
         cluster.take_away(pod, "vanish")
     for pod in cluster.node(name).pods:
         cluster.take_away(pod, "", anew=False)
+    for pod in _waiting_for(cluster, name):
+        del cluster.pending[key_of(pod)]
     cluster.snapshot = with_nodes(cluster.snapshot, {name: None})
+
+
+def _waiting_for(cluster: Cluster, name: str) -> list[Pod]:
+    """The daemons for which the node has no room; on a new one they come first."""
+    return [
+        cluster.pending[k] for k in cluster.facts.unserved.get(name, ()) if k in cluster.pending
+    ]
 
 
 def new_node(like: Node, name: str) -> Node:
@@ -173,7 +183,7 @@ def add(likes: Sequence[str], cluster: Cluster) -> None:
                 metadata=evolve(pod.metadata, name=f"{pod.metadata.name}-{name}"),
                 spec=evolve(pod.spec, node_name=name),
             )
-            for pod in model.pods
+            for pod in (*model.pods, *_waiting_for(cluster, like))
             if cluster.facts.stays(key_of(pod))
         ]
         info = with_pods(NodeInfo(new_node(model.node, name)), daemons)

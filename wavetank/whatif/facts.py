@@ -2,26 +2,23 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from attrs import define, evolve, field
 
 from wavetank.checks.placing.admitted import Admission
+from wavetank.checks.placing.budgets import WITHOUT_SCALE, Owned, needs
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
 from wavetank.model.api.selectors import matches
-from wavetank.model.controllers.budget import Budget, Guarded, budget_status
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.profile import Profile
-from wavetank.model.sorts import Uid
 
 STAY = ("DaemonSet", "Node")
 """Owners whose pods belong to one node: a drain leaves them, and they end with it."""
-
-WITHOUT_SCALE = (*STAY, "Job")
 
 
 class Owner(NamedTuple):
@@ -45,6 +42,8 @@ class Facts:
     pods that never get ready. ``budgets``: by key, with the pods that they expect and need;
     ``uncountable``: those that allow nothing, with the owner that has no scale; ``guards``: their
     keys by pod. ``least_priority``: of all pods. ``assumptions``: sentences, and about whom.
+    ``unserved``: by node, the keys of daemons that wait for it from the start.
+    ``excess``: by namespace, once asked: quotas that are overdrawn, and by how much.
     """
 
     config: SchedulerConfig
@@ -62,6 +61,8 @@ class Facts:
     guards: dict[str, tuple[str, ...]] = field(factory=dict)
     least_priority: int = 2**31
     assumptions: dict[str, list[str]] = field(factory=dict)
+    unserved: dict[str, list[str]] = field(factory=dict)
+    excess: dict[str, list[tuple[Any, str, int]]] = field(factory=dict)
 
     def assume(self, sentence: str, *about: str) -> None:
         """Note what is taken for granted; each sentence is told once."""
@@ -95,21 +96,16 @@ class Facts:
                 self.guards[key] = (*self.guards.get(key, ()), key_of(budget))
 
     def _needs(self, budget: PodDisruptionBudget, keys: Iterable[str]) -> PodDisruptionBudgetStatus:
-        owners = [self.owners[key] for key in keys]
-        names = {owner: Uid(str(owner)) for owner in dict.fromkeys(owners)}
-        scales = {
-            name: self.replicas.get(
-                owner, 0 if owner.kind == Pod.kind else len(self.members[owner])
+        owners = Counter(self.owners[key] for key in keys)
+        found = needs(budget, [Owned(o.kind, n, self._scale(o, n)) for o, n in owners.items()])
+        if found is None:
+            self.uncountable[key_of(budget)] = min(
+                owners, key=lambda o: (o.kind not in WITHOUT_SCALE, o in self.replicas)
             )
-            for owner, name in names.items()
-            if owner.kind not in WITHOUT_SCALE
-        }
-        asked = Budget(budget.spec.min_available, budget.spec.max_unavailable)
-        counted = budget_status(asked, [Guarded("", names[each]) for each in owners], scales, {})
-        if counted is None:
-            self.uncountable[key_of(budget)] = next(o for o in names if o.kind in WITHOUT_SCALE)
-        return PodDisruptionBudgetStatus(
-            observed_generation=budget.metadata.generation,
-            expected_pods=0 if counted is None else counted.expected_pods,
-            desired_healthy=0 if counted is None else counted.desired_healthy,
-        )
+        status = found or PodDisruptionBudgetStatus()
+        return evolve(status, observed_generation=budget.metadata.generation)
+
+    def _scale(self, owner: Owner, selected: int) -> int | None:
+        """Its replicas; without them all its pods, where a budget selects only some."""
+        there = len(self.members[owner])
+        return self.replicas.get(owner, there if there > selected else None)

@@ -15,8 +15,10 @@ from attrs import evolve
 from wavetank.bad_input import BadInput
 from wavetank.checks.nodes import PODS, nodes_of, nodes_remark
 from wavetank.checks.placing.admitted import Admission
+from wavetank.checks.placing.gaps import gaps
 from wavetank.checks.workloads import workloads
 from wavetank.manifests import Manifests
+from wavetank.model.api.carried import items_of
 from wavetank.model.api.meta import condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import READY, Node
 from wavetank.model.api.pod import Pod, is_terminal
@@ -31,7 +33,7 @@ from wavetank.model.scheduler.spread import HOSTNAME
 from wavetank.whatif.claims import with_claims_of
 from wavetank.whatif.cluster import RUNS, SAMPLE, WAITS, Cluster
 from wavetank.whatif.facts import STAY, Facts, Owner
-from wavetank.whatif.making import admitted, daemon_pods, more_pods
+from wavetank.whatif.making import admitted, daemon_pods, more_pods, node_of_daemon
 from wavetank.worlds import own_plugins
 
 WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job")
@@ -64,6 +66,8 @@ def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Clust
     for pods in (daemons, (*waiting, *replicas)):
         cluster.pending.update({key_of(pod): pod for pod in pods})
         cluster.settle()
+    for key in filter(facts.stays, cluster.pending):
+        facts.unserved.setdefault(node_of_daemon(cluster.pending[key]), []).append(key)
     _note_the_rest(cluster)
     cluster.replaced.clear()
     return cluster.fork()
@@ -119,8 +123,11 @@ def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
     key, node, status, owner = key_of(pod), pod.spec.node_name, pod.status, _owner_of(facts, pod)
     if is_deleting(pod):
         facts.assume("a pod that is terminating is gone in time", key)
-        return
-    if node and node not in nodes:
+        if owner.kind != "StatefulSet" or owner in facts.workloads:
+            return  # its successor is there, or is made from the template
+        meta = evolve(pod.metadata, deletion_timestamp=None)
+        pod = Pod(meta, evolve(pod.spec, node_name=""), WAITS)
+    elif node and node not in nodes:
         facts.assume("a pod on a node that is not there is gone, and its owner makes it anew", key)
         if owner.kind in (*STAY, Pod.kind):
             return
@@ -171,8 +178,9 @@ def _missing(facts: Facts, nodes: Mapping[str, Node]) -> tuple[list[Pod], list[P
             facts.replicas.setdefault(owner, obj.spec.replicas)
         if is_deleting(obj) or (owner.kind == "Job" and (obj.metadata.uid or obj.spec.suspend)):
             continue
-        if owner.kind == "DaemonSet" and not there:
-            daemons += daemon_pods(facts, owner, list(nodes.values()))
+        if owner.kind == "DaemonSet":
+            served = {node_of_daemon(facts.pods[key]) for key in facts.members.get(owner, ())}
+            daemons += daemon_pods(facts, owner, [nodes[n] for n in nodes if n not in served])
         replicas += more_pods(facts, owner, facts.replicas.get(owner, 0) - there)
         if len(facts.pods) > before:
             facts.assume(
@@ -200,6 +208,12 @@ def _note_the_rest(cluster: Cluster) -> None:
         name = facts.pods[keys[0]].spec.scheduler_name
         if name not in facts.profiles:
             facts.assume("other schedulers decide as the default one does", name)
+        if any("ephemeral" in v for _, v in items_of(facts.pods[keys[0]].spec.rest, "volumes")):
+            facts.assume("an ephemeral volume can be made on every node", str(owner))
+    for sentence, about in gaps(facts.objects[Node.kind], list(facts.pods.values())):
+        facts.assume(sentence, about)
+    if not facts.pods:
+        facts.assume("the nodes are empty, for the input has neither pods nor workloads")
     for kind, names in facts.admission.missing.items():
         facts.assume(f"a {kind} that is not in the input adds nothing to its pods", *sorted(names))
     if cluster.pending:

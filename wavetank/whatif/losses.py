@@ -94,6 +94,8 @@ def _each(inquiry: Inquiry, cases: Iterable[Case], every: int) -> None:
             look_ahead(inquiry, after)
             others = [info.name for info in after.snapshot.nodes if not info.node.spec.taints]
             inquiry.with_more_nodes(after, event, names if words == some(names) else others)
+            if every > 1:
+                answer.remedies = [f"{each}, for the loss of {words}" for each in answer.remedies]
             return
         if number <= FULLEST:
             skewed += _while_the_nodes_stay(base, after, names)

@@ -2,25 +2,20 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import count, islice
-from typing import Any
-
-from attrs import evolve
 
 from wavetank.bad_input import BadInput
+from wavetank.checks.placing.gaps import asks_for_more
 from wavetank.invariants.feasibility import PodGroup
+from wavetank.invariants.feasibility.problem import node_terms_of
 from wavetank.model.api import defaults
-from wavetank.model.api.carried import within
-from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
-from wavetank.model.api.quantity import format_amount
-from wavetank.model.apiserver.admission import usage
 from wavetank.model.controllers.daemon_set.nodes import should_run, stood_by
 from wavetank.model.controllers.stateful_set import claims, members
+from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Uid
 from wavetank.whatif.facts import Facts, Owner
 
@@ -57,11 +52,12 @@ def more_pods(facts: Facts, owner: Owner, number: int) -> list[Pod]:
 
 def _replicas(facts: Facts, owner: Owner) -> Iterator[Pod]:
     there = [facts.pods[key] for key in facts.members.get(owner, ())]
-    if there:
+    template = _template(facts, owner) if owner in facts.workloads else PodSpec(())
+    if there := [pod for pod in there if not asks_for_more(template, pod.spec)]:
         newest = max(there, key=lambda pod: pod.metadata.creation_timestamp)
-        meta, spec = newest.metadata, evolve(newest.spec, node_name="")
+        meta, spec = newest.metadata, evolve(newest.spec, node_name=template.node_name)
     else:
-        meta, spec = _metadata(facts, owner), _template(facts, owner)
+        meta, spec = _metadata(facts, owner), template
     for number in count(1):
         pod = Pod(evolve(meta, name=f"{owner.name}-{number}"), spec)
         if key_of(pod) not in facts.pods:
@@ -99,26 +95,23 @@ def daemon_pods(facts: Facts, owner: Owner, nodes: Sequence[Node]) -> list[Pod]:
     return pods
 
 
-def over_quota(facts: Facts, new: Sequence[Pod]) -> Iterator[tuple[Any, int, str]]:
-    """(quota, how many of these equal pods it lets in, why no more) of those that refuse some."""
-    row, space, keys = kind_named(Pod.kind), new[0].metadata.namespace, set(map(key_of, new))
-    for quota in facts.objects["ResourceQuota"]:
-        if quota.metadata.namespace != space or not usage.is_about(quota, new[0]):
-            continue
-        used: Counter[str] = Counter()
-        for key, pod in facts.pods.items():
-            if pod.metadata.namespace == space and key not in keys and usage.is_about(quota, pod):
-                used.update(usage.usage_of(pod, row))
-        hard, each = (
-            usage.amounts_in_quota(within(quota.spec.rest, "hard")),
-            usage.usage_of(new[0], row),
-        )
-        room = [(max(0, hard[n] - used[n]) // each[n], n) for n in hard if each.get(n)]
-        if room and min(room)[0] < len(new):
-            fit, name = min(room)
-            amounts = (format_amount(usage.resource_of(name), e[name]) for e in (hard, used, each))
-            yield (
-                quota,
-                fit,
-                "{} is limited to {}; {} is used, a pod takes {}".format(name, *amounts),
-            )
+def successor(facts: Facts, pod: Pod) -> PodSpec:
+    """Of the pod that is made in its place: the same, unless the template has changed since."""
+    key = key_of(pod)
+    owner = facts.owners[key]
+    if facts.stays(key):
+        return pod.spec
+    if owner not in facts.workloads:
+        return evolve(pod.spec, node_name="")
+    template = facts.workloads[owner].spec.template.spec
+    if owner.kind == "Deployment" or not asks_for_more(template, pod.spec):
+        return evolve(pod.spec, node_name=template.node_name)
+    facts.assume("pods are made anew from a template that asks for more than they do", str(owner))
+    return evolve(_template(facts, owner), rest=pod.spec.rest)
+
+
+def node_of_daemon(pod: Pod) -> str:
+    """The node that it runs on or waits for."""
+    terms = node_terms_of(pod.spec) or ()
+    names = (name for term in terms for each in term.match_fields for name in each.values)
+    return pod.spec.node_name or next(names, "")

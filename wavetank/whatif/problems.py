@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.counted import counted
+from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.carried import items_of
+from wavetank.model.api.claims import modes_of
+from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_amount
 from wavetank.model.scheduler.snapshot import pod_requests
@@ -17,6 +20,7 @@ from wavetank.whatif.events import is_unreachable
 from wavetank.whatif.facts import Facts, Owner
 
 ADVICE = (
+    ("exceeded quota", "raise the quota: the pods that run use more than it lets in"),
     (
         "topology spread",
         "a cordoned node counts as a domain: nodeTaintsPolicy Honor, or ScheduleAnyway",
@@ -171,6 +175,14 @@ def warnings(facts: Facts, steps: Sequence[Step], outages: Iterable[Owner]) -> I
         "no controller makes these pods anew": (
             k for k in gone if facts.owners[k].kind == Pod.kind
         ),
+        "made anew only when the lost Node is deleted or tainted out-of-service": (
+            str(facts.owners[key])
+            for key, each in gone.items()
+            if each.verb == "vanish" and facts.owners[key].kind == "StatefulSet"
+        ),
+        "several pods share a ReadWriteOnce claim, and start on one node only (Multi-Attach)": (
+            _shared_claims(facts, steps)
+        ),
         "interrupted": (str(facts.owners[key]) for key in gone if facts.owners[key].kind == "Job"),
         "the data in an emptyDir is lost (kubectl drain --delete-emptydir-data)": (
             str(facts.owners[key])
@@ -190,6 +202,16 @@ def warnings(facts: Facts, steps: Sequence[Step], outages: Iterable[Owner]) -> I
     for sentence, about in found.items():
         if names := some(about):
             yield f"{sentence}: {names}"
+
+
+def _shared_claims(facts: Facts, steps: Iterable[Step]) -> Iterator[str]:
+    """No scheduler asks about this."""
+    placed = (facts.pods[each.pod] for each in steps if each.verb in ("move", "bind"))
+    if moved := {key for pod in placed for key in claims_of(pod)}:
+        users = Counter(key for pod in facts.pods.values() for key in set(claims_of(pod)) & moved)
+        for claim in facts.objects["PersistentVolumeClaim"]:
+            if users[key_of(claim)] > 1 and set(modes_of(claim)) == {"ReadWriteOnce"}:
+                yield key_of(claim)
 
 
 def _come_back(steps: Iterable[Step]) -> Iterator[str]:

@@ -10,13 +10,14 @@ from functools import partial
 from attrs import frozen
 
 from wavetank.bad_input import BadInput, nearest, shortened
+from wavetank.checks.placing.budgets import WITHOUT_SCALE
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.selecting import BadSelector, parse_labels
 from wavetank.model.controllers.scaling import resolve_int_or_percent
 from wavetank.whatif import drains, losses, sizes
 from wavetank.whatif.answer import some
 from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.facts import WITHOUT_SCALE, Owner
+from wavetank.whatif.facts import Owner
 from wavetank.whatif.inquiry import Inquiry
 from wavetank.whatif.making import PODS_MOST
 

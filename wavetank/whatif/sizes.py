@@ -18,8 +18,9 @@ from wavetank.whatif.claims import with_claims_of
 from wavetank.whatif.cluster import Cluster
 from wavetank.whatif.facts import Owner
 from wavetank.whatif.inquiry import Inquiry, fewest, played
-from wavetank.whatif.making import more_pods, over_quota
+from wavetank.whatif.making import more_pods
 from wavetank.whatif.problems import unschedulable
+from wavetank.whatif.quotas import over_quota
 
 
 def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:

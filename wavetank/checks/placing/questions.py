@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from attrs import evolve, frozen
 
 from wavetank.bad_input import BadInput
+from wavetank.checks.placing.budgets import budgets
 from wavetank.checks.placing.wanted import REVISIONS, Wanted
 from wavetank.checks.workloads import Workload
 from wavetank.counted import counted
 from wavetank.invariants.feasibility import (
     ZONE,
-    Budget,
     Infeasible,
     Outcome,
     Rollout,
@@ -24,10 +24,9 @@ from wavetank.invariants.feasibility import (
     with_preemption,
 )
 from wavetank.invariants.feasibility.deadline import Left
-from wavetank.invariants.feasibility.problem import domain, named
+from wavetank.invariants.feasibility.problem import domain
 from wavetank.model.api.causes import nearest
-from wavetank.model.api.pod import READY
-from wavetank.model.controllers.scaling import Strategy, resolve_int_or_percent
+from wavetank.model.controllers.scaling import Strategy
 
 ALL = "all"
 
@@ -74,7 +73,7 @@ def ask(wanted: Wanted, question: Question, left: Left) -> Outcome:
         names = [room.name for room in problem.nodes]
         for name in sorted(set(question.drain) - set(names)):
             raise BadInput(f"--drain {name}: there is no such node{nearest(name, names)}")
-        found = during_drain(problem, question.drain, list(_budgets(wanted)), left)
+        found = during_drain(problem, question.drain, list(budgets(wanted)), left)
     elif question.rollout:
         rollouts = [_rollout(wanted, each) for each in rolled_out(wanted, question.rollout)]
         found = during_rollouts(problem, rollouts, left)
@@ -90,31 +89,6 @@ def ask(wanted: Wanted, question: Question, left: Left) -> Outcome:
         every = (*further, other.reasons, *other.further)
         answer = evolve(answer, further=every, minimal=other.minimal)
     return Outcome(answer)
-
-
-def _budgets(wanted: Wanted) -> Iterator[Budget]:
-    """A pod that is placed becomes ready; one that runs and says that it is not, stays so."""
-    problem = wanted.problem
-    for each in wanted.manifests.of_kind("PodDisruptionBudget"):
-        meta, spec = each.metadata, each.spec
-        title = named(each.kind, meta.namespace, meta.name)
-        budget = Budget(title, meta.namespace, spec.selector, 0)
-        bound = [
-            pod for pod in wanted.selected(meta.namespace, spec.selector) if pod.spec.node_name
-        ]
-        pods = len(bound) + sum(group.count for group in problem.groups if budget.guards(group))
-        ill = frozenset(
-            pod.metadata.name
-            for pod in bound
-            if any(said.type == READY and said.status != "True" for said in pod.status.conditions)
-        )
-        if spec.max_unavailable is not None:
-            allowed = resolve_int_or_percent(spec.max_unavailable, pods, round_up=True)
-        else:
-            allowed = pods - resolve_int_or_percent(spec.min_available or 0, pods, round_up=True)
-        always = spec.rest.get("unhealthyPodEvictionPolicy") == "AlwaysAllow"
-        free = ill if always or allowed >= len(ill) else frozenset()
-        yield evolve(budget, allowed=allowed - len(ill), free=free)
 
 
 def rolled_out(wanted: Wanted, names: Sequence[str]) -> list[Workload]:

@@ -8,16 +8,20 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
+from itertools import chain
 
+from wavetank.checks.placing.budgets import is_unready
+from wavetank.checks.placing.gaps import asks_for_more, gaps
 from wavetank.checks.placing.questions import Question, rolled_out
 from wavetank.checks.placing.wanted import Wanted
 from wavetank.counted import counted
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.changes import moves
-from wavetank.invariants.feasibility.grouping import PODS_A_NODE
+from wavetank.invariants.feasibility.grouping import PODS_A_NODE, is_tied
 from wavetank.invariants.feasibility.problem import domain, spreads_of
 from wavetank.invariants.feasibility.words import some
 from wavetank.model.api.container_validation import may_be_overcommitted
+from wavetank.model.api.pod import Pod, PodSpec, is_active
 
 
 def _lines(about: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
@@ -56,9 +60,29 @@ def not_looked_at(wanted: Wanted, question: Question) -> tuple[str, ...]:
                 and not _is_bound(wanted, claim.key)
             ):
                 about["the capacity that is left for new volumes"].append(claim.key)
+    about["pods that are made anew from a template that asks for more, or names a node"] = list(
+        _changed(wanted, question)
+    )
     missing = wanted.admission.missing
     about["RuntimeClasses that are not among the manifests"] = sorted(missing["RuntimeClass"])
     return _lines(about)
+
+
+def _leaving(wanted: Wanted, question: Question) -> Iterator[Pod]:
+    for pod in wanted.pods if question.lose or question.drain else ():
+        if pod.spec.node_name in question.drain or (question.lose and pod.spec.node_name):
+            yield pod
+
+
+def _changed(wanted: Wanted, question: Question) -> Iterator[str]:
+    """Those whose pods have other successors. A Deployment's ReplicaSets keep their templates."""
+    for pod in _leaving(wanted, question):
+        if (workload := wanted.workload_of(pod)) is not None:
+            template = workload.template_of.spec.template.spec
+            if template.node_name or (
+                workload.kind != "Deployment" and asks_for_more(template, pod.spec)
+            ):
+                yield workload.title
 
 
 def _is_bound(wanted: Wanted, key: str) -> bool:
@@ -69,7 +93,12 @@ def _is_bound(wanted: Wanted, key: str) -> bool:
 def assumptions(wanted: Wanted, question: Question) -> tuple[str, ...]:
     """What the manifests leave open, and how it was taken."""
     about: dict[str, list[str]] = defaultdict(list)
-    for what, name in (*_of_nodes(wanted, question), *_of_pods(wanted, question)):
+    for what, name in chain(
+        _of_nodes(wanted, question),
+        _of_pods(wanted, question),
+        _of_changes(wanted, question),
+        gaps(wanted.nodes, wanted.pods),
+    ):
         about[what].append(name)
     strays = counted(len(wanted.strays), "pod")
     about[f"nodes that are not there are lost, with {strays} to be placed anew"] = wanted.strays
@@ -93,10 +122,34 @@ def _of_nodes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
             yield "pods stay on nodes that have less than they request", room.name
         if "pods" not in (status.allocatable or status.capacity):
             yield f"nodes that name no number of pods take {PODS_A_NODE}", room.name
-        if status.conditions and status.ready != "True" and not node.spec.taints:
-            yield "nodes that are not ready and have no taint take pods", room.name
+        if status.conditions and status.ready != "True":
+            if room.name in question.drain:
+                yield "evicted pods end, though their node is not ready", room.name
+            elif not any(each.key.startswith("node.kubernetes.io/") for each in node.spec.taints):
+                yield "nodes that are not ready and have no taint take pods", room.name
+        for pod in room.running:
+            if pod.group.stopping:
+                yield "pods that are terminating keep their room", pod.name
         if isinstance(key, str) and domain(node, key) is None:
             yield f"nodes without the label {key} are never lost", room.name
+
+
+def _of_changes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
+    lacking = {each.title: each for each, _ in wanted.lacking}
+    for each in (*lacking.values(), *rolled_out(wanted, question.rollout)):
+        known = _containers(each.template_of.spec.template.spec)
+        if any(_containers(pod.spec) > known for pod in wanted.pods_of(each)):
+            yield "new pods lack the containers that were injected into the others", each.title
+    if question.drain and wanted.manifests.of_kind("PodDisruptionBudget"):
+        for title in lacking:
+            yield "pods that are not in the input need no eviction (see whatif drain)", title
+        for pod in filter(is_unready, _leaving(wanted, question)):
+            if is_active(pod) and not is_tied(pod):
+                yield "pods that are not ready are replaced by ready ones", pod.metadata.name
+
+
+def _containers(spec: PodSpec) -> int:
+    return len(spec.containers) + len(spec.init_containers)
 
 
 def _of_pods(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:

@@ -31,7 +31,7 @@ from wavetank.invariants.feasibility.problem import (
 )
 from wavetank.invariants.feasibility.words import some
 from wavetank.manifests import Manifests
-from wavetank.model.api.meta import controller_of, key_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.api.selectors import LabelSelector, matches
@@ -52,6 +52,7 @@ class Wanted:
 
     ``pods``: those of the manifests; ``strays``: names of nodes that some are on and that are not
     there, whose pods are taken to wait. ``refused``: why pods of DaemonSets have no room.
+    ``lacking``: workloads with the pods that they are yet to make.
     """
 
     def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
@@ -68,11 +69,12 @@ class Wanted:
         for (space, labels), pods in alike.items():
             for label in (None, *labels.items()):
                 self._with[space, label].append(pods)
-        groups = [group for workload in self.workloads for group in self._missing(workload)]
+        self._owners: dict[int, Workload] = {}
+        self.lacking = [(each, group) for each in self.workloads for group in self._missing(each)]
         self.problem = problem_of(
             self.nodes,
             self.pods,
-            groups,
+            [group for _, group in self.lacking],
             whole=True,
             storage=self.storage,
             admit=self.admission.admit,
@@ -85,7 +87,12 @@ class Wanted:
     def _pods(self) -> Iterator[Pod]:
         names = {"", *(node.metadata.name for node in self.nodes)}
         for pod in self.manifests.of_kind("Pod"):
-            if pod.spec.node_name in names:
+            owner, meta = controller_of(pod) if is_deleting(pod) else None, pod.metadata
+            if owner is not None and owner.kind == "StatefulSet":
+                # Its successor has its name, so the two are never there at once.
+                if (owner.kind, meta.namespace, owner.name) not in self._named:
+                    yield Pod(evolve(meta, deletion_timestamp=None), evolve(pod.spec, node_name=""))
+            elif pod.spec.node_name in names:
                 yield pod
             elif is_active(pod):
                 self.strays.append(pod.spec.node_name)
@@ -113,6 +120,10 @@ class Wanted:
 
         return list(filter(is_own, self.selected(workload.namespace, workload.selector)))
 
+    def workload_of(self, pod: Pod) -> Workload | None:
+        """Whose it is, if that is among the manifests; None for a DaemonSet too."""
+        return self._owners.get(id(pod))
+
     def template(self, workload: Workload, count: int, revision: str) -> PodGroup:
         """So many new pods of the workload, as they come to a scheduler."""
         group = self.admission.admit(self._written(workload, count, revision), True)
@@ -138,6 +149,7 @@ class Wanted:
 
     def _missing(self, workload: Workload) -> Iterator[PodGroup]:
         there = self.pods_of(workload)
+        self._owners.update(dict.fromkeys(map(id, there), workload))
         missing = _at_once(workload) - len(there)
         if missing <= 0:
             return

@@ -1,0 +1,100 @@
+"""What the PodDisruptionBudgets of a dump need, as the disruption controller counts it.
+
+Rules of this file: a budget's status is believed only about owners that are not in the input.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from attrs import evolve
+
+from wavetank.checks.placing.wanted import Wanted
+from wavetank.invariants.feasibility import Budget
+from wavetank.invariants.feasibility.problem import named
+from wavetank.model.api.meta import controller_of
+from wavetank.model.api.pod import READY, Pod
+from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
+from wavetank.model.apiserver.eviction import may_go_unready
+from wavetank.model.controllers import budget as arithmetic
+from wavetank.model.sorts import Uid
+
+WITHOUT_SCALE = ("DaemonSet", "Node", "Job")
+
+
+class Owned(NamedTuple):
+    """So many ``pods`` of one owner of this ``kind``, Pod for none; its ``replicas``, if known."""
+
+    kind: str
+    pods: int
+    replicas: int | None
+
+
+def needs(budget: PodDisruptionBudget, owned: Sequence[Owned]) -> PodDisruptionBudgetStatus | None:
+    """The pods that it expects and needs; None where that takes a scale which an owner lacks."""
+    expected = sum(
+        each.pods if each.replicas is None else each.replicas
+        for each in owned
+        if each.kind != Pod.kind
+    )
+    has_scale = all(each.kind not in WITHOUT_SCALE for each in owned)
+    if any(each.replicas is None and each.kind != Pod.kind for each in owned):
+        expected = budget.status.expected_pods or expected
+        said = budget.status.rest.get("conditions") or ()
+        has_scale &= all(each.get("reason") != "SyncFailed" for each in said)
+    counted = arithmetic.budget_status(
+        arithmetic.Budget(budget.spec.min_available, budget.spec.max_unavailable),
+        [arithmetic.Guarded("")] * sum(each.pods for each in owned),
+        {Uid(""): expected} if has_scale else {},
+        {},
+    )
+    if counted is None:
+        return None
+    return PodDisruptionBudgetStatus(
+        expected_pods=counted.expected_pods, desired_healthy=counted.desired_healthy
+    )
+
+
+def is_unready(pod: Pod) -> bool:
+    """Whether it says so; a dump may leave conditions out."""
+    return any(said.type == READY and said.status != "True" for said in pod.status.conditions)
+
+
+def budgets(wanted: Wanted) -> Iterator[Budget]:
+    """A pod that is placed becomes ready; one that runs and says that it is not, stays so."""
+    for each in wanted.manifests.of_kind(PodDisruptionBudget.kind):
+        meta, selector = each.metadata, each.spec.selector
+        budget = Budget(named(each.kind, meta.namespace, meta.name), meta.namespace, selector, 0)
+        pods = wanted.selected(meta.namespace, selector)
+        owned = _owned(wanted, budget, pods)
+        status = needs(each, owned) or PodDisruptionBudgetStatus()
+        ill = [pod for pod in pods if pod.spec.node_name and is_unready(pod)]
+        healthy = sum(own.pods for own in owned) - len(ill)
+        lets_go = may_go_unready(evolve(each, status=evolve(status, current_healthy=healthy)))
+        unstarted = frozenset(pod.metadata.name for pod in ill if pod.status.phase == "Pending")
+        yield evolve(
+            budget,
+            allowed=healthy - status.desired_healthy if status.expected_pods else -len(ill),
+            free=frozenset(pod.metadata.name for pod in ill) if lets_go else unstarted,
+            unstarted=unstarted,
+            why=f"it needs {status.desired_healthy} healthy and has {healthy}"
+            if status.expected_pods
+            else "it cannot tell how many to expect",
+        )
+
+
+def _owned(wanted: Wanted, budget: Budget, pods: Sequence[Pod]) -> list[Owned]:
+    """These pods, and those that the budget will select once they are made."""
+    owners: Counter[tuple[str, str, int | None]] = Counter()
+    for pod in pods:
+        if (workload := wanted.workload_of(pod)) is not None:
+            owners[workload.kind, workload.name, workload.replicas] += 1
+        else:
+            said = controller_of(pod)
+            owners[Pod.kind if said is None else said.kind, "", None] += 1
+    for workload, group in wanted.lacking:
+        if budget.guards(group):
+            owners[workload.kind, workload.name, workload.replicas] += group.count
+    return [Owned(kind, number, replicas) for (kind, _, replicas), number in owners.items()]

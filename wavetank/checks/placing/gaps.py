@@ -1,0 +1,45 @@
+"""Where the pods and nodes of a dump are not the whole truth, for ``feasible`` and ``whatif``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from wavetank.invariants.feasibility.problem import (
+    affinity_of,
+    anti_affinity_of,
+    node_terms_of,
+    spreads_of,
+)
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, PodSpec
+from wavetank.model.api.pod_requests import requests_of
+
+RESIZING = ("PodResizePending", "PodResizeInProgress")
+
+
+def asks_for_more(template: PodSpec, spec: PodSpec) -> bool:
+    """Whether the template wants what a pod lacks. Admission only adds, so it has changed since."""
+    has, rules = requests_of(spec), (affinity_of, anti_affinity_of, spreads_of)
+    return (
+        any(amount > has.get(name, 0) for name, amount in requests_of(template).items())
+        or not template.node_selector.items() <= spec.node_selector.items()
+        or node_terms_of(template) not in (None, node_terms_of(spec))
+        or any(len(of(template)) > len(of(spec)) for of in rules)
+    )
+
+
+def gaps(nodes: Sequence[Node], pods: Sequence[Pod]) -> Iterator[tuple[str, str]]:
+    """(what is assumed, about whom)."""
+    for name in ("cpu", "memory"):
+        silent = [n for n in nodes if n.status.allocatable and name not in n.status.allocatable]
+        if silent and any(name in each.requests for pod in pods for each in pod.spec.containers):
+            for node in silent:
+                yield f"a node whose allocatable names no {name} has none", node.metadata.name
+    if not any(requests_of(pod.spec).keys() - {"pods"} for pod in pods):
+        for pod in pods:
+            yield "pods request nothing, for none of them says resources", key_of(pod)
+    for pod in pods:
+        for said in pod.status.conditions:
+            if said.type in RESIZING and said.status == "True":
+                yield "a pod that is being resized has the size of its spec", key_of(pod)
