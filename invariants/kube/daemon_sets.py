@@ -164,6 +164,8 @@ def daemons_are_replaced_within_bounds(
     owner, pod = view.get(DaemonSet, str(seen.key)), view.get(Pod, request.key)
     if owner is None or pod is None or owner.spec.template.spec.affinity is not None:
         return gone
+    if any(counts_for(owner, each) for each in view.managed_by(Pod, ORPHANS)):
+        return gone  # it may just have taken them in
     here = [each for each in view.managed_by(Pod, owner.metadata.uid) if not is_deleting(each)]
     if not _is_up(pod, owner, view.now) or _count(here, node_of(pod)) > 1:
         return gone

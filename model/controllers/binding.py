@@ -76,7 +76,9 @@ def reconcile(view: View, key: str) -> Reconciling:
             return try_again(answer.reason)
     name = volume.metadata.name
     rest = claim.spec.rest.set("volumeName", str(name))
-    answer = yield view.update(evolve(claim, spec=evolve(claim.spec, rest=Rest(rest))))
+    answer = Response(obj=claim, resource_version=view.resource_version(claim) or 0)
+    if rest != claim.spec.rest:
+        answer = yield view.update(evolve(claim, spec=evolve(claim.spec, rest=Rest(rest))))
     if not answer.ok:
         return try_again(answer.reason)
     now: PersistentVolumeClaim = answer.obj
