@@ -23,9 +23,11 @@ FULL = 64
 
 def with_new(entries: Mapping[K, V], key: K, value: V) -> dict[K, V]:
     """A copy with one more key, in order."""
-    pairs = list(entries.items())
-    pairs.insert(before(entries, key), (key, value))
-    return dict(pairs)
+    pairs = iter(entries.items())
+    made = dict(islice(pairs, before(entries, key)))
+    made[key] = value
+    made.update(pairs)
+    return made
 
 
 def before(entries: Mapping[K, Any], key: K) -> int:

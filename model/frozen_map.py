@@ -67,6 +67,11 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
     else:
         __setitem__ = __delitem__ = __ior__ = clear = pop = popitem = setdefault = _refuse
 
+    @staticmethod
+    def in_order(entries: dict[K, V]) -> FrozenMap[K, V]:
+        """The map of entries whose keys ascend already."""
+        return _of(entries)
+
     def set(self, key: K, value: V) -> FrozenMap[K, V]:
         """The same map with ``key`` bound to ``value``; itself when it already is."""
         if key in self:

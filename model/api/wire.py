@@ -59,8 +59,8 @@ def freeze(value: Any) -> Json:
     if isinstance(value, dict):
         if not value:  # as most of managed fields are
             return NOTHING
-        return FrozenMap(
-            {k: each if type(each) is str else freeze(each) for k, each in value.items()}
+        return FrozenMap.in_order(
+            {k: each if type(each) is str else freeze(each) for k, each in sorted(value.items())}
         )
     if isinstance(value, list):
         return tuple(freeze(item) for item in value)

@@ -127,6 +127,8 @@ class WatchCache:
     def next_change(self, stream: str, position: int) -> Change | None:
         """What a watcher of the stream at this position receives next; None if it is too old."""
         if stream == EVERYTHING:
+            if position >= self.revision:
+                return None
             found = [each.after(position) for each in self._of_kinds()]
             changes = [change for change in found if change is not None]
             if not changes or self.is_too_old(stream, position):
