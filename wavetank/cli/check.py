@@ -234,7 +234,10 @@ def _summary(checked: Checked) -> str:
     if not result.episodes:
         # What no run was asked is not called free of problems.
         found = found.removesuffix(": no problem found")
-        return f"{found}; nothing was run, seed {result.seed}{cut}"
+        done = (
+            f"tried {checked.days}, nothing was hunted" if checked.days.tried else "nothing was run"
+        )
+        return f"{found}; {done}, seed {result.seed}{cut}"
     return (
         f"{found} in {counted(result.episodes, 'run')}, {counted(result.steps, 'step')}, "
         f"{result.seconds:.1f} s, seed {result.seed}{cut}"
