@@ -88,6 +88,14 @@ def test_a_second_change_before_the_first_is_applied() -> None:
     ]
 
 
+def test_two_changes_of_which_none_is_known_to_be_committed() -> None:
+    changes = Entry(2, 1, change=ADD_4), Entry(2, 2, change=REMOVE_3)
+    assert said("at_most_one_change_is_in_doubt", with_changes(*changes)) == [
+        "member 1 has 2/1 v4 and 2/2 r3, and knows none of them committed"
+    ]
+    assert holds("at_most_one_change_is_in_doubt", with_changes(*changes, commit=1))
+
+
 def test_a_change_on_top_of_one_that_was_inherited() -> None:
     group = with_changes(Entry(1, 1, change=ADD_4), Entry(2, 2), Entry(2, 3, change=REMOVE_3))
     assert said("one_change_at_a_time", group) == [
