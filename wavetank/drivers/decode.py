@@ -18,8 +18,8 @@ from wavetank.model.world import Action, Layer, Row
 
 W = TypeVar("W")
 
-STEP_BYTES = 5
-"""Bytes a step: one for the kind, four for the fields."""
+STEP_BYTES = 7
+"""Bytes a step: one for the kind, six for the fields."""
 
 PLACES = 255
 

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from tests.raft.world.driving import begin, led
 from wavetank.bad_input import BadInput
+from wavetank.drivers.decode import STEP_BYTES
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.administration import (
@@ -163,12 +164,12 @@ def test_a_layer_above_brings_its_own_requests() -> None:
     assert {rule.action for rule in CONSENSUS_RULES} < {rule.action for rule in RULES}
 
 
-FIELDS = 4
+FIELDS = STEP_BYTES - 1
 """Fields of an action that the binary drivers have bytes for."""
 
 
 @pytest.mark.parametrize("name", world_names())
-def test_every_rule_has_a_domain_for_each_of_at_most_four_fields(name: str) -> None:
+def test_every_rule_has_a_domain_and_a_byte_for_each_field(name: str) -> None:
     layer = layer_named(name)
     world = layer.start(layer.config())
     for rule in layer.rules:
