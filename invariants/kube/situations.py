@@ -146,3 +146,11 @@ def room_is_being_made(name: str, process: Process) -> bool:
 def a_pod_has_ended(key: str, kv: KeyValue) -> bool:
     """A pod is at its end, and still there."""
     return kv.value.kind == "Pod" and has_ended(kv.value) and not is_deleting(kv.value)
+
+
+@sometimes("kube", source="kubernetes/kubernetes issue 106361", each=processes)
+def room_is_taken_by_an_assumed_pod_alone(name: str, process: Process) -> bool:
+    """The scheduler has bound a pod and not seen it so, and another one waits for a node."""
+    if not is_scheduler(name) or not process.up or process.running:
+        return False
+    return bool(process.memory.assumed and (process.queue or process.memory.failed))
