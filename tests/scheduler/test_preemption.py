@@ -72,3 +72,10 @@ def test_room_that_is_being_made_for_another_is_not_taken() -> None:
     refusal = taken.refuses(taken.snapshot.nodes[0])
     assert refusal is not None
     assert refusal.reasons == ("Insufficient cpu",)
+
+
+def test_victims_are_named_by_importance_whichever_has_a_budget() -> None:
+    there = pod("a", "n1", 0, 500, app="db"), pod("b", "n1", 5, 500), pod("c", "n2", 20, 900)
+    spec = PodDisruptionBudgetSpec(LabelSelector(FrozenMap({"app": "db"})), min_available=1)
+    budget = PodDisruptionBudget(ObjectMeta("db"), spec)
+    assert victims(asked(*there, budgets=(budget,))) == {"n1": ["b", "a"]}

@@ -89,6 +89,11 @@ def test_pods_of_one_controller_are_spread_by_default() -> None:
     assert chosen(*there, thing("ReplicaSet", "web", "apps", spec={"selector": of("web")})) == "n2"
 
 
+@pytest.mark.parametrize(("least", "where"), [(2, "n1"), (3, "")])
+def test_with_too_few_domains_the_emptiest_counts_as_empty(least: int, where: str) -> None:
+    assert chosen(*TWO, *pods("web", "n1 n2 -", **spread("web", minDomains=least))) == where
+
+
 def test_volumes_count_against_the_limit_once() -> None:
     assert chosen(*TWO, attaches("n1", 1), *with_disk("db", "n1 -")) == "n1"
     two = (*TWO, *with_disk("db", "n1"), *with_disk("log", "-"))

@@ -17,11 +17,16 @@ WEB, ONE_MAY_GO = pods("web", "n1 n2"), budget("web", maxUnavailable=1)
 GOES = {"deletionTimestamp": "2026-01-01T00:00:00Z"}
 
 
+def dump(items: list[Any]) -> str:
+    return json.dumps(
+        {"apiVersion": "v1", "kind": "List", "items": [node("n1"), node("n2"), *items]}
+    )
+
+
 @pytest.fixture
 def says(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Says:
     def run(command: str, items: list[Any], code: int, words: str = "", size: int = 0) -> None:
-        listed = {"apiVersion": "v1", "kind": "List", "items": [node("n1"), node("n2"), *items]}
-        (path := tmp_path / "dump.json").write_text(json.dumps(listed).ljust(size))
+        (path := tmp_path / "dump.json").write_text(dump(items).ljust(size))
         found = main([word.format(path) for word in command.split()])
         said = " ".join(" ".join(capsys.readouterr()).split())
         assert found == code and words in said, said
@@ -134,3 +139,33 @@ def test_it_is_not_taken_in_silence(says: Says, command: str, items: list[Any], 
 
 def test_a_remedy_says_for_which_loss_it_was_played(says: Says) -> None:
     says("whatif lose 1 {}", pods("db", "n1 n2", 3), 1, "like n1, for the loss of n1")
+
+
+@pytest.fixture
+def as_if_large(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("wavetank.whatif.losses.MOVES_MOST", 0)
+    monkeypatch.setattr("wavetank.whatif.losses.FULLEST", 1)
+
+
+@pytest.mark.parametrize("lose", ["1", "kubernetes.io/hostname"])
+def test_a_place_for_each_pod_is_not_all_that_a_loss_needs(
+    says: Says, as_if_large: None, lose: str
+) -> None:
+    first = pods("web", "n1", owner="StatefulSet", ready=False)
+    items = [*first, MEMBERS[1], workload("StatefulSet", replicas=2)]
+    says(f"whatif lose {lose} {{}}", items, 1, "OrderedReady")
+
+
+@pytest.mark.parametrize(
+    ("answer", "code", "words"),
+    [("Refusal(('not here',))", 1, "1 not here"), ("False", 2, "mine.py:2: plugin Mine: filter")],
+)
+def test_a_plugin_has_its_say_about_each_loss(
+    wavetank: Any, as_if_large: None, tmp_path: Path, answer: str, code: int, words: str
+) -> None:
+    (path := tmp_path / "mine.py").write_text(
+        "from wavetank.own import Plugin, Refusal, add_plugin\n"
+        f"add_plugin(Plugin('Mine', filter=lambda p, n, s: {answer} if n.name == 'n1' else None))"
+    )
+    done = wavetank("whatif", "lose", "1", "-", "--with", str(path), text=dump(WEB))
+    assert done.returncode == code and words in done.stdout + done.stderr

@@ -21,7 +21,9 @@ from wavetank.extensions import load_extensions
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.read import SUFFIXES
 from wavetank.manifests.scheduler_config import read_scheduler_config
+from wavetank.model.program import NoProgram
 from wavetank.model.scheduler.queue import DEFAULT
+from wavetank.report.words import replay_command
 from wavetank.shipped import shipped
 from wavetank.traces.keep import keep
 from wavetank.whatif.answer import Answer, Step, some
@@ -149,6 +151,8 @@ def _answered(
             if not options.no_confirm:
                 tell("running it with all controllers")
                 confirm(base, answer)
+        except NoProgram as error:
+            raise BadInput(str(error)) from None
         except KeyboardInterrupt:
             if not limit.passed and answer.verdict == "undecided":
                 raise
@@ -173,7 +177,8 @@ def _lines(
         yield f"\nand {counted(len(answer.problems) - most, 'more problem')} (--steps, --json)"
     yield ""
     yield from answer.remarks
-    yield from (f"replay it: wavetank replay {path}" for path in saved)
+    if answer.trace is not None:
+        yield from (f"replay it: {replay_command(answer.trace, path)}" for path in saved)
     yield from (f"works with: {each}" for each in answer.remedies)
     yield from (f"warning: {each}" for each in answer.warnings)
     if answer.verdict == "undecided":

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from time import monotonic
 
+from wavetank.checks.placing.gaps import is_replaced_by_another
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
@@ -16,9 +17,12 @@ from wavetank.invariants.feasibility import (
 )
 from wavetank.model.api.meta import key_of
 from wavetank.model.evolve import evolve
+from wavetank.model.scheduler.spread import HARD
 from wavetank.whatif.answer import some
 from wavetank.whatif.cluster import Cluster
 from wavetank.whatif.inquiry import Inquiry
+from wavetank.whatif.quotas import overdrawn
+from wavetank.worlds import own_plugins
 
 SECONDS_MOST = 10.0
 """For a look that only explains a verdict."""
@@ -44,11 +48,42 @@ def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> Problem
     )
 
 
+def _has_other_filters(cluster: Cluster) -> bool:
+    """Whether a plugin or a profile decides otherwise than feasibility where a pod may be."""
+    configs = cluster.facts.config.profiles
+    return any(p.filter or p.pre_enqueue for p in own_plugins()) or any(
+        each.added_affinity.required is not None
+        or each.ignored_resources
+        or any(c.when_unsatisfiable == HARD for c in each.default_constraints or ())
+        or any(not name.startswith("score/") for name in each.disabled)
+        for each in configs
+    )
+
+
+def beyond_feasibility(cluster: Cluster) -> set[str]:
+    """The nodes with a pod whose successor needs more than a place for one like it."""
+    facts, found = cluster.facts, set[str]()
+    for info in cluster.snapshot.nodes:
+        for pod in cluster.movable(info.name):
+            owner = facts.owners[key_of(pod)]
+            workload = facts.workloads.get(owner)
+            if (
+                pod.spec.rest.get("resourceClaims")
+                or overdrawn(facts, owner.namespace)
+                or (owner.kind == "StatefulSet" and cluster.held_back(pod))
+                or (workload is not None and is_replaced_by_another(workload, pod))
+            ):
+                found.add(info.name)
+    return found
+
+
 def look_ahead(inquiry: Inquiry, after: Cluster) -> bool:
     """Remark on whether the pods that had to find a node can all have one; False if surely not."""
     waiting = [pod for key, pod in after.pending.items() if key not in inquiry.base.pending]
     if any(pod.spec.node_name for pod in waiting) or all(map(after.held_back, waiting)):
         return True  # it names its node, or no scheduler sees it: no question of placement
+    if _has_other_filters(after):
+        return True
     inquiry.tell("looking for any placement")
     loose = {*(each.pod for each in after.steps), *after.pending, *after.refused}
     problem = _problem(inquiry.base, after, loose)
@@ -71,6 +106,8 @@ def any_loss(inquiry: Inquiry, lose: int | str) -> tuple[str, ...] | None:
 
     () if there are none, None if that is not known.
     """
+    if _has_other_filters(inquiry.base):
+        return None
     inquiry.tell("looking for a placement after each loss")
     problem, end = _problem(inquiry.base, inquiry.base, ()), monotonic() + inquiry.left() / 2
     found = after_losing(problem, lose, lambda: end - monotonic())

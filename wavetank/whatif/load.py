@@ -212,6 +212,9 @@ def _note_the_rest(cluster: Cluster) -> None:
             facts.assume("an ephemeral volume can be made on every node", str(owner))
     for sentence, about in gaps(facts.objects[Node.kind], list(facts.pods.values())):
         facts.assume(sentence, about)
+    for plugin in own_plugins():
+        if plugin.reserve or plugin.permit or plugin.pre_bind or plugin.bind:
+            facts.assume("a plugin lets each pod pass once its node is chosen", plugin.name)
     if not facts.pods:
         facts.assume("the nodes are empty, for the input has neither pods nor workloads")
     for kind, names in facts.admission.missing.items():

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
-from itertools import combinations, islice
+from itertools import combinations, islice, takewhile
 from math import comb
 
 from wavetank.bad_input import BadInput
 from wavetank.counted import counted
 from wavetank.model.scheduler.volumes import TOPOLOGY
 from wavetank.whatif import events
-from wavetank.whatif.ahead import any_loss, look_ahead
+from wavetank.whatif.ahead import any_loss, beyond_feasibility, look_ahead
 from wavetank.whatif.answer import Step, some
 from wavetank.whatif.cluster import Cluster
 from wavetank.whatif.facts import Owner
@@ -37,6 +37,8 @@ def lose_these(inquiry: Inquiry, names: Sequence[str]) -> None:
 def lose_any(inquiry: Inquiry, number: int) -> None:
     """Lose any so many nodes, the fullest first. Raises ``BadInput`` for more than there are."""
     nodes = sorted(inquiry.base.snapshot.nodes, key=lambda info: -info.requested.get("cpu", 0))
+    unsure = beyond_feasibility(inquiry.base)
+    nodes.sort(key=lambda info: info.name not in unsure)
     if not 1 <= number <= len(nodes):
         raise BadInput(f"lose {number}: expected from 1 to the {counted(len(nodes), 'node')} there")
     every = comb(len(nodes), number)
@@ -48,8 +50,7 @@ def lose_any(inquiry: Inquiry, number: int) -> None:
         worst = any_loss(inquiry, number) if moves > MOVES_MOST and every > FULLEST else None
         if worst:
             yield worst
-        if worst != ():
-            yield from rest
+        yield from takewhile(lambda names: worst != () or names[0] in unsure, rest)
 
     _each(inquiry, ((some(names), names) for names in cases()), every)
 
@@ -72,7 +73,9 @@ def lose_a_domain(inquiry: Inquiry, label: str) -> None:
     if is_one_label and len(inquiry.base.facts.pods) > MOVES_MOST:
         worst = any_loss(inquiry, keys[0])
         largest_first.sort(key=lambda each: each[1][0] not in (worst or ()))
-        largest_first = largest_first[:1] if worst == () else largest_first
+        if worst == ():
+            unsure = beyond_feasibility(inquiry.base)
+            largest_first[1:] = [each for each in largest_first[1:] if unsure & set(each[1])]
     _each(inquiry, ((f"{label} {value}", names) for value, names in largest_first), len(domains))
 
 

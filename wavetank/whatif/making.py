@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from itertools import count, islice
 
 from wavetank.bad_input import BadInput
-from wavetank.checks.placing.gaps import asks_for_more
+from wavetank.checks.placing.gaps import asks_for_more, is_replaced_by_another
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.problem import node_terms_of
 from wavetank.model.api import defaults
@@ -101,12 +101,9 @@ def successor(facts: Facts, pod: Pod) -> PodSpec:
     owner = facts.owners[key]
     if facts.stays(key):
         return pod.spec
-    if owner not in facts.workloads:
+    if owner not in facts.workloads or not is_replaced_by_another(facts.workloads[owner], pod):
         return evolve(pod.spec, node_name="")
-    template = facts.workloads[owner].spec.template.spec
-    if owner.kind == "Deployment" or not asks_for_more(template, pod.spec):
-        return evolve(pod.spec, node_name=template.node_name)
-    facts.assume("pods are made anew from a template that asks for more than they do", str(owner))
+    facts.assume("pods are made anew from their template, which is not as they are", str(owner))
     return evolve(_template(facts, owner), rest=pod.spec.rest)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import Any
 
 from wavetank.invariants.feasibility.problem import (
     affinity_of,
@@ -26,6 +27,14 @@ def asks_for_more(template: PodSpec, spec: PodSpec) -> bool:
         or not template.node_selector.items() <= spec.node_selector.items()
         or node_terms_of(template) not in (None, node_terms_of(spec))
         or any(len(of(template)) > len(of(spec)) for of in rules)
+    )
+
+
+def is_replaced_by_another(workload: Any, pod: Pod) -> bool:
+    """Whether its successor has fewer places. A Deployment's ReplicaSets keep their templates."""
+    template = workload.spec.template.spec
+    return bool(template.node_name) or (
+        workload.kind != "Deployment" and asks_for_more(template, pod.spec)
     )
 
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 
 from wavetank.checks.placing.budgets import is_unready
-from wavetank.checks.placing.gaps import asks_for_more, gaps
+from wavetank.checks.placing.gaps import gaps, is_replaced_by_another
 from wavetank.checks.placing.questions import Question, rolled_out
 from wavetank.checks.placing.wanted import Wanted
 from wavetank.counted import counted
@@ -75,14 +75,10 @@ def _leaving(wanted: Wanted, question: Question) -> Iterator[Pod]:
 
 
 def _changed(wanted: Wanted, question: Question) -> Iterator[str]:
-    """Those whose pods have other successors. A Deployment's ReplicaSets keep their templates."""
     for pod in _leaving(wanted, question):
-        if (workload := wanted.workload_of(pod)) is not None:
-            template = workload.template_of.spec.template.spec
-            if template.node_name or (
-                workload.kind != "Deployment" and asks_for_more(template, pod.spec)
-            ):
-                yield workload.title
+        workload = wanted.workload_of(pod)
+        if workload is not None and is_replaced_by_another(workload.template_of, pod):
+            yield workload.title
 
 
 def _is_bound(wanted: Wanted, key: str) -> bool:
