@@ -157,3 +157,16 @@ def test_spare_places_answer_for_all_losses_at_once() -> None:
     assert (outcome.answer.by, outcome.cases) == ("spare places", 2_535_650_040)
     assert isinstance(after_losing(running, 133).answer, Feasible)
     assert isinstance(after_losing(running, 134).answer, Infeasible)
+
+
+def test_greed_places_a_chain_of_followers_before_others_take_their_room(monkeypatch) -> None:
+    only(monkeypatch, "greedy")
+    problem = packing(30, 100, (30, 1), (30, 2), (20, 60), (60, 20))
+    first, second, third, others = problem.groups
+
+    def follows(pods: Any, leader: Any) -> Any:
+        near = PodAffinity((PodAffinityTerm(LabelSelector(leader.labels), "zone"),))
+        return evolve(pods, spec=evolve(pods.spec, affinity=Affinity(None, near)))
+
+    groups = (first, follows(second, first), follows(third, second), others)
+    assert isinstance(feasible(evolve(problem, groups=groups)), Feasible)

@@ -95,7 +95,27 @@ def _orders(instance: Instance, sizes: Sequence[float]) -> Iterator[list[int]]:
         ),
     )
     ruled = sorted(choosy, key=lambda k: (not instance.needed[k], all(map(is_plain, rules[k]))))
-    yield from map(list, dict.fromkeys(map(tuple, (choosy, ruled, large))))
+    together = _with_their_leaders(instance, large)
+    led = dict.fromkeys((*together, *ruled)) if together else choosy
+    yield from map(list, dict.fromkeys(map(tuple, (led, choosy, ruled, large))))
+
+
+def _with_their_leaders(instance: Instance, kinds: Sequence[int]) -> list[int]:
+    """Each kind that must be near others right after them, while there is room beside them."""
+    near = {
+        k: [r for r in instance.rules_of[k] if isinstance(r, Near) and r.roles[k] == OWNS]
+        for k in kinds
+    }
+    order: dict[int, None] = {}
+    by_node = {k for k in kinds if any(t.is_fine for r in near[k] for t in r.topologies)}
+    for kind in sorted(kinds, key=lambda k: k not in by_node):
+        if instance.needed[kind] and near[kind]:
+            line = [kind]
+            for each in line:
+                leaders = (k for r in near[each] for k, role in r.roles.items() if role != OWNS)
+                line += [k for k in leaders if k not in order and k not in line]
+            order.update(dict.fromkeys(reversed(line)))
+    return list(order)
 
 
 class _Filling:
