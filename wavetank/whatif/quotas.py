@@ -25,10 +25,16 @@ def _quotas(facts: Facts, space: str) -> Iterator[tuple[Any, Mapping[str, int], 
 
 
 def _used(quota: Any, pods: Iterable[Pod]) -> Counter[str]:
-    used: Counter[str] = Counter()
+    """Pods that share their containers are of one template, and are asked about once."""
+    alike: dict[int, list[Pod]] = {}
     for pod in pods:
-        if pod.metadata.namespace == quota.metadata.namespace and usage.is_about(quota, pod):
-            used.update(usage.usage_of(pod, kind_named(Pod.kind)))
+        if pod.metadata.namespace == quota.metadata.namespace:
+            alike.setdefault(id(pod.spec.containers), []).append(pod)
+    used: Counter[str] = Counter()
+    for same in alike.values():
+        if usage.is_about(quota, same[0]):
+            each = usage.usage_of(same[0], kind_named(Pod.kind))
+            used.update({name: amount * len(same) for name, amount in each.items()})
     return used
 
 
