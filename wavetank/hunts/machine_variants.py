@@ -198,7 +198,6 @@ def shortages() -> KubeConfig:
             }
         ),
         wishes=6,
-        warm_up=3,
         faults=FAULTS,
     )
 

@@ -13,7 +13,7 @@ from typing import Any
 from wavetank.model.api.batch import Job
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.apiserver.requests import Create, Delete, Get, Response, Update
 from wavetank.model.client.asks import Ask
 from wavetank.model.client.view import View
@@ -95,7 +95,11 @@ def pending_indexes(job: Job, of: Tally, count: int) -> list[int]:
     completions = job.spec.completions or 0
     busy = {index_of(pod, completions) for pod in of.active}
     if replaces_only_failed(job):
-        busy |= {index_of(pod, completions) for pod in of.pods if is_deleting(pod)}
+        busy |= {
+            index_of(pod, completions)
+            for pod in of.pods
+            if is_deleting(pod) and not is_terminal(pod)
+        }
     busy |= {*of.succeeded_indexes, *(of.failed_indexes or ())}
     return [index for index in range(completions) if index not in busy][:count]
 
