@@ -152,6 +152,7 @@ OF_KUBE = (
     "wavetank.invariants.kube.memories",
     "wavetank.invariants.kube.notifications",
     "wavetank.invariants.kube.databases",
+    "wavetank.invariants.kube.backlogs",
     "wavetank.invariants.kube.services",
     "wavetank.invariants.kube.back_offs",
     "wavetank.invariants.kube.kubelet_work",

@@ -26,11 +26,12 @@ DATABASE = "Database.example.com"
 GIB = 1024**3
 
 
-def _has_operator(plane: ControlPlane) -> bool:
+def has_operator(plane: ControlPlane) -> bool:
+    """Whether the world has the operator of databases."""
     return OPERATOR in plane.processes
 
 
-@sometimes("kube", source="Sieve, OSDI 2022: intermediate states", needs=_has_operator)
+@sometimes("kube", source="Sieve, OSDI 2022: intermediate states", needs=has_operator)
 def a_database_says_more_than_it_has(plane: ControlPlane) -> bool:
     """The operator has noted how large the volumes of a database are, and one is smaller."""
     said = {it.metadata.uid: it.status.get("gigabytes", 0) * GIB for it in plane.objects(DATABASE)}
@@ -41,7 +42,7 @@ def a_database_says_more_than_it_has(plane: ControlPlane) -> bool:
     )
 
 
-@sometimes("kube", source="Sieve, OSDI 2022: intermediate states", needs=_has_operator)
+@sometimes("kube", source="Sieve, OSDI 2022: intermediate states", needs=has_operator)
 def an_operator_dies_half_way(plane: ControlPlane) -> bool:
     """It is down, and has left a database that says more than it has."""
     return not plane.processes[OPERATOR].up and a_database_says_more_than_it_has(plane)
@@ -69,7 +70,7 @@ def _made_anew(plane: ControlPlane) -> Iterator[str]:
 
 
 def _may_see_the_past(plane: ControlPlane) -> bool:
-    return _has_operator(plane) and not plane.faults.is_spent(STALL)
+    return has_operator(plane) and not plane.faults.is_spent(STALL)
 
 
 @sometimes("kube", source="Sieve, OSDI 2022: stale states", needs=_may_see_the_past)

@@ -8,6 +8,7 @@ from wavetank.model.cluster.containers import container_rules
 from wavetank.model.cluster.corruption import corruption_rules
 from wavetank.model.cluster.failures import failure_rules
 from wavetank.model.cluster.rare_wishes import rare_rules
+from wavetank.model.cluster.restore import restore_rules
 from wavetank.model.cluster.servers import server_rules
 from wavetank.model.cluster.stalls import stall_rules
 from wavetank.model.cluster.users import user_rules
@@ -26,4 +27,5 @@ def plane_rules(cast: Cast) -> tuple[Row[ControlPlane], ...]:
         *server_rules(cast),
         *stall_rules(),
         *corruption_rules(),
+        *restore_rules(),
     )

@@ -1,0 +1,60 @@
+"""Etcd is restored from a snapshot: revision and objects go back, and no informer is told.
+
+Models ``etcdutl snapshot restore`` without ``--bump-revision`` (kubernetes/kubernetes issue
+131115). Rules of this file: the API servers start again; a reflector goes on from its last
+resourceVersion, which lies in the future now, and so waits in silence. The budget is 0 unless a
+configuration says otherwise.
+"""
+
+from __future__ import annotations
+
+from attrs import frozen
+
+from wavetank.model.apiserver.api_server import start_api_server
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.etcd.mvcc import Store
+from wavetank.model.etcd.requests import Range
+from wavetank.model.evolve import evolve
+from wavetank.model.faults import fault_rule
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action, Rule, Transition
+
+AGES = (1, 2, 3, 4, 6, 8, 16, 32)
+"""How many writes old a snapshot can be."""
+
+
+@frozen
+class RestoreEtcd(Action):
+    """Etcd is restored from a snapshot.
+
+    ``lost``: how many writes were made since it was taken.
+    """
+
+    lost: int = 1
+
+    def sentence(self) -> str:
+        writes = "write" if self.lost == 1 else f"{self.lost} writes"
+        return f"etcd is restored from a snapshot without the last {writes}"
+
+
+def _restore(plane: ControlPlane, action: RestoreEtcd) -> Transition[ControlPlane]:
+    revision = plane.store.revision - action.lost
+    kept = plane.store.find(Range("/registry/", "/registry0", revision=revision))
+    store = Store(revision, FrozenMap({kv.key: kv for kv in kept}), compact_revision=revision)
+    for server in plane.servers.values():
+        plane = plane.with_api_server(start_api_server(server, store))
+    return Transition(evolve(plane, store=store))
+
+
+def _why_not(plane: ControlPlane, action: RestoreEtcd) -> str | None:
+    if plane.etcd is not None:
+        return "a replicated etcd is not restored"
+    if any(server.handling for server in plane.servers.values()):
+        return "an API server is in the middle of a request"
+    is_known = plane.store.revision - action.lost >= max(plane.store.compact_revision, 1)
+    return None if is_known else "there is no snapshot that old"
+
+
+def restore_rules() -> tuple[Rule[ControlPlane], ...]:
+    """The rule of an etcd that goes back."""
+    return (fault_rule("restore etcd", RestoreEtcd, _restore, lambda plane: (AGES,), _why_not),)

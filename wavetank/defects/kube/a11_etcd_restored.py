@@ -1,0 +1,28 @@
+"""A11: etcd is restored from a snapshot, and a kubelet goes on running a pod that never was.
+
+Revisions go back in the very step. What comes of it is hunted with ``--invariant
+machines_run_what_the_api_says``.
+"""
+
+from wavetank.defects.defect import Anomaly
+from wavetank.defects.kube.a7_uid_collapse import DB
+from wavetank.model.cluster.config import KubeConfig, example_node
+from wavetank.model.frozen_map import FrozenMap
+
+DEFECT = Anomaly(
+    id="A11",
+    name="etcd-restore-rv-rollback",
+    title="Etcd is restored from a snapshot; informers keep what is no more, and a phantom pod runs.",
+    source="kubernetes/kubernetes issue 131115",
+    layer="kube",
+    breaks=("machines_run_what_the_api_says", "informers_catch_up", "resource_versions_only_grow"),
+    holds=("uids_are_never_reused",),
+    faults="a restore of etcd that does not raise its revision",
+    config=KubeConfig(
+        nodes=(example_node("n1", "zone-a"),),
+        objects=(),
+        edits=(DB,),
+        controllers=("scheduler",),
+        faults=FrozenMap({"restore etcd": 1}),
+    ),
+)
