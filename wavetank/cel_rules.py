@@ -2,21 +2,25 @@
 
 The model has no CEL of its own: this is what is handed to it. Without the package (the extra
 ``cel``) rules are not looked at, and whoever writes such an object is told. Rules of this file:
-what Kubernetes adds to CEL is here as far as it is short; a rule that uses more (``quantity``,
-``url``, ``format``, optional fields) counts as not understood.
+what Kubernetes adds to CEL is here as far as it is short; a rule that uses more (``url``, ``ip``,
+``format``, optional fields) counts as not understood.
 """
 
 from __future__ import annotations
 
 import re
+from base64 import b64decode
 from collections.abc import Callable, Mapping
+from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from importlib.util import find_spec
 from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.api.structural.rules import Failed, Rules
+from wavetank.model.api.quantity import parse_quantity
+from wavetank.model.api.structural.formats import is_of_format
+from wavetank.model.api.structural.rules import Failed, Formatted, Maybe, Rules
 
 _TEXTS = re.compile(r"""r?("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')""")
 _CALLS = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
@@ -25,6 +29,7 @@ _BUILT_IN = frozenset(
     all bool bytes contains double duration dyn endsWith exists exists_one filter getDate
     getDayOfMonth getDayOfWeek getDayOfYear getFullYear getHours getMilliseconds getMinutes
     getMonth getSeconds has in int map matches size startsWith string timestamp type uint
+    hasValue orValue value
     """.split()  # noqa: SIM905
 )
 
@@ -55,7 +60,63 @@ def _last_index_of(where: Any, what: Any) -> int:
     return len(where) - 1 - where[::-1].index(what) if what in where else -1
 
 
+def _quantity(text: str) -> str:
+    """In billionths; as a text, for CEL's numbers are too short."""
+    return str(parse_quantity(text, 10**9))
+
+
+def _is_quantity(text: str) -> bool:
+    try:
+        _quantity(text)
+    except ValueError:
+        return False
+    return True
+
+
+_SECONDS = {
+    "ns": 1e-9,
+    "us": 1e-6,
+    "µs": 1e-6,
+    "ms": 1e-3,
+    "s": 1,
+    "m": 60,
+    "h": 3600,
+    "d": 86400,
+    "w": 604800,
+}
+
+
+def _native(value: Any) -> Any:
+    """A value as the package takes it. Raises ``ValueError`` for a text against its format."""
+    match value:
+        case dict():
+            return {name: _native(item) for name, item in value.items()}
+        case list():
+            return [*map(_native, value)]
+        case Maybe(inside):
+            from cel import OptionalValue
+
+            return OptionalValue.none() if inside is None else OptionalValue.of(_native(inside))
+        case Formatted(text, "byte"):
+            return b64decode(text)
+        case Formatted(text, "duration"):
+            parts = re.findall(rf"([\d.]+)\s*({'|'.join(_SECONDS)})", text)
+            seconds = sum(float(count) * _SECONDS[unit] for count, unit in parts)
+            return timedelta(seconds=-seconds if text.startswith("-") else seconds)
+        case Formatted(text):
+            time = datetime.fromisoformat(text)
+            return time.replace(tzinfo=time.tzinfo or UTC)
+    return value
+
+
 _OF_KUBERNETES: Mapping[str, Callable[..., Any]] = {
+    "quantity": _quantity,
+    "isQuantity": _is_quantity,
+    "isLessThan": lambda left, right: int(left) < int(right),
+    "isGreaterThan": lambda left, right: int(left) > int(right),
+    "compareTo": lambda left, right: (int(left) > int(right)) - (int(left) < int(right)),
+    "isIP": lambda text: is_of_format(text, "ipv4") or is_of_format(text, "ipv6"),
+    "isCIDR": lambda text: is_of_format(text, "cidr"),
     "find": _find,
     "findAll": _find_all,
     "indexOf": _index_of,
@@ -99,10 +160,10 @@ class CelRules:
     def evaluate(self, rule: str, variables: Mapping[str, Any]) -> Any:
         import cel
 
-        context = cel.Context(dict(variables))
-        for name, function in _functions().items():
-            context.add_function(name, function)
         try:
+            context = cel.Context(_native(dict(variables)))
+            for name, function in _functions().items():
+                context.add_function(name, function)
             return _program(rule).execute(context)
         except KeyError as error:
             return Failed(f"no such key: {error.args[0]}")
