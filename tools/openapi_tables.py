@@ -32,6 +32,8 @@ KINDS = [
     "core/v1/ResourceQuota",
     "core/v1/LimitRange",
     "core/v1/Event",
+    "core/v1/Endpoints",
+    "core/v1/ReplicationController",
     "discovery/v1/EndpointSlice",
     "storage/v1/StorageClass",
     "storage/v1/CSINode",
@@ -76,6 +78,7 @@ ENUMERATIONS = {
     },
     "core/v1/ContainerPort": {"protocol": "TCP UDP SCTP"},
     "core/v1/ServicePort": {"protocol": "TCP UDP SCTP"},
+    "core/v1/EndpointPort": {"protocol": "TCP UDP SCTP"},
     "core/v1/HTTPGetAction": {"scheme": "HTTP HTTPS"},
     "core/v1/Toleration": {
         "operator": "Equal Exists Lt Gt",

@@ -25,7 +25,7 @@ class OnExitCodes:
     ``container_name``: which container, None for any.
     """
 
-    operator: str = "In"
+    operator: str = wire("In", absent="")
     values: tuple[int, ...] = ()
     container_name: str | None = None
     rest: Rest = NOTHING

@@ -117,18 +117,19 @@ def _failures(policy: Rest, spec: JobSpec, path: str) -> Causes:
         if action and action not in _ACTIONS:
             what = f"expected one of {', '.join(_ACTIONS)}, found {action!r}"
             yield Cause(f"{at}.action", NOT_SUPPORTED, what)
-        if bool(codes) == bool(rule.get("onPodConditions")):
+        has_codes = rule.get("onExitCodes") is not None
+        if has_codes == bool(rule.get("onPodConditions")):
             what = "specifying one of OnExitCodes and OnPodConditions is required"
             yield Cause(at, INVALID, what)
         yield from among(
             codes.get("operator") or None, ("In", "NotIn"), f"{at}.onExitCodes.operator"
         )
-        if codes and not codes.get("operator"):
+        if has_codes and not codes.get("operator"):
             yield Cause(f"{at}.onExitCodes.operator", REQUIRED, "expected In or NotIn")
         if codes.get("containerName") not in names:
             yield Cause(f"{at}.onExitCodes.containerName", INVALID, "the pod has no such container")
         values = codes.get("values") or ()
-        if codes and not 1 <= len(values) <= 255:
+        if has_codes and not 1 <= len(values) <= 255:
             yield Cause(f"{at}.onExitCodes.values", INVALID, "must have between 1 and 255 values")
         if list(values) != sorted(values):
             yield Cause(f"{at}.onExitCodes.values", INVALID, "expected them ascending")

@@ -125,6 +125,7 @@ DEFAULTS: Mapping[str, _Defaults] = {
     "core/v1/ObjectFieldSelector": FrozenMap({"apiVersion": "v1"}),
     "core/v1/ResourceFieldSelector": FrozenMap({"divisor": "0"}),
     "core/v1/HTTPGetAction": FrozenMap({"path": "/", "scheme": "HTTP"}),
+    "core/v1/EndpointPort": FrozenMap({"protocol": "TCP"}),
     "core/v1/GRPCAction": FrozenMap({"service": ""}),
     "core/v1/Probe": FrozenMap(
         {"timeoutSeconds": 1, "periodSeconds": 10, "successThreshold": 1, "failureThreshold": 3}

@@ -5,12 +5,42 @@ Rules of this file: as in ``rows``, of which these are a part.
 
 from __future__ import annotations
 
-from wavetank.model.api import access, defaults, network_policy, runtime_class
+from wavetank.model.api import (
+    access,
+    defaults,
+    endpoints,
+    network_policy,
+    runtime_class,
+    workload_validation,
+)
 from wavetank.model.api.kind import row
 from wavetank.model.api.storage import CSINode
 from wavetank.model.api.validation import path_segment_name
+from wavetank.model.api.workloads import ReplicationController
 
 CARRIED = (
+    row(
+        "",
+        "endpoints",
+        endpoints.Endpoints,
+        "ep",
+        subresources="",
+        defaults=endpoints.with_protocols,
+        validate=endpoints.endpoints,
+        made_by_update=True,
+    ),
+    row(
+        "",
+        "replicationcontrollers",
+        ReplicationController,
+        "rc",
+        subresources="status scale",
+        defaults=defaults.replication_controller,
+        validate=workload_validation.replication_controller,
+        validate_status=workload_validation.replica_set_status,
+        has_generation=True,
+        orphans=True,
+    ),
     row(
         "storage.k8s.io",
         "csinodes",

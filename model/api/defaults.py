@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler, cpu_at
 from wavetank.model.api.batch import CronJob, Job
-from wavetank.model.api.carried import completed, with_defaults
+from wavetank.model.api.carried import completed, with_defaults, within
 from wavetank.model.api.codec import decode, encode, filled
 from wavetank.model.api.config import Secret
 from wavetank.model.api.custom import CustomResourceDefinition
@@ -27,7 +27,12 @@ from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import PartitionedUpdate, StatefulSet
 from wavetank.model.api.webhooks import WebhookConfiguration
 from wavetank.model.api.wire import ABSENT, NOTHING, Rest
-from wavetank.model.api.workloads import Deployment, ReplicaSet, RollingUpdate
+from wavetank.model.api.workloads import (
+    Deployment,
+    ReplicaSet,
+    ReplicationController,
+    RollingUpdate,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -152,6 +157,14 @@ def _template(template: PodTemplate) -> PodTemplate:
     return _with(template, spec=pod_spec(template.spec))
 
 
+def replication_controller(obj: ReplicationController) -> ReplicationController:
+    """It bears and selects the labels of its template, unless it says others."""
+    template = _template(obj.spec.template)
+    spec = _with(obj.spec, template=template, labels=obj.spec.labels or template.labels)
+    metadata = _with(obj.metadata, labels=obj.metadata.labels or template.labels)
+    return _filled(_with(obj, metadata=metadata, spec=spec))
+
+
 def deployment(obj: Deployment) -> Deployment:
     """A rolling update has bounds; with Recreate there are none."""
     strategy = obj.spec.strategy
@@ -212,7 +225,9 @@ def service(obj: Service) -> Service:
         for port in obj.spec.ports
     )
     spec = _with(obj.spec, ports=ports)
-    if spec.rest.get("sessionAffinity") == "ClientIP" and "sessionAffinityConfig" not in spec.rest:
+    if spec.rest.get("sessionAffinity") == "ClientIP" and not within(
+        spec.rest, "sessionAffinityConfig", "clientIP"
+    ):
         spec = evolve(spec, rest=spec.rest.set("sessionAffinityConfig", _THREE_HOURS))
     if "sessionAffinityConfig" in spec.rest and spec.rest.get("sessionAffinity", ABSENT) in (
         ABSENT,

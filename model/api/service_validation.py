@@ -69,14 +69,14 @@ def service(obj: Service) -> Causes:
     for number, address in enumerate(carried.get("externalIPs") or ()):
         if (why := not_an_address(str(address))) is not None:
             yield Cause(f"spec.externalIPs[{number}]", INVALID, f"{address!r}: {why}")
-        elif (why := _special(str(address))) is not None:
+        elif (why := special_use(str(address))) is not None:
             yield Cause(f"spec.externalIPs[{number}]", INVALID, f"{address!r}: may not be {why}")
     yield from is_supported(spec.type, "core/v1/ServiceSpec", "type", "spec.type")
     yield from _numbers(spec.ports, spec.type)
     yield from _of_type(spec)
 
 
-def _special(text: str) -> str | None:
+def special_use(text: str) -> str | None:
     """What of special use an address is, None for one that can be anybody's."""
     address = ip_address(text)
     if address.is_unspecified:
@@ -225,6 +225,8 @@ def service_change(old: Service, new: Service) -> Causes:
     was, now = addresses_of(old.spec), addresses_of(new.spec)
     if was[:1] == now[:1] == ("None",):
         return
+    if was[:1] != ("None",) and now and any(_addresses(new.spec)):
+        return  # the allocator has refused them before anybody compares
     if was and not now:
         yield Cause("spec.clusterIPs[0]", INVALID, "primary clusterIP can not be unset")
     for number, (before, after) in enumerate(zip(was, now, strict=False)):
@@ -234,5 +236,8 @@ def service_change(old: Service, new: Service) -> Causes:
         what = "must be set to 'SingleStack' when releasing the secondary clusterIP"
         yield Cause("spec.ipFamilyPolicy", INVALID, what)
     families, wanted = (each.spec.rest.get("ipFamilies") or () for each in (old, new))
+    is_single = new.spec.rest.get("ipFamilyPolicy") == "SingleStack"
+    if len(families) > len(wanted) == 1 < len(now) and not is_single:
+        yield Cause("spec.ipFamilyPolicy", INVALID, "expected SingleStack to give up a family")
     if families and wanted and families[0] != wanted[0]:
         yield Cause("spec.ipFamilies[0]", INVALID, "may not change once set")

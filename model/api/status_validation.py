@@ -118,6 +118,7 @@ _RULES: Mapping[str, Callable[[Status, Status, Any], Causes]] = {
     "PersistentVolumeClaim": _sized,
     "Pod": _pod,
     "ReplicaSet": _observed,
+    "ReplicationController": _observed,
     "ResourceQuota": _sized,
     "Service": _balanced,
     "StatefulSet": _stateful_set,

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, TypeAlias
 
-from wavetank.model.api.carried import text_of, within
+from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, join
 from wavetank.model.api.label_validation import key_is_good, labels_are_good, requirements_are_good
 from wavetank.model.api.names import (
@@ -33,7 +33,12 @@ Causes = Iterator[Cause]
 StructRule: TypeAlias = Callable[[Rest, str], Causes]
 
 MISSING = "the field is missing"
-_TOLD_OTHERWISE = ("core/v1/PodSchedulingGate", "batch/v1/PodFailurePolicyOnPodConditionsPattern")
+_TOLD_OTHERWISE = (
+    "core/v1/ServiceAccountTokenProjection",
+    "batch/v1/PodFailurePolicyOnExitCodesRequirement",
+    "core/v1/PodSchedulingGate",
+    "batch/v1/PodFailurePolicyOnPodConditionsPattern",
+)
 
 
 def carried_is_good(carried: Rest, struct: str, path: str) -> Causes:
@@ -288,6 +293,16 @@ def _allowed(value: Rest, path: str) -> Causes:
 
 _OWNERS = 2**31 - 1
 _IDS = _between(0, _OWNERS, "runAsUser", "runAsGroup", "fsGroup")
+
+
+def _projected(value: Rest, path: str) -> Causes:
+    yield from _MODE(value, path)
+    for _, source in items_of(value, "sources"):
+        token = source.get("serviceAccountToken")
+        if token is not None and not token.get("path"):
+            yield Cause(join(path, "path"), REQUIRED, "a serviceAccountToken has no path")
+
+
 _MODE = _between(0, 0o777, "defaultMode")
 _KEY = _named("key", not_a_config_key)
 _NAME = _named("name", not_a_subdomain, needed=True)
@@ -353,7 +368,7 @@ RULES: Mapping[str, StructRule] = {
     "core/v1/LifecycleHandler": one_handler,
     "core/v1/ConfigMapVolumeSource": _all(_named("name", lambda _: None, needed=True), _MODE),
     "core/v1/SecretVolumeSource": _all(_named("secretName", lambda _: None, needed=True), _MODE),
-    "core/v1/ProjectedVolumeSource": _MODE,
+    "core/v1/ProjectedVolumeSource": _projected,
     "core/v1/DownwardAPIVolumeSource": _MODE,
     "core/v1/DownwardAPIVolumeFile": _file_about_pod,
     "core/v1/KeyToPath": _inside_volume,

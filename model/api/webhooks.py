@@ -88,8 +88,9 @@ def webhooks(obj: WebhookConfiguration) -> Iterator[Cause]:
 
 
 def _service(service: Rest, path: str) -> Iterator[Cause]:
-    for key in ("name", "namespace"):
-        yield from needed(text_of(service, key), f"{path}.{key}")
+    for key, told in (("name", "namespace"), ("namespace", "name")):  # the server mixes them up
+        if not text_of(service, key):
+            yield Cause(f"{path}.{told}", REQUIRED, f"the service's {key} is missing")
     yield from port_is_good(service.get("port", 443), f"{path}.port")
     if text_of(service, "path")[:1] not in ("", "/"):
         yield Cause(f"{path}.path", INVALID, "expected one that begins with /")

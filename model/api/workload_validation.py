@@ -21,7 +21,7 @@ from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy
 from wavetank.model.api.storage_validation import claim_template
 from wavetank.model.api.wire import ABSENT
-from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicationController
 
 Causes = Iterator[Cause]
 Workload: TypeAlias = Deployment | ReplicaSet | StatefulSet | DaemonSet
@@ -60,9 +60,13 @@ def _apart(selector: LabelSelector, template: PodTemplate) -> str:
 
 
 def _workload(obj: Workload) -> Causes:
+    yield from _selects_its_template(obj)
+    yield from _runs_for_ever(obj)
+
+
+def _runs_for_ever(obj: Workload | ReplicationController) -> Causes:
     template = obj.spec.template
     claims = isinstance(obj, StatefulSet)  # its pods get a volume for each of its claims
-    yield from _selects_its_template(obj)
     yield from template_is_good(template, "spec.template", whole=not claims)
     policy = template.spec.restart_policy
     if policy != "Always":
@@ -78,6 +82,21 @@ def replica_set(obj: ReplicaSet) -> Causes:
     yield from not_negative(obj.spec.replicas, "spec.replicas")
     yield from not_negative(obj.spec.min_ready_seconds, "spec.minReadySeconds")
     yield from _workload(obj)
+
+
+def replication_controller(obj: ReplicationController) -> Causes:
+    """A ReplicationController."""
+    spec = obj.spec
+    yield from not_negative(spec.replicas, "spec.replicas")
+    yield from not_negative(spec.min_ready_seconds, "spec.minReadySeconds")
+    if not spec.labels:
+        yield Cause("spec.selector", REQUIRED, "expected at least one label to select")
+    if spec.rest.get("template") is ABSENT or obj.rest.get("spec") is ABSENT:
+        yield Cause("spec.template", REQUIRED, "the field is missing")
+        return
+    if not matches(spec.selector, spec.template.labels):
+        yield Cause("spec.template.metadata.labels", INVALID, _apart(spec.selector, spec.template))
+    yield from _runs_for_ever(obj)
 
 
 def deployment(obj: Deployment) -> Causes:

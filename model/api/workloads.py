@@ -14,6 +14,7 @@ from wavetank.model.api.meta import Condition, ObjectMeta, condition
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.wire import NOTHING, Rest, wire
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Generation, Steady
 
 
@@ -54,6 +55,35 @@ class ReplicaSet:
 
     metadata: ObjectMeta
     spec: ReplicaSetSpec = ReplicaSetSpec()
+    status: ReplicaSetStatus = ReplicaSetStatus()
+    rest: Rest = NOTHING
+
+
+@frozen
+class ReplicationControllerSpec:
+    """``replicas``, ``template`` and ``min_ready_seconds`` as of a ReplicaSet; ``labels``: those by
+    which it selects."""
+
+    replicas: int = 1
+    labels: FrozenMap[str, str] = wire(FrozenMap(), key="selector")
+    template: PodTemplate = wire(PodTemplate(), filled=False)
+    min_ready_seconds: Steady = 0
+    rest: Rest = NOTHING
+
+    @property
+    def selector(self) -> LabelSelector:
+        """As a ReplicaSet would say it."""
+        return LabelSelector(self.labels)
+
+
+@frozen
+class ReplicationController:
+    """What there was before ReplicaSets: ``metadata``, ``spec`` and ``status``."""
+
+    kind: ClassVar[str] = "ReplicationController"
+
+    metadata: ObjectMeta
+    spec: ReplicationControllerSpec = wire(ReplicationControllerSpec(), filled=False)
     status: ReplicaSetStatus = ReplicaSetStatus()
     rest: Rest = NOTHING
 

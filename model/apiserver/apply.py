@@ -103,8 +103,10 @@ def apply(
     ``resets``: false for a kind whose status is written with the rest.
     """
     part = subresource if resets else None
-    said = _configuration(live, applied, schema)
+    said, undecodable = _configuration(live, applied, schema)
     result = _apply(live, said, manager, force, schema, now, part)
+    if undecodable and (manager == KUBECTL or not isinstance(result, Conflicts)):
+        raise unexpected(f"failed to convert new object: {undecodable}")
     if manager != KUBECTL:
         return result
     if isinstance(result, Conflicts) and live is not None:
@@ -155,8 +157,8 @@ def _apply(
 
 def _configuration(
     live: dict[str, Any] | None, applied: dict[str, Any], schema: Schema
-) -> dict[str, Any]:
-    """What counts of an applied configuration."""
+) -> tuple[dict[str, Any], str]:
+    """What counts of an applied configuration; what of it can be merged and not decoded, or ""."""
     if not isinstance(applied, dict):
         raise malformed("expected an object")
     if is_deeper(applied, DEPTH_LIMIT):
@@ -178,7 +180,11 @@ def _configuration(
         for path in undeclared(applied, schema or {}):
             what = f".{path}: field not declared in schema"
             raise unexpected(f"failed to create typed patch object: {what}")
+    undecodable = ""
     for cause in causes:
+        if cause.message.startswith(openapi.NO_BASE64):
+            undecodable = f".{cause.field}: {cause.message}"
+            continue
         what = "field not declared in schema" if cause.reason == UNKNOWN else cause.message
         raise unexpected(f"failed to create typed patch object: .{cause.field}: {what}")
     for why in indistinct(applied, shape_of(schema)):
@@ -186,7 +192,7 @@ def _configuration(
     if metadata.get("creationTimestamp", "") is None:
         metadata = {key: each for key, each in metadata.items() if key != "creationTimestamp"}
         applied = {**applied, "metadata": metadata}
-    return applied
+    return applied, undecodable
 
 
 def _managed_before(

@@ -27,7 +27,7 @@ from wavetank.model.apiserver.definitions import establish, unaccepted
 from wavetank.model.apiserver.errors import already_exists, invalid
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.apiserver.strategies import prepared_for_create
-from wavetank.model.apiserver.strictness import asked_of_clients
+from wavetank.model.apiserver.strictness import causes_of_sent
 from wavetank.model.apiserver.terms import IN_WORLDS, Terms
 from wavetank.model.apiserver.transaction import put_new, respond
 from wavetank.model.etcd.requests import TxnReply, ranges_in
@@ -87,16 +87,15 @@ def _found_good(about: About, obj: Any, key: str, now: Moment, terms: Terms) -> 
     """The object as it begins, if it is valid and nobody refuses it; else the refusal."""
     metadata = obj.metadata
     name = metadata.name
-    causes = (*causes_of_new(obj), *custom_causes(obj, None, terms))
+    causes = (*causes_of_sent(obj, terms.api_version), *custom_causes(obj, None, terms))
     for cause in causes:
         if cause.field == "metadata.generateName":  # and so is the name that was made of it
             causes = (*causes, evolve(cause, field="metadata.name"))
-    if terms.api_version:
-        causes = (*causes, *asked_of_clients(None, obj, terms.api_version))
+    if not name and (not causes or (terms.in_full and metadata.generate_name)):
+        name = yield NewName(metadata.generate_name)
+        key = key.removesuffix(metadata.generate_name) + name if terms.in_full else key
     if causes:
         return invalid(obj.kind, key, causes)
-    if not metadata.name:
-        name = yield NewName(metadata.generate_name)
     uid = yield NewUid()
     obj = as_created(obj, name, uid, now, terms)
     causes = tuple(new_selector_is_good(obj)) if isinstance(obj, Job) else ()

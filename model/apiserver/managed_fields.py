@@ -250,6 +250,7 @@ def _always(struct: str) -> tuple[tuple[str, str, Any], ...]:
     for name, field in openapi.struct(struct).items():
         is_struct = "/" in field.type and field.type[0] not in "[{"
         is_there = name in WRITTEN_EMPTY or field.type == "core/v1/VolumeResourceRequirements"
+        is_there = is_there and struct != "core/v1/ReplicationControllerSpec"  # a pointer there
         if name in unset(struct):
             found.append((name, "", unset(struct)[name]))
         elif is_struct and is_there and not openapi.is_atomic(field.type):

@@ -52,6 +52,7 @@ class Release:
     validated_twice: tuple[str, ...] = (
         *("ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"),
         *("NetworkPolicy", "Node", "PersistentVolume", "PersistentVolumeClaim"),
+        "ReplicationController",
     )
     numbers_owners: bool = True
     tells_removal: bool = True

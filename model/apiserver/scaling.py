@@ -131,13 +131,15 @@ def owners_of_scale(
 
 
 def owners_after_scale(scale: dict[str, Any], live: dict[str, Any], schema: Schema | None) -> Any:
-    """The live object's ``managedFields`` with the owners of this Scale; nobody's time changes."""
+    """The live object's ``managedFields`` with the owners of this Scale; nobody's time changes.
+
+    Who has updated is another owner in the Scale's version, and comes back as a second entry.
+    """
     replicas, version = frozenset({_in_object(schema)}), live["apiVersion"]
     before = managed_in(live) or {}
     managed = disowned(before, replicas)
-    for of_scale, owned in (managed_in(scale) or {}).items():
+    for owner, owned in (managed_in(scale) or {}).items():
         if _IN_SCALE in owned.fields:
-            owner = evolve(of_scale, api_version=of_scale.api_version and version)
             had = before.get(owner, Owned(replicas, version, ""))
             managed[owner] = evolve(had, fields=had.fields | replicas)
     return with_managed(live, managed)["metadata"].get("managedFields")

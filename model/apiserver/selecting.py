@@ -110,6 +110,7 @@ _FIELDS: Mapping[str, tuple[str, ...]] = {
     "Service": ("spec.clusterIP", "spec.type"),
     "Job": ("status.successful",),
     "ReplicaSet": ("status.replicas",),
+    "ReplicationController": ("status.replicas",),
     "Event": (
         "involvedObject.kind",
         "involvedObject.namespace",

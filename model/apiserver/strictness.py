@@ -1,4 +1,4 @@
-"""What is asked of clients over HTTP, and not of the objects that worlds are written with.
+"""What is asked of clients over HTTP and of manifests, and not of objects written in Python.
 
 Models parts of pkg/apis/*/validation. Rules of this file: they depend on the version that is asked
 in, or are about what a world may leave unsaid.
@@ -12,10 +12,18 @@ from typing import Any
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.codec import encode
 from wavetank.model.api.event_validation import STRICT, strictly
+from wavetank.model.api.kinds import causes_of_new
 from wavetank.model.api.label_validation import among
 from wavetank.model.api.pod_validation import sleeps_fit
 from wavetank.model.api.time_zones import ZONES
 from wavetank.model.api.workload_validation import new_stateful_set
+
+
+def causes_of_sent(obj: Any, api_version: str) -> Iterator[Cause]:
+    """All that is wrong with a new object that is written in this version; "" within a world."""
+    yield from causes_of_new(obj)
+    if api_version:
+        yield from asked_of_clients(None, obj, api_version)
 
 
 def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:

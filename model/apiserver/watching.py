@@ -184,7 +184,7 @@ def _what_is_there(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchE
         if watch.ends_beginning:
             events.append(bookmark(watch, cache.revision, {INITIAL_EVENTS_END: "true"}))
         return evolve(watch, begins=False, position=cache.revision), tuple(events)
-    if cache.is_too_old(kind, watch.position):
+    if cache.is_too_old(kind, watch.position) or _is_before_its_kind(watch, cache):
         what = f"too old resource version: {watch.position} ({cache.revision})"
         return evolve(watch, is_over=True), (WatchEvent("ERROR", failure(410, what).body),)
     window: Window = cache.windows.get(kind, Window())
@@ -195,6 +195,15 @@ def _what_is_there(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchE
     )
     position = max(watch.position, cache.revision)
     return (watch if position == watch.position else evolve(watch, position=position)), found
+
+
+def _is_before_its_kind(watch: Watch, cache: WatchCache) -> bool:
+    """Whether it stands before the definition, with which the cache of a custom kind begins."""
+    row, window = watch.route.row, cache.windows.get(CustomResourceDefinition.kind)
+    return window is not None and any(
+        change.previous is None and change.key == f"{row.plural}.{row.group}"
+        for change in window.changes_after(watch.position)
+    )
 
 
 def bookmark(watch: Watch, revision: int, annotations: dict[str, str] | None = None) -> WatchEvent:

@@ -12,7 +12,7 @@ from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting
 from wavetank.model.api.pod import Pod, is_active, is_available
 from wavetank.model.api.selectors import matches
-from wavetank.model.api.workloads import ReplicaSet, ReplicaSetStatus
+from wavetank.model.api.workloads import ReplicaSet, ReplicaSetStatus, ReplicationController
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.asks import Recall, Reconciled, Reconciling, try_again
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
@@ -32,6 +32,8 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName
 
+Replicated = ReplicaSet | ReplicationController
+
 BURST_REPLICAS = 500
 """Pods that are created or deleted in one sync at most."""
 
@@ -42,17 +44,22 @@ DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Create what is missing, delete what is too much, report what there is."""
-    return (yield from _sync(view, key, compared_at=view.now))
+    return (yield from _sync(view, view.get(ReplicaSet, key), compared_at=view.now))
 
 
 @program
 def reconcile_1_20(view: View, key: str) -> Reconciling:
     """The same as Kubernetes 1.20 does it: ages are compared exactly, deletions cost nothing."""
-    return (yield from _sync(view, key, compared_at=None))
+    return (yield from _sync(view, view.get(ReplicaSet, key), compared_at=None))
 
 
-def _sync(view: View, key: str, compared_at: int | None) -> Reconciling:
-    rs = view.get(ReplicaSet, key)
+@program
+def reconcile_replication(view: View, key: str) -> Reconciling:
+    """The same for a ReplicationController (pkg/controller/replication)."""
+    return (yield from _sync(view, view.get(ReplicationController, key), compared_at=view.now))
+
+
+def _sync(view: View, rs: Replicated | None, compared_at: int | None) -> Reconciling:
     if rs is None:
         return Reconciled(note="it is gone")
     uid = rs.metadata.uid
@@ -81,7 +88,7 @@ def _sync(view: View, key: str, compared_at: int | None) -> Reconciling:
     return Reconciled(wait, note=f"{len(active)} of {rs.spec.replicas} pods")
 
 
-def new_pod(rs: ReplicaSet) -> Pod:
+def new_pod(rs: Replicated) -> Pod:
     """A pod from the template, named by the API server."""
     metadata = ObjectMeta(
         namespace=rs.metadata.namespace,
@@ -93,7 +100,7 @@ def new_pod(rs: ReplicaSet) -> Pod:
     return Pod(metadata, rs.spec.template.spec)
 
 
-def related_to(view: View, rs: ReplicaSet) -> list[Pod]:
+def related_to(view: View, rs: Replicated) -> list[Pod]:
     """The active pods that the selectors of all ReplicaSets of its Deployment find, its own too.
 
     Where old and new pods share a node, either is one too many there.
@@ -138,7 +145,7 @@ def _cost_of(pod: Pod) -> int:
     return int(said) if said.removeprefix("-").isdecimal() else 0
 
 
-def status_of(rs: ReplicaSet, active: list[Pod], now: int) -> ReplicaSetStatus:
+def status_of(rs: Replicated, active: list[Pod], now: int) -> ReplicaSetStatus:
     """What it has counted."""
     return evolve(
         rs.status,
@@ -149,10 +156,10 @@ def status_of(rs: ReplicaSet, active: list[Pod], now: int) -> ReplicaSetStatus:
     )
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    if event.kind == "ReplicaSet":
+def _keys(view: View, event: WatchEvent, cls: type[Replicated] = ReplicaSet) -> tuple[str, ...]:
+    if event.kind == cls.kind:
         return (event.key,)
-    return (*owner_key("ReplicaSet", event), *keys_for_orphan(view, event, ReplicaSet))
+    return (*owner_key(cls.kind, event), *keys_for_orphan(view, event, cls))
 
 
 REPLICA_SET = Controller(
@@ -167,3 +174,13 @@ REPLICA_SET = Controller(
 
 REPLICA_SET_1_20 = evolve(REPLICA_SET, reconcile=reconcile_1_20)
 """The same controller as of Kubernetes 1.20."""
+
+
+REPLICATION = Controller(
+    name=ProcessName("replication-controller"),
+    watches=(ReplicationController.kind, Pod.kind),
+    reconcile=reconcile_replication,
+    keys=lambda view, event: _keys(view, event, ReplicationController),
+    start=FrozenMap(),
+    observe=observe,
+)

@@ -17,9 +17,11 @@ from wavetank.model.cluster.clients import OUTSIDE, client_rules
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.operators import operator_rules
 from wavetank.model.controllers.binding import BINDER
+from wavetank.model.controllers.core_endpoints import CORE_ENDPOINTS
 from wavetank.model.controllers.deployment import DEPLOYMENT_IN_FULL
 from wavetank.model.controllers.garbage_collector import COLLECTOR_OF_ALL, OTHER_COLLECTORS
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
+from wavetank.model.controllers.replica_set import REPLICATION
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
 from wavetank.model.evolve import evolve
@@ -44,9 +46,13 @@ SERVED_STOCK: tuple[Controller, ...] = (
 collector knows all kinds and all ways to delete."""
 
 
+FOR_CLIENTS = (*SERVED_STOCK, CORE_ENDPOINTS, REPLICATION)
+"""With those of the old kinds, which only clients from outside look at."""
+
+
 def served_layer(
     extra: Iterable[Controller] = (),
-    stock: Iterable[Controller] = SERVED_STOCK,
+    stock: Iterable[Controller] = FOR_CLIENTS,
     admission: Admission = ON_BY_DEFAULT,
 ) -> Layer[ControlPlane]:
     """The layer with the stock controllers and ``extra`` ones, a user's own say.

@@ -16,12 +16,12 @@ from wavetank.model.evolve import evolve
 from wavetank.model.world import Layer
 from wavetank.model.worlds.full import full_layer
 from wavetank.model.worlds.full_world import FullWorld
-from wavetank.model.worlds.served import BEGINS, SERVED_STOCK
+from wavetank.model.worlds.served import BEGINS, FOR_CLIENTS
 
 
 def served_full_layer(
     extra: Iterable[Controller] = (),
-    stock: Iterable[Controller] = SERVED_STOCK,
+    stock: Iterable[Controller] = FOR_CLIENTS,
     admission: Admission = ON_BY_DEFAULT,
 ) -> Layer[FullWorld]:
     """The layer with the stock controllers and ``extra`` ones, a user's own say.

@@ -235,7 +235,7 @@ def test_too_many_replicas_are_told_without_a_run_that_found_nothing(capsys, tmp
     assert told.splitlines()[-1] == "undecided, 1 question left open; nothing was run, seed 0"
 
 
-OLD = "{apiVersion: v1, kind: ReplicationController, metadata: {name: old}}"
+OLD = "{apiVersion: v1beta3, kind: ReplicationController, metadata: {name: old}}"
 
 
 def test_a_hunt_of_a_billion_pods_is_refused_and_made_up_nodes_are_said(

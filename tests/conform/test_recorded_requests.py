@@ -34,6 +34,8 @@ def test_what_nobody_has_recorded_is_answered_as_the_sources_say(sequence: Seque
 
 @pytest.mark.parametrize("sequence", tuple(read_recording(SAMPLE)), ids=lambda each: each.name)
 def test_what_the_recorder_has_asked_is_answered_alike(sequence: Sequence) -> None:
+    if sequence.name.startswith("rules"):
+        pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")
     for outcome in run_sequence(sequence, RELEASES[sequence.release]):
         assert outcome.agrees, outcome.difference()
 

@@ -233,7 +233,7 @@ def test_so_is_a_file_of_nothing(name: str, capsys: Printed) -> None:
 
 
 def test_workloads_that_are_not_run_are_no_green(tmp_path: Path, capsys: Printed) -> None:
-    old = {"apiVersion": "v1", "kind": "ReplicationController", "metadata": {"name": "old"}}
+    old = {"apiVersion": "v1beta3", "kind": "ReplicationController", "metadata": {"name": "old"}}
     path = tmp_path / "old.json"
     path.write_text(json.dumps(old))
     web = str(MANIFESTS / "58_only_statefulset_and_daemonset.yaml")

@@ -259,3 +259,16 @@ def test_an_empty_namespace_is_as_good_as_none() -> None:
     ).objects
     assert config.metadata.namespace == "default"
     assert decode_object(encode_object(config)) == config
+
+
+def test_a_manifest_is_held_to_all_that_clients_over_http_are() -> None:
+    text = """\
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {name: web}
+spec:
+  maxReplicas: 3
+  scaleTargetRef: {apiVersion: v1, kind: Deployment, name: web}
+"""
+    with pytest.raises(BadInput, match=r"scaleTargetRef\.apiVersion.*like apps/v1"):
+        read_manifests_text([("web.yaml", text)])

@@ -1,6 +1,8 @@
 """Real operators in the tank: their bugs are found, and they are the same each time."""
 
 import asyncio
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -159,3 +161,27 @@ def test_what_is_no_operator_is_bad_input(tmp_path: Path, text: str, told: str) 
 def test_an_operator_needs_something_to_look_after() -> None:
     with pytest.raises(BadInput, match="at least one resource of that kind"):
         Hunt(Program(str(EXAMPLES / "websites.py")), config_of([]))
+
+
+QUORUM = """
+from wavetank.extensions import load_extensions
+from wavetank.operators.errands import whole_lives
+from wavetank.operators.hunt import Hunt
+from wavetank.operators.plan import Plan
+from wavetank.operators.program import Program
+from wavetank.serve.cluster import config_of
+from wavetank.serve.fate import WRITES, Oddity
+
+load_extensions(["quorum.py"])
+hunted = Hunt(Program("hasty.py"), config_of(["."]))
+lagging = Oddity(WRITES, "POST /api/v1/namespaces/default/pods", 1, "elsewhere", 120)
+for oddities in ((), (lagging,)):
+    print(hunted.run(Plan(0, whole_lives(hunted.full)[:2]), oddities).tank.broken)
+"""
+"""For a process of its own: an invariant that is loaded stays."""
+
+
+def test_who_counts_from_a_cache_that_lags_restarts_two_members_at_once() -> None:
+    pytest.importorskip("kubernetes", reason="pip install kubernetes")
+    told = subprocess.check_output([sys.executable, "-c", QUORUM], cwd=EXAMPLES, text=True)
+    assert told.splitlines() == ["()", "('one_member_restarts_at_a_time',)"]

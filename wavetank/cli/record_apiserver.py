@@ -20,7 +20,10 @@ def add_record_options(parser: argparse.ArgumentParser) -> None:
         "--theme",
         action="append",
         metavar="T",
-        help="lives, kinds, fields, custom, admission or oddities (default: all in turn)",
+        help="lives, kinds, fields, custom, admission, oddities, rules or watches (default: all in turn)",
+    )
+    group.add_argument(
+        "--etcd", metavar="PROGRAM", help="over this etcd; the theme watches needs 3.5.13 or later"
     )
     group.add_argument("--sequences", type=int, default=60, metavar="N", help="(default: 60)")
     group.add_argument("--seed", type=int, default=0, metavar="N", help="(default: 0)")
@@ -41,14 +44,16 @@ def record(options: argparse.Namespace) -> None:
             raise BadInput(
                 f"unknown theme {name!r}{nearest(name, THEMES)}; known: {', '.join(THEMES)}"
             )
-    themes = options.theme or list(THEMES)
+    themes = options.theme or [name for name in THEMES if options.etcd or name != "watches"]
+    if "watches" in themes and not options.etcd:
+        raise BadInput("--theme watches: expected --etcd PROGRAM, of 3.5.13 or later")
     if release_of(options.record) == "1.20":
         if set(options.theme or ()) - {"lives"}:
             raise BadInput("--theme: 1.20 lacks kinds of all themes but lives")
         themes = ["lives"]
     with (
         status("kube-apiserver starts") as tell,
-        running(options.record) as server,
+        running(options.record, options.etcd) as server,
         gzip.open(path, "xb") if path.suffix == ".gz" else path.open("xb") as file,
     ):
         for done, line in enumerate(recorded(server, themes, options.seed, options.sequences), 1):

@@ -18,6 +18,7 @@ import attrs
 from wavetank.manifests.items import UNREAD, Item, Unusual, items_of_text
 from wavetank.manifests.read import Manifests, check_names, read_manifests, read_manifests_text
 from wavetank.manifests.source import Place
+from wavetank.manifests.stand_ins import OLD_KIND
 from wavetank.model.api.causes import REQUIRED, UNKNOWN, Cause
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.kinds import causes_of, find_kind
@@ -173,7 +174,7 @@ def _object(data: dict[str, Any]) -> Any:
     """A built-in object that nothing is wrong with. Raises :class:`Unusual` for any other."""
     version = data["apiVersion"]
     row = find_kind(version, data["kind"], {})
-    if row is None or version in row.gone:
+    if row is None or version in row.gone or row.kind == OLD_KIND:
         raise Unusual
     data = dict(data)
     for part in ("metadata", "status") if data.get("status") else ("metadata",):

@@ -15,12 +15,13 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from wavetank.bad_input import BadInput
+from wavetank.cel_rules import cel_rules
 from wavetank.manifests.source import Located, Place, documents, read_text
 from wavetank.manifests.stand_ins import as_replica_set, promised_by
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
-from wavetank.model.api.kinds import causes_of, causes_of_new, defined_kinds, find_kind, kind_named
+from wavetank.model.api.kinds import causes_of, defined_kinds, find_kind, kind_named
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.objects import Defined, as_stored, decode_object
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -28,7 +29,10 @@ from wavetank.model.api.quota import LimitRange, ResourceQuota
 from wavetank.model.api.rows import KINDS, Kind
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.structural.reading import read
+from wavetank.model.api.structural.rules import NO_VALUE
+from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.custom import as_defined, custom_causes
+from wavetank.model.apiserver.strictness import causes_of_sent
 from wavetank.model.apiserver.terms import Terms
 from wavetank.shipped import shipped
 
@@ -39,7 +43,7 @@ SUFFIXES = (".yaml", ".yml", ".json")
 
 _OTHER_KINDS = frozenset(
     {
-        *("Binding", "ComponentStatus", "Endpoints", "PodTemplate", "ReplicationController"),
+        *("Binding", "ComponentStatus", "PodTemplate"),
         *("Scale", "Eviction", "IngressClass", "NetworkPolicy"),
         *("ServiceCIDR", "CSIDriver", "CSIStorageCapacity", "VolumeAttachment"),
         *("VolumeAttributesClass",),
@@ -353,7 +357,7 @@ def _read(
         raise _complaint(Cause(error.path, error.reason, error.message), item, place) from None
     namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
-    for cause in causes_of(obj) if obj.metadata.uid else causes_of_new(obj):
+    for cause in causes_of(obj) if obj.metadata.uid else causes_of_sent(obj, data["apiVersion"]):
         if excused is None or not excused(cause):
             raise _complaint(cause, item, place)
     return _as_defined(obj, row, item, place), place
@@ -366,8 +370,10 @@ def _as_defined(obj: Any, row: Kind, item: Located, place: Place) -> Any:
     for path in read(item.plain(), row.schema)[1]:
         raise _complaint(Cause(path, UNKNOWN, "unknown field"), item, place)
     obj = as_defined(obj, row)
-    for cause in custom_causes(obj, None, Terms(row=row)):
-        raise _complaint(cause, item, place)
+    terms = Terms(row=row, admission=Admission(rules=None if obj.metadata.uid else cel_rules()))
+    for cause in custom_causes(obj, None, terms):
+        if not cause.message.startswith(NO_VALUE):  # that may be the fault of the CEL here
+            raise _complaint(cause, item, place)
     return obj
 
 

@@ -164,8 +164,21 @@ def joined(path: str, inner: str = "") -> Cell:
 
 def endpoints(data: Data, now: int) -> str:
     found = [address for each in at(data, "endpoints", ()) for address in each["addresses"]]
-    more = f" + {len(found) - 3} more..." if len(found) > 3 else ""
-    return ",".join(found[:3]) + more if found else UNSET
+    return _first_three(found) or UNSET
+
+
+def subsets(data: Data, now: int) -> str:
+    found = [
+        f"{address['ip']}:{port['port']}" if port else address["ip"]
+        for subset in at(data, "subsets", ())
+        for port in at(subset, "ports", (None,))
+        for address in at(subset, "addresses", ())
+    ]
+    return _first_three(found) if at(data, "subsets") else NONE
+
+
+def _first_three(found: list[str]) -> str:
+    return ",".join(found[:3]) + (f" + {len(found) - 3} more..." if len(found) > 3 else "")
 
 
 _MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "RWX"}

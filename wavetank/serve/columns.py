@@ -40,6 +40,7 @@ from wavetank.serve.cells import (
     said,
     selector,
     subjects,
+    subsets,
     targets,
 )
 from wavetank.serve.json_path import first_at
@@ -81,13 +82,16 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
         AGE,
         *containers("spec.template.spec", selected_by="spec.selector"),
     ),
-    "ReplicaSet": (
-        NAME,
-        count("Desired", "spec.replicas"),
-        count("Current", "status.replicas"),
-        count("Ready", "status.readyReplicas"),
-        AGE,
-        *containers("spec.template.spec", selected_by="spec.selector"),
+    **dict.fromkeys(
+        ("ReplicaSet", "ReplicationController"),
+        (
+            NAME,
+            count("Desired", "spec.replicas"),
+            count("Current", "status.replicas"),
+            count("Ready", "status.readyReplicas"),
+            AGE,
+            *containers("spec.template.spec", selected_by="spec.selector"),
+        ),
     ),
     "StatefulSet": (NAME, _REPLICAS, AGE, *containers("spec.template.spec")),
     "DaemonSet": (
@@ -145,6 +149,7 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
         AGE,
         Column("Selector", lambda data, now: selector(at(data, "spec.selector")), wide=True),
     ),
+    "Endpoints": (NAME, Column("Endpoints", subsets), AGE),
     "EndpointSlice": (
         NAME,
         said("AddressType", "addressType", ""),

@@ -23,6 +23,7 @@ BINDINGS = "bindings"
 VERBS = ("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch")
 IN_ALL = (
     "pods",
+    "replicationcontrollers",
     "services",
     "daemonsets",
     "deployments",

@@ -328,8 +328,12 @@ networking/v1/HTTPIngressPath path=1 pathType=3* backend=2
 networking/v1/HTTPIngressRuleValue paths=1
 networking/v1/IPAddress metadata=1 spec=2
 networking/v1/IPAddressSpec parentRef=1*
+networking/v1/IPBlock cidr=1 except=2
 networking/v1/Ingress metadata=1 spec=2 status=3
 networking/v1/IngressBackend service=4* resource=3*
+networking/v1/IngressClass metadata=1 spec=2
+networking/v1/IngressClassParametersReference aPIGroup=1*:string kind=2 name=3 scope=4* namespace=5*
+networking/v1/IngressClassSpec controller=1 parameters=2*
 networking/v1/IngressLoadBalancerIngress ip=1 hostname=2 ports=4
 networking/v1/IngressLoadBalancerStatus ingress=1
 networking/v1/IngressPortStatus port=1 protocol=2 error=3*
@@ -339,12 +343,29 @@ networking/v1/IngressServiceBackend name=1 port=2
 networking/v1/IngressSpec ingressClassName=4* defaultBackend=1* tls=2 rules=3
 networking/v1/IngressStatus loadBalancer=1
 networking/v1/IngressTLS hosts=1 secretName=2
+networking/v1/NetworkPolicy metadata=1 spec=2
+networking/v1/NetworkPolicyEgressRule ports=1 to=2
+networking/v1/NetworkPolicyIngressRule ports=1 from=2
+networking/v1/NetworkPolicyPeer podSelector=1* namespaceSelector=2* ipBlock=3*
+networking/v1/NetworkPolicyPort protocol=1* port=2* endPort=3*
+networking/v1/NetworkPolicySpec podSelector=1 ingress=2 egress=3 policyTypes=4
 networking/v1/ParentReference group=1 resource=2 namespace=3 name=4
 networking/v1/ServiceBackendPort name=1 number=2
+node/v1/Overhead podFixed=1
+node/v1/RuntimeClass metadata=1 handler=2 overhead=3* scheduling=4*
+node/v1/Scheduling nodeSelector=1 tolerations=2
 policy/v1/Eviction metadata=1:meta/v1/ObjectMeta deleteOptions=2*:meta/v1/DeleteOptions
 policy/v1/PodDisruptionBudget metadata=1 spec=2 status=3
 policy/v1/PodDisruptionBudgetSpec minAvailable=1* selector=2* maxUnavailable=3* unhealthyPodEvictionPolicy=4*
 policy/v1/PodDisruptionBudgetStatus observedGeneration=1 disruptedPods=2 disruptionsAllowed=3 currentHealthy=4 desiredHealthy=5 expectedPods=6 conditions=7
+rbac/v1/AggregationRule clusterRoleSelectors=1
+rbac/v1/ClusterRole metadata=1 rules=2 aggregationRule=3*
+rbac/v1/ClusterRoleBinding metadata=1 subjects=2 roleRef=3
+rbac/v1/PolicyRule verbs=1 apiGroups=2 resources=3 resourceNames=4 nonResourceURLs=5
+rbac/v1/Role metadata=1 rules=2
+rbac/v1/RoleBinding metadata=1 subjects=2 roleRef=3
+rbac/v1/RoleRef apiGroup=1 kind=2 name=3
+rbac/v1/Subject kind=1 apiGroup=2 name=3 namespace=4
 scheduling/v1/PriorityClass metadata=1 value=2 globalDefault=3 description=4 preemptionPolicy=5*
 scheduling/v1alpha3/TopologyConstraint key=1:string
 scheduling/v1alpha3/WorkloadPodGroupDisruptionMode single=1*:scheduling/v1alpha3/WorkloadPodGroupSingleDisruptionMode all=2*:scheduling/v1alpha3/WorkloadPodGroupAllDisruptionMode
@@ -352,5 +373,12 @@ scheduling/v1alpha3/WorkloadPodGroupGangSchedulingPolicy minCount=1*:int32
 scheduling/v1alpha3/WorkloadPodGroupResourceClaim name=1:string resourceClaimName=2*:string resourceClaimTemplateName=3*:string
 scheduling/v1alpha3/WorkloadPodGroupSchedulingConstraints topology=1:[]scheduling/v1alpha3/TopologyConstraint
 scheduling/v1alpha3/WorkloadPodGroupSchedulingPolicy basic=1*:scheduling/v1alpha3/WorkloadPodGroupBasicSchedulingPolicy gang=2*:scheduling/v1alpha3/WorkloadPodGroupGangSchedulingPolicy
+storage/v1/CSINode metadata=1 spec=2 status=3:storage/v1/CSINodeStatus
+storage/v1/CSINodeDriver name=1 nodeID=2 topologyKeys=3 allocatable=4*
+storage/v1/CSINodeSpec drivers=1
+storage/v1/CSINodeStatus storageHealth=1:[]storage/v1/StorageHealth
 storage/v1/StorageClass metadata=1 provisioner=2 parameters=3 reclaimPolicy=4* mountOptions=5 allowVolumeExpansion=6* volumeBindingMode=7* allowedTopologies=8
+storage/v1/StorageHealth name=1:string healthConditions=2:[]storage/v1/StorageHealthCondition
+storage/v1/StorageHealthCondition status=1:string reason=2:string message=3:string accessMode=4*:string volumeMode=5*:string lastTransitionTime=6:time
+storage/v1/VolumeNodeResources count=1*
 """

@@ -75,6 +75,9 @@ core/v1/SecurityContext allowPrivilegeEscalation privileged procMount readOnlyRo
 core/v1/SecurityContext runAsGroup
 core/v1/SecurityContext runAsNonRoot runAsUser
 core/v1/ServiceAccount automountServiceAccountToken
+core/v1/ReplicationControllerSpec replicas
+core/v1/EndpointAddress nodeName
+core/v1/EndpointPort appProtocol
 core/v1/ServiceAccountTokenProjection expirationSeconds
 core/v1/ServicePort appProtocol
 core/v1/ServiceSpec allocateLoadBalancerNodePorts internalTrafficPolicy ipFamilyPolicy

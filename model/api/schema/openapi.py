@@ -144,6 +144,7 @@ def _check(value: Any, type: str, path: str, strict: bool) -> Iterator[Cause]:
         yield from _check_leaf(value, type, path)
 
 
+NO_BASE64 = "expected base64"
 _BASE64 = re.compile(r"[A-Za-z0-9+/\s]*={0,2}\s*\Z")
 _RANGES = {"int32": 31, "int64": 63}
 
@@ -176,7 +177,7 @@ def _check_leaf(value: Any, type: str, path: str) -> Iterator[Cause]:
         hint = "; quote it" if isinstance(value, int | float) else ""
         yield Cause(path, TYPE_INVALID, f"expected a string, found {words(value)}{hint}")
     elif type == "byte" and (not _BASE64.match(value) or len("".join(value.split())) % 4):
-        yield Cause(path, INVALID, f"expected base64, found {words(value)}")
+        yield Cause(path, INVALID, f"{NO_BASE64}, found {words(value)}")
     elif type in ("time", "micro") and parse_time(value) is None:
         what = f"expected a time like 2026-11-28T13:00:00Z, found {words(value)}"
         yield Cause(path, INVALID, what)

@@ -146,6 +146,10 @@ core/v1/DownwardAPIProjection items:[]core/v1/DownwardAPIVolumeFile
 core/v1/DownwardAPIVolumeFile fieldRef:core/v1/ObjectFieldSelector mode:int32 path!:string resourceFieldRef:core/v1/ResourceFieldSelector
 core/v1/DownwardAPIVolumeSource defaultMode:int32 items:[]core/v1/DownwardAPIVolumeFile
 core/v1/EmptyDirVolumeSource medium:string sizeLimit:quantity
+core/v1/EndpointAddress # hostname:string ip!:string nodeName:string targetRef:core/v1/ObjectReference
+core/v1/EndpointPort # appProtocol:string name:string port!:int32 protocol:string=TCP|UDP|SCTP
+core/v1/EndpointSubset addresses:[]core/v1/EndpointAddress notReadyAddresses:[]core/v1/EndpointAddress ports:[]core/v1/EndpointPort
+core/v1/Endpoints apiVersion:string kind:string metadata:meta/v1/ObjectMeta subsets:[]core/v1/EndpointSubset
 core/v1/EnvFromSource configMapRef:core/v1/ConfigMapEnvSource prefix:string secretRef:core/v1/SecretEnvSource
 core/v1/EnvVar name!:string value:string valueFrom:core/v1/EnvVarSource
 core/v1/EnvVarSource configMapKeyRef:core/v1/ConfigMapKeySelector fieldRef:core/v1/ObjectFieldSelector fileKeyRef:core/v1/FileKeySelector resourceFieldRef:core/v1/ResourceFieldSelector secretKeyRef:core/v1/SecretKeySelector
@@ -249,6 +253,10 @@ core/v1/ProjectedVolumeSource defaultMode:int32 sources:[]core/v1/VolumeProjecti
 core/v1/QuobyteVolumeSource group:string readOnly:bool registry!:string tenant:string user:string volume!:string
 core/v1/RBDPersistentVolumeSource fsType:string image!:string keyring:string monitors!:[]string pool:string readOnly:bool secretRef:core/v1/SecretReference user:string
 core/v1/RBDVolumeSource fsType:string image!:string keyring:string monitors!:[]string pool:string readOnly:bool secretRef:core/v1/LocalObjectReference user:string
+core/v1/ReplicationController apiVersion:string kind:string metadata:meta/v1/ObjectMeta spec:core/v1/ReplicationControllerSpec status:core/v1/ReplicationControllerStatus
+core/v1/ReplicationControllerCondition lastTransitionTime:time message:string reason:string status!:string type!:string
+core/v1/ReplicationControllerSpec minReadySeconds:int32 replicas:int32 selector:{}string# template:core/v1/PodTemplateSpec
+core/v1/ReplicationControllerStatus availableReplicas:int32 conditions:[]core/v1/ReplicationControllerCondition@type~type^merge fullyLabeledReplicas:int32 observedGeneration:int64 readyReplicas:int32 replicas!:int32
 core/v1/ResourceClaim name!:string request:string
 core/v1/ResourceFieldSelector # containerName:string divisor:quantity resource!:string
 core/v1/ResourceHealth health:string message:string resourceID!:string

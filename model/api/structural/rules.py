@@ -24,6 +24,7 @@ NOWHERE = "<nil>"
 """How the API server calls the path of a whole object."""
 
 
+NO_VALUE = "rule evaluation error"
 _BEFORE = r"\boldSelf\b"
 _RESERVED = """as break const continue else false for function if import in let loop namespace null
 package return true var void while"""
@@ -107,7 +108,7 @@ def _broken(
         return
     at = (path + said.get("fieldPath", "")).lstrip(".") or NOWHERE
     if isinstance(found, Failed):
-        yield Cause(path or NOWHERE, INVALID, f"rule evaluation error: {found}")
+        yield Cause(path or NOWHERE, INVALID, f"{NO_VALUE}: {found}")
         return
     message = said.get("message") or f"failed rule: {rule}"
     worded = said.get("messageExpression")

@@ -15,10 +15,12 @@ from urllib.parse import urlencode
 
 from attrs import frozen
 
+from wavetank.cel_rules import cel_rules
 from wavetank.conform.kubernetes.api_server import OneApiServer
 from wavetank.conform.kubernetes.names import Names, as_recorded_event
 from wavetank.conform.kubernetes.recording import OTHERS, Sequence, Step
 from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
 from wavetank.model.apiserver.release import V1_20, Release
 from wavetank.model.apiserver.watching import WatchEvent
@@ -77,7 +79,8 @@ def run_sequence(
     sequence: Sequence, release: Release = V1_20, server: Server | None = None
 ) -> tuple[Outcome, ...]:
     """Ask the model all of it, in order; or a ``server`` of this release, which must be new."""
-    outcomes, others = _asked(sequence, OneApiServer(release), None), None
+    model = OneApiServer(release, admission=Admission(rules=cel_rules()))
+    outcomes, others = _asked(sequence, model, None), None
     first = next((each for each in outcomes if not each.agrees), None)
     if first is not None and not sequence.release and "resourceVersion" in first.difference():
         # now and then a real server renews something of its own: is that all that differs?
@@ -133,14 +136,18 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             expected: Any = {"code": step.code, "events": list(step.events)}
             if step.code != 200:
                 expected = {"code": step.code, "body": _comparable(step.answer)}
-            if step.params.get("resourceVersion", "0") == "0":
+            if (
+                step.params.get("resourceVersion", "0") == "0"
+                or step.params.get("sendInitialEvents") == "true"
+            ):
                 _put_in_order(expected, ours)
         else:
             response = server.answer(request)
             if not number:
                 names.base = server.revision
-            names.learn(step.answer, thaw(response.body))
-
+            names.learn(
+                step.answer, thaw(response.body), is_generated='"generateName"' in request.body
+            )
             ours = _answer(response, names)
             expected = {"code": step.code, "body": _comparable(step.answer)}
             if (

@@ -33,13 +33,18 @@ class Names:
     left_out: tuple[str, ...] = ("selfLink", "managedFields")
     now: str = SOME_TIME
 
-    def learn(self, recorded: Any, ours: Any, key: str = "") -> None:
-        """Take the names that the server has given from two answers to the same request."""
+    def learn(self, recorded: Any, ours: Any, key: str = "", is_generated: bool = False) -> None:
+        """Take the names that the server has given from two answers to the same request.
+
+        ``is_generated``: the request has left the name to the server, which may refuse it.
+        """
         if isinstance(recorded, dict) and isinstance(ours, dict):
             for name in recorded.keys() & ours.keys():
-                self.learn(recorded[name], ours[name], name)
+                self.learn(recorded[name], ours[name], name, is_generated)
             if "generateName" in recorded:
                 self._pair(recorded.get("name"), ours.get("name"))
+            if key == "details" and is_generated:
+                self._pair_generated(recorded.get("name", ""), ours.get("name", ""))
         elif isinstance(recorded, list) and isinstance(ours, list):
             for left, right in zip(recorded, ours, strict=False):
                 self.learn(left, right, key)
@@ -47,6 +52,10 @@ class Names:
             self._pair(recorded, ours)
         elif key == "creationTimestamp" and ours:
             self.now = ours
+
+    def _pair_generated(self, recorded: str, ours: str) -> None:
+        if len(recorded) > 5 and ours[:-1].startswith(recorded[:-5]):
+            self._pair(recorded, ours)
 
     def _pair(self, recorded: Any, ours: Any) -> None:
         if all(

@@ -15,7 +15,12 @@ DEFECT = Anomaly(
     title="Etcd is restored from a snapshot; informers keep what is no more, and a phantom pod runs.",
     source="kubernetes/kubernetes issue 131115",
     layer="kube",
-    breaks=("machines_run_what_the_api_says", "informers_catch_up", "resource_versions_only_grow"),
+    breaks=(
+        "machines_run_what_the_api_says",
+        "informers_catch_up",
+        "resource_versions_only_grow",
+        "a_resource_version_stands_for_one_state",
+    ),
     holds=("uids_are_never_reused",),
     faults="a restore of etcd that does not raise its revision",
     config=KubeConfig(

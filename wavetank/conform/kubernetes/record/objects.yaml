@@ -135,6 +135,9 @@ large:
   - {<<: *service, spec: {type: NodePort, selector: {app: web}, sessionAffinity: ClientIP, ports: [{name: a, port: 80, targetPort: http, nodePort: 30007}, {name: b, port: 53, protocol: UDP, appProtocol: dns}]}}
   - {<<: *service, spec: {type: LoadBalancer, externalTrafficPolicy: Local, ipFamilyPolicy: PreferDualStack, loadBalancerSourceRanges: [10.0.0.0/8], ports: [{port: 80}]}, status: {loadBalancer: {ingress: [{ip: 192.0.2.9}]}}}
   - {<<: *service, spec: {type: ExternalName, externalName: example.com}}
+  - {apiVersion: v1, kind: Endpoints, subsets: [{addresses: [{ip: 10.1.0.2, hostname: h, nodeName: n1}, {ip: 10.1.0.1}], notReadyAddresses: [{ip: 10.1.0.3}], ports: [{name: http, port: 80}, {name: dns, port: 53, protocol: UDP}]}]}
+  - {apiVersion: v1, kind: ReplicationController, spec: {replicas: 2, minReadySeconds: 1, selector: {app: web}, template: *web}, status: {replicas: 1, readyReplicas: 1}}
+  - {apiVersion: v1, kind: ReplicationController, spec: {template: *web2}}
   - {apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv4, ports: [{name: http, port: 80}], endpoints: [{addresses: [10.1.0.1], conditions: {ready: true}, nodeName: n1, hostname: h}]}
   - apiVersion: networking.k8s.io/v1
     kind: Ingress
@@ -364,3 +367,27 @@ odd:  # method and target, body, content type
   - [DELETE /api/v1/namespaces]
   - [DELETE /api/v1/namespaces/default]
   - ["DELETE /api/v1/namespaces/NAMESPACE?propagationPolicy=Foreground"]
+
+ruled:  # a field's schema with rules in CEL, and values for it
+  - [{type: integer, x-kubernetes-validations: [{rule: self >= oldSelf}, {rule: 10 / self > 1, reason: FieldValueForbidden}]}, 0, 1, 3, 7, a]
+  - [{type: number, maximum: 5, x-kubernetes-validations: [{rule: self * 2.0 < 5}]}, 1, 2.25, 3, 6]
+  - [{type: string, maxLength: 4, x-kubernetes-validations: [{rule: "self.matches('^[a-zä]+$') && self.size() < 3"}]}, a, ab, abc, A, abcde]
+  - [{type: string, maxLength: 9, x-kubernetes-validations: [{rule: "self.split('.').size() == 2 && self.lowerAscii() == self"}]}, a.b, A.b, a]
+  - [{type: string, enum: [a, b], x-kubernetes-validations: [{rule: self == oldSelf}]}, a, b, c]
+  - [{type: integer, x-kubernetes-validations: [{rule: self > oldSelf}]}, 1, 2]
+  - [{type: integer, x-kubernetes-validations: [{rule: "oldSelf.hasValue() ? self >= oldSelf.value() : self == 1", optionalOldSelf: true}]}, 0, 1, 2]
+  - [{type: string, format: duration, x-kubernetes-validations: [{rule: "self <= duration('1h')"}]}, 30m, 2h, 1h0m1s]
+  - [{type: string, format: date-time, x-kubernetes-validations: [{rule: "self < timestamp('2020-06-01T00:00:00Z')"}]}, "2020-01-01T00:00:00Z", "2020-07-01T00:00:00Z"]
+  - [{type: string, maxLength: 9, x-kubernetes-validations: [{rule: "isQuantity(self) && quantity(self).isLessThan(quantity('1Gi'))"}]}, 1G, 2Gi, 500m, much]
+  - [{type: string, maxLength: 20, x-kubernetes-validations: [{rule: isIP(self) || isCIDR(self)}]}, 10.0.0.1, 10.0.0.0/8, "::1", 10.0.0.256, a]
+  - [{x-kubernetes-int-or-string: true, x-kubernetes-validations: [{rule: "type(self) == string ? self.endsWith('%') : self < 5"}]}, 1, 9, 5%, a]
+  - [{type: array, maxItems: 4, items: {type: integer}, x-kubernetes-validations: [{rule: "self.all(a, self.exists_one(b, a == b))", reason: FieldValueDuplicate}, {rule: self.isSorted()}, {rule: self.sum() < 6}]}, [], [1, 2], [2, 1], [3, 3]]
+  - [{type: array, maxItems: 4, x-kubernetes-list-type: set, items: {type: integer}, x-kubernetes-validations: [{rule: self == oldSelf}]}, [1, 2], [2, 1], [1]]
+  - [{type: object, maxProperties: 3, additionalProperties: {type: integer, x-kubernetes-validations: [{rule: self > 0}]}, x-kubernetes-validations: [{rule: "'a' in self"}]}, {a: 1}, {a: 0}, {b: 1}]
+  - [{type: object, properties: {min: {type: integer}, max: {type: integer, nullable: true}}, x-kubernetes-validations: [{rule: "!has(self.max) || self.min <= self.max", fieldPath: .min}]}, {min: 1, max: 2}, {min: 3, max: 2}, {max: 1}, {min: 1, max: null}]
+  - [{type: object, properties: {a-b: {type: integer}, namespace: {type: integer}}, x-kubernetes-validations: [{rule: self.a__dash__b < self.__namespace__}]}, {a-b: 1, namespace: 2}, {a-b: 2, namespace: 2}]
+  - - {type: array, maxItems: 4, x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [id],
+       items: {type: object, required: [id], properties: {id: {type: integer}, size: {type: integer, x-kubernetes-validations: [{rule: self >= oldSelf}]}}}}
+    - [{id: 1, size: 2}]
+    - [{id: 2, size: 1}, {id: 1, size: 1}]
+    - [{id: 2, size: 3}]

@@ -61,14 +61,14 @@ def release_of(binary: str) -> str:
 
 
 @contextmanager
-def running(binary: str) -> Iterator[RealApiServer]:
+def running(binary: str, etcd_binary: str | None = None) -> Iterator[RealApiServer]:
     """A new server, from the moment at which it is ready to the end of the block."""
     release = release_of(binary)
     if shutil.which("openssl") is None:
         raise BadInput("--record needs the program openssl, for the key of service accounts")
     with (
         tempfile.TemporaryDirectory(prefix="wavetank-apiserver-") as folder,
-        etcd.running(etcd.find_binary(), "--unsafe-no-fsync") as store,
+        etcd.running(etcd.find_binary(etcd_binary), "--unsafe-no-fsync") as store,
         Path(folder, "log").open("wb") as log,
     ):
         (port,) = etcd.free_ports(1)

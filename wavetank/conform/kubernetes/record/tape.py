@@ -118,6 +118,7 @@ class Tape:
                 as_recorded_event(each)
                 for each in told
                 if int(each["object"]["metadata"].get("resourceVersion", 0)) <= until
+                and not _is_by_the_clock(each)
             ]
         steps = [
             {side: self._renamed(step[side], side == "request") for side in step}
@@ -140,3 +141,8 @@ class Tape:
         if key == "resourceVersion" and value.isdecimal() and value != "0":
             return str(int(value) - self._base)
         return SOME_TIME if TIME.match(value) else value
+
+
+def _is_by_the_clock(event: Any) -> bool:
+    """Whether it is a bookmark that comes now and then, not the one after the initial events."""
+    return event["type"] == "BOOKMARK" and "annotations" not in event["object"]["metadata"]

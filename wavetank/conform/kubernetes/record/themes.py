@@ -77,9 +77,11 @@ def fields(tape: Tape, random: Random) -> None:
             try_out("PUT", f"{path}/{name}/status", made | {"status": status}, STEPS // 4, True)
 
 
-def _define(tape: Tape) -> list[Any]:
-    """Objects of a custom kind that is served from now on."""
+def _define(tape: Tape, spec: Any = None) -> list[Any]:
+    """Objects of a custom kind that is served from now on; ``spec``: another schema of that."""
     definition, *objects = samples("custom", tape.namespace)
+    if spec is not None:
+        definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"] = spec
     tape.ask("POST", collection_of(definition, ""), definition)
     while tape.unrecorded("GET", collection_of(objects[0], tape.namespace))[0] != 200:
         tape.let_caches_follow()
@@ -91,6 +93,42 @@ def custom(tape: Tape, random: Random) -> None:
     """Custom resources with a schema, in two versions."""
     every = _by_kind(_define(tape))
     _act(tape, random, every[: random.choice((1, 1, 2))], wide=True)
+
+
+def rules(tape: Tape, random: Random) -> None:
+    """Rules in CEL, of new values and of changes."""
+    ruled = dict(zip("abcd", random.sample(samples("ruled", ""), 4), strict=True))
+    schemas = {field: schema for field, (schema, *_) in ruled.items()}
+    ship = _define(tape, {"type": "object", "properties": schemas})[0]
+    path = collection_of(ship, tape.namespace)
+    for field, (_, *values) in ruled.items():
+        for value in random.sample(values, len(values)):
+            tape.ask("POST", path, ship | {"metadata": {"name": field}, "spec": {field: value}})
+        for value in random.choices(values, k=5):
+            tape.ask("PATCH", f"{path}/{field}", {"spec": {field: value}}, MERGE_PATCH)
+
+
+def watches(tape: Tape, random: Random) -> None:
+    """Watches with and without initial events, also from before their cache began (410)."""
+    maps = f"/api/v1/namespaces/{tape.namespace}/configmaps"
+    made = [tape.ask("POST", maps, {"metadata": {"name": "early"}})]
+    ship = _define(tape)[0]
+    path = collection_of(ship, tape.namespace)
+    for name in "abcd":
+        about = {"name": name, "labels": {"app": random.choice("xy")}}
+        made.append(tape.ask("POST", path, ship | {"metadata": about}))
+    tape.ask("DELETE", f"{path}/{random.choice('abcd')}")
+    tape.let_caches_follow()
+    for _ in range(STEPS // 2):
+        version = random.choice(made)["metadata"]["resourceVersion"]
+        params = {"resourceVersion": random.choice(("", "0", version, version, version))}
+        params["labelSelector"] = random.choice(("", "app=x"))
+        if random.random() < 0.7:
+            params["sendInitialEvents"] = random.choice(("true", "true", "false"))
+            params["resourceVersionMatch"] = random.choice(("NotOlderThan",) * 8 + ("", "Exact"))
+            params["allowWatchBookmarks"] = random.choice(("true", "true", ""))
+        tape.watch(path, **{key: value for key, value in params.items() if value})
+    tape.let_others_write()
 
 
 def admission(tape: Tape, random: Random) -> None:
@@ -130,7 +168,8 @@ def oddities(tape: Tape, random: Random) -> None:
 
 
 THEMES: Mapping[str, Callable[[Tape, Random], None]] = {
-    theme.__name__: theme for theme in (lives, kinds, fields, custom, admission, oddities)
+    theme.__name__: theme
+    for theme in (lives, kinds, fields, custom, admission, oddities, rules, watches)
 }
 
 

@@ -1,0 +1,79 @@
+"""The Endpoints controller: the pods behind each Service, in one object of the Service's name.
+
+Models ``pkg/controller/endpoint``. Rules of this file: a pod on its way out is not told. Endpoints
+have no owner; those that bear this controller's label go with their Service. Left out: the cut at
+a thousand addresses, and the mirroring into slices of Endpoints that users write.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from wavetank.model.api.codec import encode
+from wavetank.model.api.endpoints import Endpoints
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.service import Service
+from wavetank.model.api.wire import freeze
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.client.asks import Reconciling
+from wavetank.model.client.controller import Controller, WatchEvent
+from wavetank.model.client.view import View
+from wavetank.model.controllers.endpoints import ENDPOINTS, HEADLESS_LABEL, endpoints_of
+from wavetank.model.evolve import evolve
+from wavetank.model.program import program
+from wavetank.model.sorts import ProcessName
+
+MANAGED_BY_LABEL, MANAGER = "endpoints.kubernetes.io/managed-by", "endpoint-controller"
+
+
+@program
+def reconcile(view: View, key: str) -> Reconciling:
+    """Make the Endpoints of one Service what its pods are."""
+    service, there = view.get(Service, key), view.get(Endpoints, key)
+    if service is None:
+        if there is not None and there.metadata.labels.get(MANAGED_BY_LABEL) == MANAGER:
+            yield view.delete(there)
+    elif service.spec.selector and service.spec.type != "ExternalName":
+        meta = service.metadata
+        labels = meta.labels.set(MANAGED_BY_LABEL, MANAGER)
+        if service.spec.cluster_ip == "None":
+            labels = labels.set(HEADLESS_LABEL, "")
+        subsets = freeze([*_subsets(service, view.list(Pod, meta.namespace))])
+        was = there or Endpoints(ObjectMeta(meta.name, meta.namespace))
+        rest = was.rest.set("subsets", subsets) if subsets else was.rest.discard("subsets")
+        wanted = Endpoints(evolve(was.metadata, labels=labels), rest)
+        if wanted != there:
+            yield Create(wanted) if there is None else view.update(wanted)
+    return None
+
+
+def _subsets(service: Service, pods: Iterable[Pod]) -> Iterator[dict[str, Any]]:
+    for ports, endpoints in endpoints_of(service, pods).items():
+        subset: dict[str, Any] = {}
+        for each in sorted(endpoints, key=lambda each: each.addresses):
+            if each.conditions.ready or not each.conditions.terminating:
+                key = "addresses" if each.conditions.ready else "notReadyAddresses"
+                address = _said(each, "hostname", "nodeName", "targetRef")
+                subset.setdefault(key, []).append(address | {"ip": each.addresses[0]})
+        if subset and ports:
+            yield subset | {"ports": [_said(each, "name", "port", "protocol") for each in ports]}
+        elif subset and not service.spec.ports:
+            yield subset
+
+
+def _said(value: Any, *keys: str) -> dict[str, Any]:
+    return {key: item for key, item in encode(value).items() if item and key in keys}
+
+
+def _keys(view: View, event: WatchEvent) -> tuple[Any, ...]:
+    return ENDPOINTS.keys(view, event) if event.kind == Pod.kind else (event.key,)
+
+
+CORE_ENDPOINTS = Controller(
+    name=ProcessName(MANAGER),
+    watches=(Service.kind, Endpoints.kind, Pod.kind),
+    reconcile=reconcile,
+    keys=_keys,
+)
