@@ -28,6 +28,9 @@ Wanted = FrozenMap[Uid, tuple[int, Moment]]
 """By database: how many members it asks for, and since when."""
 
 
+NOTHING_SENT: Wanted = FrozenMap()
+
+
 @sometimes("kube", source=SOURCE, needs=has_operator)
 def an_operator_is_a_minute_behind_its_watch(plane: ControlPlane) -> bool:
     """Its watch is open, and next tells it of a pod that was made a minute ago or more."""
@@ -48,7 +51,7 @@ def an_operator_believes_in_a_wish_taken_back(plane: ControlPlane) -> bool:
     )
 
 
-@ghost("kube", start=lambda plane: FrozenMap(), when=attrgetter("servers"))
+@ghost("kube", start=lambda plane: NOTHING_SENT, when=attrgetter("servers"))
 def sent_to_the_operator(
     wanted: Wanted, before: ControlPlane, seen: None, after: ControlPlane
 ) -> Wanted:

@@ -49,3 +49,10 @@ def test_it_has_the_defaults_of_its_definition() -> None:
 def test_what_breaks_the_schema_is_told_with_its_line(spec: str, why: str) -> None:
     with pytest.raises(BadInput, match=rf"ship.yaml: .*Ship vasa.*line 22.*{why}"):
         ship(spec)
+
+
+def test_it_is_held_to_rules_in_cel() -> None:
+    pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")
+    ruled = DEFINITION.replace("default: 3", "x-kubernetes-validations: [{rule: self < 5}]")
+    with pytest.raises(BadInput, match="masts: failed rule: self < 5"):
+        read_manifests_text([("ship.yaml", ruled + "{masts: 7}")])

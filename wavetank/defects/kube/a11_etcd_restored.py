@@ -12,7 +12,7 @@ from wavetank.model.frozen_map import FrozenMap
 DEFECT = Anomaly(
     id="A11",
     name="etcd-restore-rv-rollback",
-    title="Etcd is restored from a snapshot; informers keep what is no more, and a phantom pod runs.",
+    title="Etcd is restored from a snapshot; informers keep what is gone, and a phantom pod runs.",
     source="kubernetes/kubernetes issue 131115",
     layer="kube",
     breaks=(
