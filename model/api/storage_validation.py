@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from wavetank.model.api.carried import within
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
-from wavetank.model.api.codec import decode
+from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.names import not_a_qualified_name, not_a_subdomain
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
@@ -88,7 +88,13 @@ def volume_change(old: PersistentVolume, new: PersistentVolume) -> Causes:
 
 def claim_template(template: Rest, path: str) -> Causes:
     """What claims are made from."""
-    made = decode(PersistentVolumeClaim, {"metadata": {}, "spec": thaw(within(template, "spec"))})
+    try:
+        made = decode(
+            PersistentVolumeClaim, {"metadata": {}, "spec": thaw(within(template, "spec"))}
+        )
+    except Undecodable as error:
+        yield Cause(f"{path}.{error.path}", error.reason, error.message)
+        return
     for cause in claim(made):
         yield evolve(cause, field=f"{path}.{cause.field}")
 

@@ -55,7 +55,7 @@ def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
     ("container", "pod", "suggestion"),
     [
         ("lifecycle: {preStop: {exec: {command: [drain]}}}", "", None),
-        ("lifecycle: {preStop: {sleep: {seconds: 10}}}", "terminationGracePeriodSeconds: 0", "let"),
+        ("lifecycle: {preStop: {exec: {command: [a]}}}", "terminationGracePeriodSeconds: 0", "let"),
         ("startupProbe: {tcpSocket: {port: 80}}", "", "let"),
     ],
 )

@@ -200,7 +200,7 @@ def test_a_node_attaches_so_many_volumes(ask: Ask) -> None:
             3,
             "default/c",
         ),
-        ([web(spec(), "StatefulSet", volumeClaimTemplates=[SIZELESS])], 3, "claim templates with"),
+        ([web(spec(), "StatefulSet", volumeClaimTemplates=[SIZELESS])], 2, "volumeClaimTemplates"),
         ([pod("a", "1e30")], 2, "larger than the largest quantity"),
         ([obj("Pod", "a")], 2, "(Pod a), line 1: spec.containers"),
         ([pod(f"p{n}") for n in range(12)], 0, "12 pods in 1 group"),
