@@ -42,11 +42,11 @@ LEVEL_TRIGGERED = (
     "replicaset-controller",
     "serviceaccount-controller",
     "sets-garbage-collector",
-    "statefulset-controller",
     "ttl-after-finished-controller",
 )
 """Those that events wake. The others look again and again anyway, or read what they do not watch,
-as the disruption controller does."""
+as the disruption controller does; or miss something in real clusters too, as that of StatefulSets
+(anomaly C10)."""
 
 
 def _means_to_look(plane: ControlPlane, process: Process) -> bool:
