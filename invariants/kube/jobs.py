@@ -19,7 +19,7 @@ from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import Condition, controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import Create
+from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -44,7 +44,7 @@ class Ended:
     """What has become of the pods of Jobs, each as (uid of the Job, what it counts as).
 
     ``well``: those that have succeeded, by index where they have one; ``badly``: those that have
-    failed, or that were deleted before they had ended, by uid.
+    failed, or that were deleted before they had ended or their controller knew so, by uid.
     """
 
     well: frozenset[tuple[str, str]] = frozenset()
@@ -62,7 +62,9 @@ def ended_pods(known: Ended, before: ControlPlane, seen: ApiEvent, after: Contro
     about, phase = seen.obj.metadata, seen.obj.status.phase
     if phase == "Succeeded":
         entry = (owner.uid, about.annotations.get(INDEX, about.uid))
-        return known if entry in known.well else evolve(known, well=known.well | {entry})
+        known = known if entry in known.well else evolve(known, well=known.well | {entry})
+        if not (seen.by.startswith(JOBS) and isinstance(seen.request, Delete)):
+            return known
     entry = (owner.uid, about.uid)
     has_failed = phase == "Failed" or is_deleting(seen.obj) or seen.verb == "deleted"
     if not has_failed or entry in known.badly:

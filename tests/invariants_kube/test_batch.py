@@ -18,10 +18,10 @@ from wavetank.model.api.autoscaling import (
 )
 from wavetank.model.api.batch import CronJob, CronJobSpec, CronJobStatus, Job, JobSpec, JobStatus
 from wavetank.model.api.kinds import owner_of, store_key_of
-from wavetank.model.api.meta import Condition, ObjectMeta, key_of
+from wavetank.model.api.meta import Condition, ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.pod import Pod, PodStatus, with_ready
 from wavetank.model.api.service import ObjectReference
-from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
+from wavetank.model.apiserver.requests import Create, Delete, Update, UpdateStatus
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.client.index import Cache
 from wavetank.model.client.observed import Asked
@@ -137,3 +137,12 @@ def test_an_autoscaler_has_bounds_and_reasons(
     found = sentences(autoscaling.an_autoscaler_keeps_within_its_bounds(None, seen))
     assert len(found) == bounds
     assert len(sentences(autoscaling.little_use_never_adds_pods(None, seen))) == little_use
+
+
+def test_a_pod_that_its_job_deletes_unaware_of_its_success_may_count_as_failed() -> None:
+    owner = OwnerReference(kind="Job", name="work", uid=Uid("job"), controller=True)
+    about = ObjectMeta("work-1", uid=Uid("pod"), owner_references=(owner,), deletion_timestamp=9)
+    pod = Pod(about, JOB.spec.template.spec, PodStatus(phase="Succeeded"))
+    by_a_user = event("updated", pod, pod, Delete("Pod", "default/work-1"))
+    assert not jobs.ended_pods(jobs.Ended(), PLANE, by_a_user, PLANE).badly
+    assert jobs.ended_pods(jobs.Ended(), PLANE, evolve(by_a_user, by=jobs.JOBS), PLANE).badly
