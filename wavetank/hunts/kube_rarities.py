@@ -89,7 +89,7 @@ def _class(name: str, mode: str) -> StorageClass:
     return StorageClass(
         ObjectMeta(name, "", annotations=FrozenMap(is_default)),
         "disks.example.com",
-        Rest({"volumeBindingMode": mode, "reclaimPolicy": "Delete"}),
+        Rest({} if mode == "Immediate" else {"volumeBindingMode": mode}),  # defaults are implied
     )
 
 
