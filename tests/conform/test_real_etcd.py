@@ -46,6 +46,19 @@ def test_a_wrong_model_is_found_out(real: Any) -> None:
     assert isinstance(difference.request, Txn)
 
 
+def test_a_difference_that_does_not_repeat_is_told(
+    real: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    from wavetank.conform.etcd.campaign import compare
+    from wavetank.conform.etcd.side_by_side import Difference, SideBySide
+
+    late, run = [Difference(Put("a", "1"), words="too late")], SideBySide.run
+    monkeypatch.setattr(SideBySide, "run", lambda *given: late.pop() if late else run(*given))
+    outcome = compare(*real, requests=1, first_seed=0)
+    assert outcome.found is None
+    assert outcome.once[0].difference.words == "too late"
+
+
 def test_a_difference_is_known_of_the_releases_before_its_end() -> None:
     at_compaction = DIFFERENCES[0]
     assert at_compaction.is_in((3, 5, 17))

@@ -12,8 +12,8 @@ from wavetank.bad_input import BadInput
 from wavetank.cli.terminal import say, status
 
 if TYPE_CHECKING:
-    from wavetank.conform.etcd.campaign import Outcome
-    from wavetank.conform.etcd.side_by_side import Answer
+    from wavetank.conform.etcd.campaign import Found, Outcome
+    from wavetank.conform.etcd.side_by_side import Answer, Difference
 
 EPILOG = """\
 examples:
@@ -87,15 +87,15 @@ def run(options: argparse.Namespace) -> int:
     return 1 if outcome.found else 0
 
 
+def _found_as_json(found: Found) -> dict[str, Any]:
+    return {
+        "steps": [step.sentence() for step in found.steps],
+        "at": found.difference.request.sentence(),
+        **dict(_sides(found.difference)),
+    }
+
+
 def _as_json(outcome: Outcome, version: str, seed: int, known: list[str]) -> dict[str, Any]:
-    found = outcome.found
-    difference = None
-    if found is not None:
-        difference = {
-            "steps": [step.sentence() for step in found.steps],
-            "at": found.difference.request.sentence(),
-            **dict(_sides(outcome)),
-        }
     return {
         "etcd": version,
         "seed": seed,
@@ -104,9 +104,9 @@ def _as_json(outcome: Outcome, version: str, seed: int, known: list[str]) -> dic
         "by_error": dict(sorted(outcome.refusals.items())),
         "tours": list(outcome.tours),
         "seconds": round(outcome.seconds, 1),
-        "differed_once": outcome.once,
+        "differed_once": [_found_as_json(each) for each in outcome.once],
         "known_differences": known,
-        "difference": difference,
+        "difference": outcome.found and _found_as_json(outcome.found),
     }
 
 
@@ -120,21 +120,23 @@ def _print(outcome: Outcome, version: str, seed: int, known: list[str]) -> None:
         for number, step in enumerate(outcome.found.steps, 1):
             say(f"  {number}. {step.sentence()}")
         say(f"at: {outcome.found.difference.request.sentence()}")
-        for side, words in _sides(outcome):
+        for side, words in _sides(outcome.found.difference):
             say(f"  {side}: {words}")
-    if outcome.once:
-        say(f"differed once and not again, as where a clock is in play: {outcome.once} sequences")
+    for each in outcome.once:
+        say(f"differed, but not when it was asked again: {each.difference.request.sentence()}")
+        for side, words in _sides(each.difference):
+            say(f"  {side}: {words}")
     asked, seconds = outcome.asked.total(), outcome.seconds
     end = "1 difference" if outcome.found else "no difference"
+    if outcome.once:
+        end += f" that repeats, {len(outcome.once)} that did not"
     say(f"{len(outcome.asked)} kinds of request, {len(outcome.refusals)} kinds of error")
     took = f"{seconds:.0f} s ({asked / seconds:,.0f} a second)"
     say(f"{asked:,} requests to etcd {version}: {end}, {took}, seed {seed}")
 
 
-def _sides(outcome: Outcome) -> list[tuple[str, str]]:
+def _sides(found: Difference) -> list[tuple[str, str]]:
     """What each side has said, by its name."""
-    assert outcome.found is not None
-    found = outcome.found.difference
     if found.real is None or found.model is None:
         return [("etcd", found.words)]
     return [("etcd", _in_words(found.real)), ("model", _in_words(found.model))]

@@ -39,7 +39,7 @@ TRIES = 3
 
 @frozen
 class Found:
-    """The shortest sequence that makes a difference, and the difference."""
+    """A sequence that makes a difference, and the difference."""
 
     steps: tuple[Step, ...]
     difference: Difference
@@ -56,7 +56,7 @@ class Outcome:
 
     seconds: float
     asked: Counter[str] = field(factory=Counter)
-    once: int = 0
+    once: tuple[Found, ...] = ()
     found: Found | None = None
     refusals: Counter[str] = field(factory=Counter)
     tours: tuple[str, ...] = ()
@@ -72,7 +72,7 @@ class _Campaign:
         self.refusals: Counter[str] = Counter()
         self.tell = tell
         self.asked: Counter[str] = Counter()
-        self.once = 0
+        self.once: tuple[Found, ...] = ()
         self.is_gone = False
         self.found: Found | None = None
 
@@ -82,7 +82,7 @@ class _Campaign:
             return
         difference: Difference | None = None
         for tried in range(TRIES):
-            both = SideBySide(self.server, self.client, QUOTA)
+            both, earlier = SideBySide(self.server, self.client, QUOTA), difference
             try:
                 difference = both.run(steps)
             except ServerGone as gone:
@@ -94,7 +94,8 @@ class _Campaign:
                 self.refusals += both.refusals
                 self.tell(self.asked.total())
             if difference is None:
-                self.once += bool(tried)
+                if earlier is not None and self.found is None:
+                    self.once += (Found(tuple(steps), earlier),)
                 return
         assert difference is not None
         self.found = Found(tuple(steps), difference)
@@ -124,6 +125,7 @@ def toured(outcome: Outcome, binary: Path, tell: Callable[[str], None]) -> Outco
     """The outcome after all tours, each on a server of its own, or after the first that differs."""
     for name, steps in TOURS.items():
         tell(name)
+        earlier: tuple[Found, ...] = ()
         for _ in range(TRIES):
             with connected(binary, *OPTIONS) as (server, client):
                 both = SideBySide(server, client)
@@ -133,12 +135,14 @@ def toured(outcome: Outcome, binary: Path, tell: Callable[[str], None]) -> Outco
                     difference = Difference(both.asked, words=f"the server is gone: {gone}")
             if difference is None:
                 break
+            earlier = (Found(steps, difference),)
         if difference is not None:
             return evolve(outcome, found=Found(steps, difference))
         outcome = evolve(
             outcome,
             asked=outcome.asked + both.compared,
             refusals=outcome.refusals + both.refusals,
+            once=outcome.once + earlier,
             tours=(*outcome.tours, name),
         )
     return outcome

@@ -34,6 +34,7 @@ from wavetank.model.etcd.maintenance_requests import (
 )
 from wavetank.model.etcd.member_requests import (
     MemberAdd,
+    MemberChange,
     MemberList,
     MemberPromote,
     MemberRemove,
@@ -43,7 +44,7 @@ from wavetank.model.etcd.member_requests import (
 )
 from wavetank.model.etcd.membership import Membership
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Refused, Reply, Request
+from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Range, Refused, Reply, Request
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import MemberId
@@ -68,7 +69,7 @@ class RealCluster:
 
     def ask(self, request: Request) -> tuple[Reply, str]:
         """The answer, and the status code of gRPC that comes with it."""
-        reply, code = self.client.ask(_with_ids(request, self.ids))
+        reply, code = self._answer(_with_ids(request, self.ids))
         if isinstance(request, MemberAdd) and isinstance(reply, MembersReply):
             new = (peer.id for peer in reply.members if peer.id not in self.ids.values())
             self.ids[request.peer.id] = next(new, 0)
@@ -102,7 +103,17 @@ class RealCluster:
         return store.put("a", "").delete("a").compact(revision)
 
     def _told(self, request: Request) -> Any:
-        return self.client.ask(request)[0]
+        return self._answer(request)[0]
+
+    def _answer(self, request: Request) -> tuple[Reply, str]:
+        """A change of the members waits for a linearizable read, whatever comes of that.
+
+        Etcd may answer one change before Raft knows it applied, and Raft then drops the next
+        without a word (etcd issue 15528). The read takes a further round of Raft's loop.
+        """
+        if isinstance(request, MemberChange):
+            self.client.ask(Range("a"))
+        return self.client.ask(request)
 
     def _without_users(self) -> Auth:
         self.client.token = ""
