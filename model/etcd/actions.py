@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from attrs import frozen
 
 from wavetank.model.etcd.backend import after_batch
-from wavetank.model.etcd.client_actions import CLIENT_RULES
+from wavetank.model.etcd.client_actions import ASK_FOR_ALL, CLIENT_RULES
 from wavetank.model.etcd.cluster import EtcdWorld, cannot_commit_backend, commit_backend
 from wavetank.model.etcd.lease_actions import LEASE_RULES, PassSecond, RunLessor, counts_leases
 from wavetank.model.etcd.operator_actions import OPERATE
-from wavetank.model.etcd.quiet import REPLICATE
+from wavetank.model.etcd.quiet import REPLICATE, REPLICATE_AROUND
 from wavetank.model.etcd.snapshot_actions import (
     HEAL_LATE,
     OPEN_SNAPSHOT,
@@ -100,5 +100,7 @@ RULES: tuple[Row[EtcdWorld], ...] = (
     REPLICATE,
     HEAL_LATE,
     *LEASE_RULES,
+    REPLICATE_AROUND,
+    ASK_FOR_ALL,
 )
 """What etcd adds to the rules of its Raft group."""

@@ -16,13 +16,14 @@ from wavetank.model.etcd import requests
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.client import Client
 from wavetank.model.etcd.cluster import EtcdWorld, give_up, send
+from wavetank.model.etcd.quiet import Replicate, is_quiet
 from wavetank.model.etcd.requests import Compare, DeleteRange, Range, Request, Txn, prefixed
 from wavetank.model.etcd.wishes import WISHES, About
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.node import NONE
 from wavetank.model.sorts import MemberId, Revision
-from wavetank.model.world import Action, Rule, Transition
+from wavetank.model.world import Action, Rule, Schedule, Steps, Transition
 
 Moved = Transition[EtcdWorld]
 ALL = ""
@@ -138,6 +139,21 @@ class AskFor(Ask):
 
 
 @frozen
+class AskForAll(Ask):
+    """A client goes through ``WISHES``, from ``wish`` on and round, with nothing in between.
+
+    ``backwards``: so that each wish meets other keys than those that its forerunners leave.
+    """
+
+    wish: str
+    backwards: bool = False
+
+    def sentence(self) -> str:
+        others = "all else, backwards" if self.backwards else "all else"
+        return f"{self.client} asks server {self.server} for {self.wish}, then for {others}"
+
+
+@frozen
 class GiveUp(OfClient):
     """A client stops waiting for an answer."""
 
@@ -225,6 +241,17 @@ def ask_for(world: EtcdWorld, action: AskFor) -> Moved:
     assert server is not None
     about = About(keys[0], keys[-1], f"v{world.asked + 1}", server.store.revision)
     return send_next(world, action, WISHES[action.wish](about))
+
+
+def _ask_for_all(world: EtcdWorld, action: AskForAll) -> Steps[EtcdWorld]:
+    wishes = tuple(WISHES)[:: -1 if action.backwards else 1]
+    first = wishes.index(action.wish)
+    for wish in (*wishes[first:], *wishes[:first]):
+        if cannot_ask(world, action) is not None:
+            return
+        world = yield AskFor(action.client, action.server, wish)
+        if not is_quiet(world):
+            world = yield Replicate()
 
 
 def retry(world: EtcdWorld, action: Retry) -> Moved:
@@ -327,3 +354,13 @@ CLIENT_RULES: tuple[_Rule, ...] = (
     Rule(Retry, retry, _servers, _cannot_retry, weight=1, candidates=_unless_used_up),
 )
 """What clients ask for; the requests of a run are bounded."""
+
+ASK_FOR_ALL: Schedule[EtcdWorld] = Schedule(
+    AskForAll,
+    _ask_for_all,
+    lambda world: (*_servers(world), tuple(WISHES), (False, True)),
+    cannot_ask,
+    weight=24,
+    allowed=lambda world: world.config.requests >= 2 * len(WISHES),
+)
+"""Only where a run has requests enough."""

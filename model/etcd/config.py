@@ -18,6 +18,7 @@ class ServerConfig:
     ``works_behind``: to run a compaction and to open a snapshot are steps of their own.
     ``quota``: bytes that a database may have (``--quota-backend-bytes``); 0: any number.
     ``max_request_bytes``: bytes of keys and values that a write may have; 0: any number.
+    ``slow_applies``: an apply loop often stands still for whole rounds of replication.
     """
 
     counts_leases: bool = False
@@ -25,6 +26,7 @@ class ServerConfig:
     works_behind: bool = False
     quota: int = field(default=0, validator=ge(0))
     max_request_bytes: int = field(default=0, validator=ge(0))
+    slow_applies: bool = False
 
 
 @frozen

@@ -36,6 +36,16 @@ class Replicate(Action):
         return "etcd's members replicate and apply all that is under way"
 
 
+@frozen
+class ReplicateAround(Action):
+    """The same, but the apply loop of ``server`` is busy: it hears, syncs, and applies nothing."""
+
+    server: MemberId
+
+    def sentence(self) -> str:
+        return f"etcd's members replicate all that is under way; {self.server} applies none of it"
+
+
 def _turns(group: RaftGroup) -> Iterator[Action]:
     """What may move now: each link's oldest message, each disk, each state machine."""
     for source, target in group.network.queues:
@@ -54,17 +64,19 @@ def _possible(group: RaftGroup, action: Action) -> bool:
     return _ROWS[type(action)].why_not(group, action) is None
 
 
-def is_quiet(world: EtcdWorld) -> bool:
-    """Whether nothing moves without a clock, a client or a fault."""
-    return not any(_possible(world.group, action) for action in _turns(world.group))
+def is_quiet(world: EtcdWorld, but: Action | None = None) -> bool:
+    """Whether nothing moves without a clock, a client or a fault, ``but`` for one step."""
+    return not any(
+        _possible(world.group, action) and action != but for action in _turns(world.group)
+    )
 
 
-def replication(world: EtcdWorld) -> Steps[EtcdWorld]:
-    """Deliver, sync and apply in turn until all is quiet (or for so many passes)."""
+def replication(world: EtcdWorld, but: Action | None = None) -> Steps[EtcdWorld]:
+    """Deliver, sync and apply in turn until all is quiet (or for so many passes); never ``but``."""
     for _ in range(PASSES_MOST):
         moved = False
         for action in tuple(_turns(world.group)):
-            if _possible(world.group, action):
+            if _possible(world.group, action) and action != but:
                 world = yield action
                 moved = True
         if not moved:
@@ -77,4 +89,12 @@ REPLICATE: Schedule[EtcdWorld] = Schedule(
     why_not=lambda world, _: "nothing moves" if is_quiet(world) else None,
     weight=4,
     sure=True,
+)
+REPLICATE_AROUND: Schedule[EtcdWorld] = Schedule(
+    ReplicateAround,
+    lambda world, action: replication(world, Apply(action.server)),
+    lambda world: (world.group.ids,),
+    lambda world, action: "nothing moves" if is_quiet(world, Apply(action.server)) else None,
+    weight=48,
+    allowed=lambda world: world.config.servers.slow_applies,
 )

@@ -63,7 +63,8 @@ def _write_and_look(about: About) -> Txn:
     written = (Put(about.one, about.value, prev_kv=True), Range(about.one), _all())
     if about.one == about.other:
         return Txn(success=written)
-    return Txn(success=(*written, DeleteRange(about.other, prev_kv=True), _all(count_only=True)))
+    deleted = DeleteRange(about.other, prev_kv=True)
+    return Txn(success=(*written, deleted, deleted, _all(count_only=True)))
 
 
 def _nested(about: About) -> Txn:

@@ -24,12 +24,13 @@ from wavetank.model.cluster.work import CatchUp
 from wavetank.model.etcd.actions import SERVER_RULES, chores
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.hosting import newest_configuration
-from wavetank.model.etcd.quiet import REPLICATE, Replicate, is_quiet
+from wavetank.model.etcd.quiet import REPLICATE, REPLICATE_AROUND, Replicate, is_quiet
 from wavetank.model.etcd.snapshot_actions import HEAL_LATE
 from wavetank.model.etcd.watch_actions import FILL_RULE, PROGRESS_RULE
 from wavetank.model.raft.group import rules as raft
 from wavetank.model.raft.group.chores import COMPACT
 from wavetank.model.raft.group.clocks import TIME_OUT
+from wavetank.model.raft.group.crashes import CRASH
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.transport import REPORT_SNAPSHOT
 from wavetank.model.sorts import MemberId, Moment, ProcessName
@@ -104,6 +105,19 @@ class ConnectApiServer(Action):
         return f"{self.server} connects to member {self.member} of etcd"
 
 
+@frozen
+class Reboot(Action):
+    """A member of etcd crashes and is back at work, with nothing in between.
+
+    ``member``: its id. What it had not synced is lost; if it led, it stands for election again.
+    """
+
+    member: MemberId
+
+    def sentence(self) -> str:
+        return f"member {self.member} of etcd loses power, restarts from its disk and catches up"
+
+
 RAFT_WEIGHTS = {
     raft.TimeOut: 1,
     raft.Deliver: 8,
@@ -139,6 +153,7 @@ def etcd_rules() -> Iterator[Row[FullWorld]]:
         yield served.lift(_etcd, with_etcd)
     yield REPLICATE.lift(_etcd, weight=12)
     yield HEAL_LATE.lift(_etcd)
+    yield REPLICATE_AROUND.lift(_etcd)
 
 
 def _plane_moved(world: FullWorld, moved: Transition[ControlPlane]) -> Moved:
@@ -171,6 +186,16 @@ def _worked_off(catch_up: Row[ControlPlane], world: FullWorld, action: WorkOff) 
 def _elected_first(world: FullWorld, action: ElectFirst) -> Steps[FullWorld]:
     """Its timer fires, and what follows from that happens."""
     world = yield raft.TimeOut(action.member)
+    if not is_quiet(world.etcd):
+        yield Replicate()
+
+
+def _rebooted(world: FullWorld, action: Reboot) -> Steps[FullWorld]:
+    node, stands = world.etcd.group.node(action.member), raft.TimeOut(action.member)
+    yield raft.Crash(action.member, "nothing")
+    world = yield raft.Restart(action.member)
+    if node and node.leader == node.id and TIME_OUT.why_not(world.etcd.group, stands) is None:
+        world = yield stands
     if not is_quiet(world.etcd):
         yield Replicate()
 
@@ -244,6 +269,14 @@ def own_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullWorld], ...]:
             processes,
             lambda world, action: catch_up.why_not(world.plane, CatchUp(action.process)),
             weight=24,
+        ),
+        Schedule(
+            Reboot,
+            _rebooted,
+            lambda world: (world.etcd.group.ids,),
+            lambda world, it: CRASH.why_not(world.etcd.group, raft.Crash(it.member, "nothing")),
+            weight=8,
+            allowed=lambda world: world.config.reboots,
         ),
         Rule(
             TimeOutWrite,

@@ -34,6 +34,8 @@ class FullConfig:
     ``kube``: of the control plane. ``raft``: of the group. ``works_behind``: etcd's servers run
     compactions and open snapshots in steps of their own. ``operator``: what he asks of etcd.
     ``stream_capacity``: responses on their way from etcd to an API server at most.
+    ``slow_applies``: as in ``ServerConfig``. ``reboots``: a crash of a member is often followed
+    by its recovery at once.
     """
 
     kube: KubeConfig = KubeConfig()
@@ -46,6 +48,8 @@ class FullConfig:
     works_behind: bool = False
     operator: OperatorConfig = OperatorConfig()
     stream_capacity: int = 4
+    slow_applies: bool = False
+    reboots: bool = False
 
 
 @frozen
@@ -78,7 +82,7 @@ def start_full(cast: Cast, config: FullConfig, begins: Moment = 0) -> FullWorld:
         watch_ids=(WATCH,),
         stream_capacity=config.stream_capacity,
         raft=config.raft,
-        servers=ServerConfig(works_behind=config.works_behind),
+        servers=ServerConfig(works_behind=config.works_behind, slow_applies=config.slow_applies),
         operator=config.operator,
     )
     return FullWorld(config, connect_all(plane, start_etcd(of_etcd, plane.store)))

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+from wavetank.extensions import invariants_for
+from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.invariants.checker import Checker
 from wavetank.invariants.etcd.specification import KeySpace, answer_to
 from wavetank.invariants.etcd.watches import streams_are_bounded_and_end
 from wavetank.model.etcd.checks import why_ill_formed
+from wavetank.model.etcd.client_actions import AskForAll
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.quiet import Replicate
@@ -17,6 +21,7 @@ from wavetank.model.etcd.wishes import WISHES, About
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.rules import TimeOut
 from wavetank.model.worlds.etcd import ETCD
+from wavetank.runs.run import Run
 
 CLIENT = "client 1"
 
@@ -74,3 +79,12 @@ def test_a_stream_that_is_too_long_or_goes_on_is_told(stream, says: str) -> None
     assert not list(streams_are_bounded_and_end(world))
     world = world.with_watch(server, CLIENT, "w1", evolve(watch, stream=stream))
     assert any(says in each for each in streams_are_bounded_and_end(world))
+
+
+@pytest.mark.parametrize("backwards", [False, True])
+def test_a_client_goes_through_all_wishes_and_every_invariant_holds(backwards: bool) -> None:
+    run = Run(ETCD, VARIANTS["every request"], Checker.of(ETCD, invariants_for(ETCD)))
+    for action in (TimeOut(1), Replicate(), AskForAll(CLIENT, 1, "a lease", backwards)):
+        run.step(action)
+    assert not run.findings
+    assert run.world.asked == len(WISHES)

@@ -10,6 +10,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 _RAFT = EtcdConfig().raft
+_SOUND = evolve(_RAFT, terms=1, snapshots=0, faults=FrozenMap())
 _BEHIND = ServerConfig(works_behind=True)
 
 CUT_OFF = evolve(
@@ -45,6 +46,10 @@ VARIANTS: Mapping[str, EtcdConfig] = {
     "quota": EtcdConfig(
         servers=ServerConfig(works_behind=True, quota=330),
         operator=OperatorConfig(("alarms", "compaction", "defragmentation")),
+    ),
+    "every request": EtcdConfig(requests=64, raft=evolve(_SOUND, members=1)),
+    "slow applies": EtcdConfig(
+        requests=24, servers=ServerConfig(slow_applies=True), raft=evolve(_SOUND, members=2)
     ),
 }
 """All of them, by name."""

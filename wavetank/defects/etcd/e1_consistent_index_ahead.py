@@ -26,5 +26,6 @@ DEFECT = Defect(
     ),
     breaks_of_kubernetes=("nothing_vanishes_without_a_deletion",),
     faults="a crash between the two",
+    variant_of_full="power cuts",
     replaces=(Replacement("wavetank.model.etcd.backend", "committed_index", committed_index),),
 )

@@ -1,6 +1,7 @@
 """E20: a linearizable read is answered once its index is confirmed, before that is applied."""
 
 from wavetank.defects.defect import Defect, Replacement
+from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.model.etcd.server import Server
 
 
@@ -15,8 +16,9 @@ DEFECT = Defect(
     title="A linearizable read is answered before the confirmed index is applied locally.",
     source="variant; etcd server/etcdserver/v3_server.go, linearizableReadNotify",
     layer="etcd",
+    config=VARIANTS["slow applies"],
     breaks=("linearizable_reads_and_writes",),
     breaks_of_kubernetes=("a_get_shows_the_present",),
-    variant_of_full="slow watches",
+    variant_of_full="slow applies",
     replaces=(Replacement("wavetank.model.etcd.server", "is_read_ready", is_read_ready),),
 )

@@ -31,6 +31,6 @@ DEFECT = Defect(
     ),
     breaks_of_kubernetes=("nothing_vanishes_without_a_deletion",),
     faults="none to see the promise broken; a crash to lose the write",
-    variant_of_full="one member",
+    variant_of_full="power cuts",
     replaces=(Replacement("wavetank.model.raft.ready", "waits_for_sync", waits_for_sync),),
 )
