@@ -23,6 +23,8 @@ from wavetank.invariants.histories.recorded import Operation, Specification
 LOG_LINE = re.compile(r"(?:.*?jepsen\.util\b[\s:-]*?\s)?(:?\w+)\s+:(\w+)\s+:([\w-]+)\s+(.*)")
 OTHER_LOG_LINE = re.compile(r"(?!.*jepsen\.util)(?:\S+ \S+\s+)?(?:INFO|WARN|DEBUG|ERROR)\s")
 EDN_MAP = re.compile(r"[\[(]?\s*(?:#[\w.]+)?(\{\s*:.*\})[\s,\])]*")
+JSON_OBJECT = re.compile(r'\{\s*"')
+JSON_ARRAY = re.compile(r'\s*\[\s*\{\s*"')
 TYPES = ("invoke", "ok", "fail", "info")
 
 
@@ -49,11 +51,15 @@ class _Line:
 
 def read_history(path: Path) -> History:
     """The history in a file. Raises ``BadInput`` naming file and line where it is none."""
+    return history_of(text_of(path), str(path))
+
+
+def text_of(path: Path) -> str:
+    """What is in a file. Raises ``BadInput`` where it is no text."""
     try:
-        text = path.read_text(encoding="utf-8-sig")
+        return path.read_text(encoding="utf-8-sig")
     except (OSError, UnicodeDecodeError) as error:
         raise BadInput(f"{path}: cannot be read: {error}") from None
-    return history_of(text, str(path))
 
 
 def history_of(text: str, where: str) -> History:
@@ -99,8 +105,17 @@ def _keyed(line: _Line, where: str) -> _Line:
     return evolve(line, key=written(line.value[0]), value=line.value[1])
 
 
+def _elements(text: str, where: str) -> list[str]:
+    """Those of a JSON array, which count as its lines."""
+    try:
+        return [json.dumps(each) for each in json.loads(text)]
+    except (ValueError, RecursionError) as error:
+        raise BadInput(f"{where}: no JSON: {error}") from None
+
+
 def _lines(text: str, where: str) -> Iterator[_Line]:
-    for number, line in enumerate(map(str.strip, text.splitlines()), 1):
+    rows = _elements(text, where) if JSON_ARRAY.match(text) else text.splitlines()
+    for number, line in enumerate(map(str.strip, rows), 1):
         if line in ("", *"[]()") or ":process :nemesis" in line or OTHER_LOG_LINE.match(line):
             continue
         try:
@@ -112,8 +127,9 @@ def _lines(text: str, where: str) -> Iterator[_Line]:
 
 
 def _line(line: str, number: int) -> _Line | None:
-    if line.startswith('{"'):
-        return _from_json(line, number)
+    if JSON_OBJECT.match(line):
+        read = _from_json(line, number)
+        return None if read.process == "nemesis" else read
     if found := EDN_MAP.fullmatch(line):
         return _from_edn(found[1], number)
     if found := LOG_LINE.match(line):

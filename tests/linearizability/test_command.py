@@ -79,3 +79,10 @@ def test_what_is_no_history_is_told(
     path.write_text(line)
     assert main(["linearizable", str(path)]) == 2
     assert told in capsys.readouterr().err
+
+
+def test_a_json_array_with_a_nemesis_is_the_same_history(stale: Path, tmp_path: Path) -> None:
+    nemesis = {"process": "nemesis", "type": "invoke", "f": "start"}
+    array = tmp_path / "history.json"
+    array.write_text(json.dumps([*map(json.loads, STALE.splitlines()), nemesis], indent=2))
+    assert read_history(array) == read_history(stale)

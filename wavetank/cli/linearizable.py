@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import re
 import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -14,7 +15,7 @@ from attrs import frozen
 from wavetank.bad_input import BadInput
 from wavetank.cli.terminal import say
 from wavetank.counted import counted
-from wavetank.histories import History, drawn, read_history, sentence
+from wavetank.histories import History, drawn, history_of, sentence, text_of
 from wavetank.invariants.histories.conflict import conflict
 from wavetank.invariants.histories.recorded import Operation, Verdict, check
 from wavetank.report import history_page
@@ -27,6 +28,8 @@ examples:
   wavetank linearizable run.edn --witness   also an order that explains every answer
   wavetank linearizable run.jsonl --json    for programs
   wavetank linearizable run.edn -o run.html a page with what cannot be explained
+  wavetank linearizable TRACE.json          the gets and lists in a trace of kube or full
+  wavetank linearizable TRACE.json --watch-cache    and what its watch caches would tell
 
 A line is a call or its end: Jepsen's log (INFO jepsen.util - 0 :invoke :write 3), an EDN map
 ({:process 0, :type :invoke, :f :put, :key "a", :value "x"}), or the same as JSON
@@ -36,6 +39,7 @@ exit codes: 0 linearizable, 1 not, 2 bad input, 3 undecided within the bound
 """
 
 SUFFIXES = (".log", ".txt", ".edn", ".jsonl")
+A_TRACE = re.compile(r'"format"\s*:\s*"wavetank trace"')
 
 
 def add_to(commands: Any) -> None:
@@ -53,6 +57,11 @@ def add_to(commands: Any) -> None:
     parser.add_argument("--witness", action="store_true", help="print an order that explains it")
     parser.add_argument(
         "-o", "--report", type=Path, metavar="PAGE", help="draw them in an HTML page"
+    )
+    parser.add_argument(
+        "--watch-cache",
+        action="store_true",
+        help="in a trace: also read what was written from the watch cache of each API server",
     )
     parser.add_argument("--json", action="store_true", help="print the verdicts as JSON")
     parser.set_defaults(run=run)
@@ -73,7 +82,8 @@ def run(options: argparse.Namespace) -> int:
     """Check each history and print the verdicts."""
     if options.steps is not None and options.steps < 1:
         raise BadInput(f"--steps {options.steps}: expected a number of at least 1")
-    histories = [(file, read_history(file)) for given in options.files for file in _in(given)]
+    files = [file for given in options.files for file in _in(given)]
+    histories = [(file, _read(file, watch_caches=options.watch_cache)) for file in files]
     place = options.report and target_of(options.report, histories[0][0])
     judged = []
     for file, history in histories:
@@ -101,6 +111,18 @@ def _in(given: Path) -> Iterator[Path]:
     if not found:
         raise BadInput(f"{given}: no histories in it; expected files *{' or *'.join(SUFFIXES)}")
     yield from found
+
+
+def _read(file: Path, *, watch_caches: bool) -> History:
+    text = text_of(file)
+    if A_TRACE.search(text):
+        from wavetank.api_histories import history_of_trace
+        from wavetank.traces.trace_file import read_trace
+
+        return history_of_trace(read_trace(file), str(file), watch_caches=watch_caches)
+    if watch_caches:
+        raise BadInput(f"{file}: --watch-cache: expected a trace of the kube or the full world")
+    return history_of(text, str(file))
 
 
 def _judge(file: Path, history: History, steps: int | None) -> Judged:

@@ -16,7 +16,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.bad_input import BadInput
-from wavetank.histories import drawn, history_of
+from wavetank.histories import drawn, history_of, text_of
 from wavetank.invariants.etcd import answers, watches
 from wavetank.invariants.etcd.lease_times import LeaseTimes
 from wavetank.invariants.etcd.specification import KeySpace
@@ -91,18 +91,13 @@ class Lived:
 
 def judge_file(path: Path) -> Lived:
     """The verdict on a saved history. Raises ``BadInput`` for a file that is none."""
+    text = text_of(path)
+    history_of(text, str(path))
     try:
-        text = path.read_text(encoding="utf-8")
-        history_of(text, str(path))
         return judge([json.loads(line) for line in text.splitlines() if line.strip()])
-    except OSError as error:
-        raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
-    except (ValueError, LookupError, TypeError, StopIteration) as error:
-        if isinstance(error, BadInput):
-            raise
+    except (ValueError, LookupError, TypeError, StopIteration):
         raise BadInput(
-            f"{path}: no history as `wavetank live` saves it ({error!r}); "
-            "`wavetank linearizable` reads others"
+            f"{path}: no history as `wavetank live` saves it; `wavetank linearizable` reads others"
         ) from None
 
 

@@ -1,0 +1,116 @@
+"""The history of a run of the control plane: what was written, and what API servers have told.
+
+Rules of this file: an object is its resourceVersion, and each kind a part of its own. A write
+stands where it took effect in etcd. Of equal reads of one process that overlap, each is taken to
+have begun with the first, which only allows more.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from itertools import count
+from typing import Any
+
+from wavetank.bad_input import BadInput
+from wavetank.defects.bank import put_back
+from wavetank.histories import History
+from wavetank.invariants.histories.recorded import Operation, Specification
+from wavetank.model.api.kinds import store_key, store_prefix
+from wavetank.model.apiserver.requests import Get, List, Response
+from wavetank.model.client.observed import Answered, Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action, Layer
+from wavetank.runs.replay import defect_of
+from wavetank.traces.trace import Trace
+from wavetank.worlds import layer_named
+
+Versions = FrozenMap[str, int]
+
+
+def history_of_trace(trace: Trace, where: str, *, watch_caches: bool = False) -> History:
+    """:func:`history_of_run` of a trace, with its defect; ``where`` names it in errors."""
+    with put_back(defect_of(trace)):
+        layer = layer_named(trace.layer)
+        try:
+            return history_of_run(layer, trace.config, trace.actions, watch_caches=watch_caches)
+        except BadInput as error:
+            raise BadInput(f"{where}: {error}") from None
+
+
+def history_of_run(
+    layer: Layer[Any], config: Any, actions: Iterable[Action], *, watch_caches: bool = False
+) -> History:
+    """All writes of a run, its gets, and its lists without a resourceVersion.
+
+    ``watch_caches``: after each step, what it has written is also read from the cache of every
+    API server, as by a get with ``resourceVersion=0``.
+    Raises ``BadInput`` for a layer without API servers, and for a step that is not possible.
+    """
+    plane_of = next((each.of for each in layer.components if each.name == "kube"), None)
+    if plane_of is None:
+        raise BadInput(f"the {layer.name} world has no API server; expected kube or full")
+    world, recorder = layer.start(config), _Recorder()
+    start = FrozenMap({key: kv.mod_revision for key, kv in plane_of(world).store.keys.items()})
+    operations: list[Operation] = []
+    for number, action in enumerate(actions, 1):
+        why = layer.why_not(world, action)
+        if why is not None:
+            raise BadInput(f"step {number} is not possible: {why}; try `wavetank replay --rebase`")
+        moved = layer.step(world, action)
+        world = moved.world
+        operations.extend(each for seen in moved.observed for each in recorder.see(seen))
+        if watch_caches:
+            operations.extend(recorder.ask_caches(plane_of(world), moved.observed))
+    in_order = tuple(sorted(operations, key=lambda each: each.called))
+    return History(in_order, Specification(start, _apply, lambda request: request[0] == "write"))
+
+
+def _apply(state: Versions, request: Any) -> tuple[Versions, Any]:
+    """One object is written (None: deleted), one is read, or all with a prefix."""
+    match request:
+        case ("write", key, version):
+            return (state.set(key, version) if version else state.discard(key)), True
+        case ("get", key):
+            return state, state.get(key)
+    return state, tuple(each for each in state.items() if each[0].startswith(request[1]))
+
+
+class _Recorder:
+    def __init__(self) -> None:
+        self.clock = count(1)
+        self.open: dict[tuple[str, Get | List], list[int]] = {}
+
+    def see(self, seen: object) -> Iterator[Operation]:
+        match seen:
+            case ApiEvent(verb, kind, key, _, version):
+                write = ("write", store_key(kind, key), None if verb == "deleted" else version)
+                yield Operation("etcd", next(self.clock), next(self.clock), write, True, kind)
+            case Asked(process, _, Get() | List(resource_version=None) as request):
+                self.open.setdefault((process, request), []).append(next(self.clock))
+            case Answered(process, Get() | List(resource_version=None) as request, response):
+                calls = self.open.get((process, request)) or [1]  # asked before the run began
+                if response.ok or (response.code == 404 and isinstance(request, Get)):
+                    read, told = _read(request, response)
+                    yield Operation(process, calls[0], next(self.clock), read, told, request.kind)
+                calls.pop()
+
+    def ask_caches(self, plane: ControlPlane, observed: Iterable[object]) -> Iterator[Operation]:
+        written = dict.fromkeys((e.kind, e.key) for e in observed if isinstance(e, ApiEvent))
+        for name, server in plane.servers.items():
+            if server.cache is None:
+                continue
+            for kind, key in written:
+                cached = (server.cache.objects.get(kind) or FrozenMap()).get(key)
+                read, told = ("get", store_key(kind, key)), cached and cached.resource_version
+                yield Operation(name, next(self.clock), next(self.clock), read, told, kind)
+
+
+def _read(request: Get | List, response: Response) -> tuple[Any, Any]:
+    """(request, result) of a read that was answered."""
+    if isinstance(request, Get):
+        version = response.resource_version if response.ok else None
+        return ("get", store_key(request.kind, request.key)), version
+    found = tuple((kv.key, kv.mod_revision) for kv in response.obj)
+    return ("list", store_prefix(request.kind) + request.key), found
