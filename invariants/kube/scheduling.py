@@ -63,6 +63,8 @@ def is_owed_a_node(plane: ControlPlane, pod: Pod) -> bool:
     configs, name, key = plane.config.schedulers, pod.spec.scheduler_name, key_of(pod)
     if not wants_a_node(pod) or name not in names_of(configs):
         return False
+    if not any(map(is_scheduler, plane.processes)):
+        return False
     if any(
         p.added_affinity.required or p.default_constraints
         for c in configs

@@ -24,6 +24,8 @@ from wavetank.model.etcd.server import Server, read_locally
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.group import RaftGroup, give
 from wavetank.model.raft.message import Message, MessageType
+from wavetank.model.raft.node import Node
+from wavetank.model.raft.read import is_singleton, may_serve_reads
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Transition
 
@@ -72,11 +74,22 @@ def _why_too_large(call: Call, most: int) -> str:
     return TOO_LARGE if most and not call.is_read and call.size() > most else ""
 
 
+def _is_starting_alone(node: Node) -> bool:
+    """Whether the only voter has committed nothing in its term: Raft would confirm a stale read.
+
+    No read gets that far, for etcd serves clients only once it has published its addresses through
+    the log (``embed/serve.go`` waits for ``ReadyNotify``).
+    """
+    return node.leader == node.id and is_singleton(node.configuration) and not may_serve_reads(node)
+
+
 def _by_raft(group: RaftGroup, server: Server, call: Call, *, is_logged: bool) -> Moved:
     own = server.id
     if is_logged:
         waiting = hosting(group, evolve(server, writes=server.writes.set(call.id, call)))
         moved = proposing(waiting, own, call)
+    elif _is_starting_alone(group.running(own)):
+        return Transition(group)
     else:
         waiting = hosting(group, evolve(server, reads=server.reads.set(call.id, call)))
         moved = give(waiting, own, Message(MessageType.READ_INDEX, own, own, context=call.id))

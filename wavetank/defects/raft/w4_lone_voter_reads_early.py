@@ -4,7 +4,8 @@ The commit index alone needs no sync, so it may be lost with the power. A leader
 waits with reads until an entry of its own term is committed; one without answers at once, at the
 commit index that it has read from its disk (etcd-io/raft ``raft.go``: MsgReadIndex looks at
 ``IsSingleton`` first). Between its election and its first commit that index may be behind writes
-that clients were told of. True of etcd today, in the time that one write of its log takes.
+that clients were told of. True of the library today, in the time that one write of its log takes;
+etcd's server takes no calls that early.
 """
 
 from attrs import evolve
