@@ -14,6 +14,7 @@ from wavetank.invariants.invariant import always, eventually, history
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import counts_for, has_been_ready_for, is_ready
 from wavetank.invariants.kube.rollouts import part_of
+from wavetank.invariants.kube.scheduling import nodes_for
 from wavetank.invariants.kube.views import stored
 from wavetank.invariants.kube.wellness import stay_well
 from wavetank.model.api.daemon_set import DaemonSet
@@ -102,6 +103,8 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
         images = [container.image for container in owner.spec.template.spec.containers]
         strategy = owner.spec.update_strategy
         is_bad = not stay_well(plane, owner.spec.template.spec, owner.metadata.namespace)
+        # A new pod for which its node has no room is never ready either.
+        is_bad = is_bad or any(not pod.spec.node_name and not nodes_for(plane, pod) for pod in pods)
         rolls = strategy.type == "RollingUpdate" and not is_bad
         surges = strategy.rolling_update is not None and strategy.rolling_update.max_surge
         for node in plane.objects(Node.kind):

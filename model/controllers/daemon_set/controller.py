@@ -16,7 +16,7 @@ from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, is_available
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.asks import Ask, Recall, Reconciled, Reconciling, Remember, try_again
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
@@ -99,8 +99,12 @@ def reconcile(view: View, key: str) -> Reconciling:
     if failed is not None:
         return try_again(f"{failed.reason}: {failed.message}")
     waits = [wait] if wait else []
-    if status.number_ready != status.number_available:
-        waits.append(owner.spec.min_ready_seconds)
+    ready_for = owner.spec.min_ready_seconds
+    # Not by the status: of two pods on a node it counts the older one.
+    if ready_for and any(
+        pod.status.ready and not is_available(pod, ready_for, view.now) for pod in claimed
+    ):
+        waits.append(ready_for)
     memory: Memory = yield Recall()
     if not memory.get(owner.metadata.uid, Expectations()).fulfilled:
         waits.append(EXPECTATIONS_TTL + 1)  # what never shows, no event tells of
