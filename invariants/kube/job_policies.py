@@ -10,13 +10,14 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history
-from wavetank.invariants.kube.jobs import JOBS, told
+from wavetank.invariants.kube.jobs import JOBS, TRACKING, told
 from wavetank.model.api.batch import Job, JobStatus, PodFailurePolicyRule
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, UpdateStatus
-from wavetank.model.client.observed import Asked
+from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 
@@ -143,13 +144,24 @@ def _lost(job: Job, pods: tuple[Pod, ...]) -> set[int]:
     return lost
 
 
+@ghost("kube", start=lambda plane: -1, sees=(ReconcileBegan,))
+def jobs_known_since(
+    since: int, before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+) -> int:
+    """When the controller of Jobs has last begun without a memory, in which alone back-offs are."""
+    return seen.view.now if seen.process.startswith(JOBS) and not seen.memory else since
+
+
 @history(
     "kube",
     source=f"{DOCS}, pod backoff failure policy, backoff limit per index [JOB-6, HOT-1]",
     sees=(Asked,),
     by=(JOBS,),
+    ghosts=(jobs_known_since,),
 )
-def a_failed_pod_is_made_again_later(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def a_failed_pod_is_made_again_later(
+    nothing: None, seen: Asked, known_since: int = -1
+) -> Generator[str, None, None]:
     """After a failure a Job waits before it makes a pod, and never tries again what is lost."""
     request = seen.request
     if not isinstance(request, Create) or not isinstance(request.obj, Pod):
@@ -163,6 +175,10 @@ def a_failed_pod_is_made_again_later(nothing: None, seen: Asked) -> Generator[st
         yield f"{said}: number {number} has failed for good"
     per_index = job.spec.backoff_limit_per_index is not None
     failed = [pod for pod in _failures(pods) if not per_index or _number(pod) == number]
+    if not per_index:  # what was counted before a restart is forgotten (backoff_utils.go)
+        failed = [
+            p for p in failed if TRACKING in p.metadata.finalizers or _ended_at(p) > known_since
+        ]
     last = max((_ended_at(pod) for pod in failed), default=None)
     well = (_ended_at(pod) for pod in pods if pod.status.phase == "Succeeded")
     if last is not None and max(well, default=-1) < last and 0 <= now - last < FIRST_BACK_OFF:

@@ -39,8 +39,8 @@ def a_new_pod_is_not_taken_for_an_old_one(
 ) -> Iterator[str]:
     """Whatever the scheduler holds a pod for, it is that pod and not an earlier one of its name."""
     for ran in observed:
-        if ran.process != SCHEDULER:
-            continue
+        if ran.process != SCHEDULER or ran.key in after.processes[SCHEDULER].queue:
+            continue  # what has ended then may have begun before the new pod was there
         assumed = after.processes[SCHEDULER].memory.assumed.get(str(ran.key))
         cached = after.informers[Pod.kind][SCHEDULER].objects.get(str(ran.key))
         if assumed is not None and cached is not None and assumed.uid != cached.obj.metadata.uid:

@@ -31,7 +31,7 @@ def with_account(about: About) -> Part:
             f'error looking up service account {key}: serviceaccount "{name}" not found'
         )
     account: ServiceAccount = found.obj if cached else found.value
-    rest = rest.update({"serviceAccountName": name, "serviceAccount": name})
+    rest = rest.set("serviceAccountName", name)  # its older name is told, and never stored
     secrets = account.rest.get("imagePullSecrets")
     if secrets and not rest.get("imagePullSecrets"):
         rest = rest.set("imagePullSecrets", secrets)
