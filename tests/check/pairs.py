@@ -169,7 +169,7 @@ PAIRS = {
     ),
     "requests fail during a rollout": asked(
         shop() + SERVICE,
-        shop(container="lifecycle: {preStop: {sleep: {seconds: 10}}}") + SERVICE,
+        shop(container="lifecycle: {preStop: {sleep: {seconds: 5}}}") + SERVICE,
     ),
     "a service selects nobody": seen(shop() + STRAY, shop() + SERVICE),
     "an ingress leads nowhere": seen(

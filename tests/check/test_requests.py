@@ -72,7 +72,7 @@ def test_what_helps_is_what_is_missing(tmp_path: Path, container, pod, suggestio
 
 def test_pods_that_are_ready_before_they_listen_cost_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
-    careful = shop(container="lifecycle: {preStop: {sleep: {seconds: 10}}}")
+    careful = shop(container="lifecycle: {preStop: {sleep: {seconds: 5}}}")
     path.write_text(careful.replace("readinessProbe: {tcpSocket: {port: 80}}", "") + SERVICE)
     manifests = read_manifests([str(path)])
     (cause,) = request_causes(manifests, config_of(manifests)[0])

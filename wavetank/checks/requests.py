@@ -171,7 +171,7 @@ TOO_SOON = (
     "a pod that is told to stop has stopped before all nodes have taken its address out of their "
     "rules",
     "let it answer for some seconds more, in each container: "
-    "lifecycle: {preStop: {sleep: {seconds: 10}}}",
+    "lifecycle: {preStop: {sleep: {seconds: 10}}}, within terminationGracePeriodSeconds",
 )
 TOO_EARLY = (
     "a new pod counts as ready as soon as it runs, and is sent requests before it listens",
