@@ -15,13 +15,19 @@ from time import process_time
 from attrs import evolve
 from side_by_side import SmallSteps, main
 
-from wavetank.drivers.choice import Choice
 from wavetank.drivers.random_walk import episode
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import example_node, web_deployment
 from wavetank.runs.run import Run
 from wavetank.worlds import layer_named
+
+try:
+    from wavetank.drivers.choice import Choice
+except ModuleNotFoundError:  # an older checkout beside this one
+    from wavetank.drivers.decode import Menu
+
+    Choice = Menu.of
 
 DEPLOYMENTS = {11: 1, 28: 4, 112: 16, 448: 64}
 """How many Deployments make about as many objects."""
