@@ -202,8 +202,8 @@ def an_eviction_is_paid_for(
 ) -> Iterator[str]:
     """Who evicts a pod that serves takes one disruption from its budget, if there is one left.
 
-    A pod that is not ready goes for nothing, while enough others are healthy. Asked over the atomic
-    store, where nothing comes between a look and the answer.
+    A pod that is not ready goes for nothing, while enough others are healthy or where the budget
+    says so. Asked over the atomic store, where nothing comes between a look and the answer.
     """
     if after.etcd is not None or isinstance(action, ReceiveAnswer):
         return
@@ -222,7 +222,9 @@ def an_eviction_is_paid_for(
         if len(about) != 1 or not about[0].status.observed_generation:
             continue
         status = about[0].status
-        is_free = not is_ready(pod) and status.current_healthy >= status.desired_healthy > 0
+        always_allows = about[0].spec.rest.get("unhealthyPodEvictionPolicy") == "AlwaysAllow"
+        has_enough = status.current_healthy >= status.desired_healthy > 0
+        is_free = not is_ready(pod) and (always_allows or has_enough)
         if isinstance(seen, Answered):
             if is_free and seen.response.code == 429:
                 yield f"{seen.sentence()}, though it is not ready, and enough others are"
