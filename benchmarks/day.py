@@ -2,7 +2,7 @@
 
 The sizes are those that Spotify reports. Nothing fails and nothing is skipped: every ten seconds
 each kubelet renews its lease, and the invariants are asked after every small step. At the end
-every rollout must be complete. A whole day is some ten million small steps; ``--minutes`` takes
+every rollout must be complete. A whole day is some seven million small steps; ``--minutes`` takes
 the first of it, at the same rate of rollouts, and ``--growth`` also clusters of a quarter and a
 sixteenth of the size, for the exponents.
 """
