@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Generator, Iterator
-from operator import attrgetter
 
 from wavetank.invariants.invariant import always, eventually, history, transition
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import NO_ROOM, TOO_MANY, TOO_NEAR, counts, has_ended, why_not_on
 from wavetank.invariants.kube.scheduling import wants_a_node
+from wavetank.invariants.kube.views import stored
 from wavetank.invariants.selection import selects
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node, NodeSpec
@@ -109,7 +109,7 @@ def _skewed(plane: ControlPlane, *, is_rolled_out: bool) -> Iterator[str]:
 @always(
     "kube",
     source="kubernetes/kubernetes issue 98215 [SPREAD-2]",
-    when=attrgetter("store"),
+    when=stored,
     anomaly="G6",
 )
 def pods_are_spread_after_a_rollout(plane: ControlPlane) -> Iterator[str]:
@@ -120,7 +120,7 @@ def pods_are_spread_after_a_rollout(plane: ControlPlane) -> Iterator[str]:
 @always(
     "kube",
     source="kubernetes/kubernetes issue 122909 [SPREAD-2]",
-    when=attrgetter("store"),
+    when=stored,
     anomaly="G10",
 )
 def pods_are_spread_after_evictions(plane: ControlPlane) -> Iterator[str]:

@@ -198,7 +198,7 @@ def ask_step(inv: Invariant, before: Any, action: Action, moved: Transition[Any]
         before, after = view(before), view(after)
     said: Iterable[str] = ()
     if inv.sees is not None:
-        if shown := tuple([seen for seen in moved.observed if isinstance(seen, inv.sees)]):
+        if shown := tuple([seen for seen in moved.observed if inv.is_told(seen)]):
             said = inv.check(before, action, after, shown)
     elif inv.each is not None:
         changes = after.changes_from(before)
