@@ -1,21 +1,21 @@
 """How single invariants are asked: those that read one part of a world, and the monitors.
 
 Rules of this file: it is told what has changed, and knows no layer. Whom to ask is in
-``checker.py``. Most invariants say nothing, most of the time: so whatever is said is put on one
+``turns.py``. Most invariants say nothing, most of the time: so whatever is said is put on one
 list, sentence by sentence, and made into findings when there is something on it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator, Hashable, Iterable, Mapping
-from itertools import groupby, starmap
-from operator import is_not, itemgetter
+from collections.abc import Container, Generator, Hashable, Iterable, Mapping
+from itertools import groupby
+from operator import itemgetter
 from typing import Any, TypeAlias
 
 from attrs import frozen
 
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.sides import Part, Sides
+from wavetank.invariants.sides import Sides
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action, Observation
 
@@ -33,9 +33,6 @@ Values = FrozenMap[str, Hashable]
 Said: TypeAlias = list[tuple[Invariant, str]]
 """What the invariants have said, each sentence with who says it; those of one stand together."""
 
-Turn: TypeAlias = tuple[Invariant, int]
-"""An invariant, and the place of the view that says when it is its turn: when that has changed."""
-
 
 def findings_of(said: Said) -> tuple[Finding, ...]:
     """What was said, invariant by invariant."""
@@ -47,55 +44,56 @@ def findings_of(said: Said) -> tuple[Finding, ...]:
 
 @frozen
 class Asked:
-    """The invariants that read the same part of a world.
+    """The invariants that read the same part of a world, and whose turn it is.
 
-    ``place``: that of the view that shows it. ``always`` and ``transitions`` read it whole,
-    ``each`` and ``each_transition`` value by value. ``haunted``: those ``always`` invariants
-    among them that read ghosts, and so are asked when a ghost has changed, too.
+    ``place``: that of the view that shows it. ``whole`` and ``transitions`` read all of it,
+    ``each`` and ``each_transition`` value by value; the first of either are about one world.
     """
 
     place: int
-    always: tuple[Turn, ...]
+    whole: tuple[Invariant, ...]
     each: tuple[Invariant, ...]
-    transitions: tuple[Turn, ...]
+    transitions: tuple[Invariant, ...]
     each_transition: tuple[Invariant, ...]
-    haunted: tuple[Invariant, ...]
 
     @classmethod
-    def of(cls, place: int, group: list[Invariant], turns: Mapping[Any, int]) -> Asked:
-        """What is asked of one part; ``turns``: the places that say when."""
-        always = [inv for inv in group if inv.kind is Kind.ALWAYS]
-        transitions = [inv for inv in group if inv.kind is Kind.TRANSITION]
-        return cls(
-            place,
-            tuple((inv, turns[inv]) for inv in always if inv.each is None),
-            tuple(inv for inv in always if inv.each is not None),
-            tuple((inv, turns[inv]) for inv in transitions if inv.each is None),
-            tuple(inv for inv in transitions if inv.each is not None),
-            tuple(inv for inv in always if inv.ghosts),
-        )
+    def of(cls, place: int, group: list[Invariant]) -> Asked:
+        """What is asked of one part."""
+        rows: tuple[list[Invariant], ...] = [], [], [], []
+        for inv in group:
+            rows[2 * (inv.kind is Kind.TRANSITION) + (inv.each is not None)].append(inv)
+        return cls(place, *map(tuple, rows))
 
 
-def by_place(
-    places: Mapping[Invariant, int], invariants: Iterable[Invariant]
-) -> dict[int, list[Invariant]]:
-    """The invariants that read the same, together."""
-    groups: dict[int, list[Invariant]] = {}
-    for inv in invariants:
-        groups.setdefault(places[inv], []).append(inv)
-    return groups
+def reached_among(
+    turns: Iterable[Asked], sought: Container[Invariant], sides: Sides, ghosts: Values
+) -> list[Invariant]:
+    """Those of the ``sought`` situations that a step has come to."""
+    reached = []
+    for asked in turns:
+        now = sides.now[asked.place]
+        for inv in asked.whole:
+            if inv in sought and (
+                inv.check(now, *told_by(inv, ghosts)) if inv.ghosts else inv.check(now)
+            ):
+                reached.append(inv)
+        for inv in asked.each:
+            if inv not in sought:
+                continue
+            if inv.ghosts:
+                if _is_reached_by_any(inv, now, ghosts):
+                    reached.append(inv)
+                continue
+            for key, _, value in sides.moved(asked.place):
+                if value is not None and inv.check(key, value):
+                    reached.append(inv)
+                    break
+    return reached
 
 
-def is_reached(inv: Invariant, part: Part, ghosts: Values) -> bool:
-    """Whether a ``sometimes`` situation is reached that was not before the step."""
-    if inv.ghosts:
-        told = told_by(inv, ghosts)
-        if inv.each is None:
-            return bool(inv.check(part.now, *told))
-        return any(inv.check(key, value, *told) for key, value in part.now.items())
-    if inv.each is None:
-        return bool(inv.check(part.now))
-    return any(starmap(inv.check, part.fresh()))
+def _is_reached_by_any(inv: Invariant, now: Mapping[Any, Any], ghosts: Values) -> bool:
+    told = told_by(inv, ghosts)
+    return any(inv.check(key, value, *told) for key, value in now.items())
 
 
 def told_by(invariant: Invariant, ghosts: Values) -> tuple[Hashable, ...]:
@@ -114,55 +112,38 @@ def say_of_all(inv: Invariant, now: Any, ghosts: Values, said: Said) -> None:
             said.extend([(inv, sentence) for sentence in inv.check(key, value, *told)])
 
 
-def ask(
-    asked: Asked, sides: Sides, action: Action, had: Values, ghosts: Values, said: Said
-) -> None:
-    """Ask all that read a part that a step has changed, and whose turn it is.
-
-    ``had``: the ghosts as they were before the step.
-    """
-    place, was, now = asked.place, sides.was, sides.now
-    before, after = was[place], now[place]
-    for inv, turn in asked.always:
-        if now[turn] is not was[turn] or (inv.ghosts and have_moved(inv, had, ghosts)):
-            told = told_by(inv, ghosts) if inv.ghosts else ()
-            for sentence in inv.check(after, *told):
+def ask(turns: Iterable[Asked], sides: Sides, action: Action, ghosts: Values, said: Said) -> None:
+    """Ask all whose turn it is after a step."""
+    for asked in turns:
+        place = asked.place
+        after = sides.now[place]
+        moved = sides.moved(place) if asked.each or asked.each_transition else ()
+        for inv in asked.whole:
+            says = inv.check(after, *told_by(inv, ghosts)) if inv.ghosts else inv.check(after)
+            for sentence in says:
                 said.append((inv, sentence))
-    if asked.each:
-        fresh = sides.part(place).fresh()
         for inv in asked.each:
             if inv.ghosts:
                 say_of_all(inv, after, ghosts, said)
                 continue
-            for key, value in fresh:
-                for sentence in inv.check(key, value):
+            for key, _, new in moved:
+                for sentence in () if new is None else inv.check(key, new):
                     said.append((inv, sentence))
-    for inv, turn in asked.transitions:
-        if now[turn] is not was[turn]:
-            told = told_by(inv, ghosts) if inv.ghosts else ()
-            for sentence in inv.check(before, action, after, *told):
+        for inv in asked.transitions:
+            if inv.ghosts:
+                says = inv.check(sides.was[place], action, after, *told_by(inv, ghosts))
+            else:
+                says = inv.check(sides.was[place], action, after)
+            for sentence in says:
                 said.append((inv, sentence))
-    if asked.each_transition:
-        moved = sides.part(place).moved()
         for inv in asked.each_transition:
-            told = told_by(inv, ghosts) if inv.ghosts else ()
             for key, old, new in moved:
-                for sentence in inv.check(key, old, action, new, *told):
+                if inv.ghosts:
+                    says = inv.check(key, old, action, new, *told_by(inv, ghosts))
+                else:
+                    says = inv.check(key, old, action, new)
+                for sentence in says:
                     said.append((inv, sentence))
-
-
-def ask_haunted(asked: Asked, now: Any, had: Values, ghosts: Values, said: Said) -> None:
-    """Ask those of a part that has not changed whose ghosts have."""
-    for inv in asked.haunted:
-        if have_moved(inv, had, ghosts):
-            say_of_all(inv, now, ghosts, said)
-
-
-def have_moved(inv: Invariant, had: Values | None, ghosts: Values) -> bool:
-    """Whether a ghost that the invariant reads has changed; ``had``: as they were, if known."""
-    if not inv.ghosts or had is ghosts:
-        return False
-    return had is None or any(map(is_not, told_by(inv, had), told_by(inv, ghosts)))
 
 
 def observe(

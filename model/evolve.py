@@ -18,6 +18,8 @@ import attrs
 
 T = TypeVar("T")
 
+_new, _set = object.__new__, object.__setattr__
+
 
 def evolve(value: T, /, **changes: Any) -> T:
     """``value`` with some fields changed. ``TypeError`` for a name that is not a field."""
@@ -26,8 +28,8 @@ def evolve(value: T, /, **changes: Any) -> T:
     if size:
         fields = value.__dict__ | changes  # copies the whole table at once
         if len(fields) == size:  # else no field, or something kept beside them, which may be stale
-            changed: T = object.__new__(kind)
-            object.__setattr__(changed, "__dict__", fields)
+            changed: T = _new(kind)
+            _set(changed, "__dict__", fields)
             return changed
     elif read is not None and changes.keys() <= places.keys():
         values = list(read(value))

@@ -101,6 +101,9 @@ class FrozenList(Sequence[T], Generic[T]):
         ``until``: and not above this. Costs what it gives, not what lies around it.
         """
         chunks = self._chunks
+        if self._size > 1 and len(last := chunks[-1].items) > 1 and key(last[-2]) <= value:
+            newest = key(last[-1])  # most ask for what has just happened
+            return last[-1:] if newest > value and (until is None or newest <= until) else ()
         first = max(len(chunks) - 1, 0)
         if first and key(chunks[first].items[0]) > value:
             first = bisect_right(chunks, value, key=lambda chunk: key(chunk.items[-1]))

@@ -53,7 +53,7 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         if isinstance(entries, FrozenMap):
             return entries
         pairs = dict(entries)
-        return _of({key: pairs[key] for key in sorted(pairs)})  # type: ignore[type-var]
+        return _of(dict(sorted(pairs.items())) if len(pairs) > 1 else pairs)
 
     def __init__(self, entries: Mapping[K, V] | Iterable[tuple[K, V]] = ()) -> None:
         """All was done when it was made."""
@@ -81,7 +81,8 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
             return _on(self, key, _of(with_new(self, key, value)))
         elif len(self) == SMALL:
             return _on(self, key, _of({**self, key: value}))
-        changed = _copied(self)
+        changed: FrozenMap[K, V] = _new(FrozenMap)
+        _fill(changed, self)
         _put(changed, key, value)
         return _on(self, key, changed)
 
@@ -128,8 +129,9 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         was made out of another; else, of large maps, only the chunks that differ are looked at.
         """
         way = self._way
-        if way is not None and way.steps and way.way is before._way:  # one change, as mostly
-            return ((way.key, before.get(way.key), self.get(way.key)),)
+        if way is not None and way[2] and way[0] is before._way:  # one change, as mostly
+            key = way[1]
+            return ((key, before.get(key), self.get(key)),)
         return _between(before, self)
 
     def _hashed(self) -> int:
@@ -150,20 +152,10 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         return f"FrozenMap({{{inside}}})"
 
 
-class _Way:
-    """Where a map comes from: the ``way`` of the one before it, and the ``key`` that was changed.
-
-    ``steps``: how many of these follow one another; the first has none before it. Nothing of the
-    maps themselves is kept alive.
-    """
-
-    __slots__ = ("key", "steps", "way")
-
-    def __init__(self, way: _Way | None = None, key: Any = None, steps: int = 0) -> None:
-        self.way = way
-        self.key = key
-        self.steps = steps
-
+_Way: TypeAlias = tuple[Any, Any, int]
+"""Where a map comes from: the way of the one before it, the key that was changed, and how many of
+these follow one another; the first has none before it. Ways are told apart by identity, and keep
+nothing of the maps themselves alive."""
 
 _KNOWN_WAY = 32
 """Changes that a map knows of at most."""
@@ -172,9 +164,9 @@ _KNOWN_WAY = 32
 def _on(before: FrozenMap[K, V], key: K, after: FrozenMap[K, V]) -> FrozenMap[K, V]:
     """The map ``after`` this key has changed in the one ``before``; it remembers that."""
     way = before._way
-    if way is None or way.steps == _KNOWN_WAY:
-        way = before._way = _Way()
-    after._way = _Way(way, key, way.steps + 1)
+    if way is None or way[2] == _KNOWN_WAY:
+        way = before._way = (None, key, 0)
+    after._way = (way, key, way[2] + 1)
     return after
 
 
@@ -185,8 +177,8 @@ def _keys_between(before: FrozenMap[K, V], after: FrozenMap[K, V]) -> set[K] | N
     while way is not None:
         if way is start:
             return keys
-        keys.add(way.key)
-        way = way.way
+        way, key, _ = way
+        keys.add(key)
     return None
 
 

@@ -34,11 +34,18 @@ def once(function: Callable[P, T]) -> Callable[P, T]:
     It remembers its last answer: several look at one world, one after the other.
     """
     nothing = (object(),)
+    takes_one = function.__code__.co_argcount == 1 and not function.__defaults__
     had: tuple[Any, ...] = nothing
     answer: Any = None
 
-    @wraps(function)
-    def remembering(*about: P.args, **named: P.kwargs) -> T:
+    def of_one(about: Any) -> Any:
+        nonlocal had, answer
+        if had[0] is not about:
+            answer = function(about)  # type: ignore[call-arg]
+            had = (about,)
+        return answer
+
+    def of_several(*about: P.args, **named: P.kwargs) -> T:
         nonlocal had, answer
         if len(had) == len(about):
             for one, other in zip(had, about):  # noqa: B905  (as many, it was just asked)
@@ -54,5 +61,6 @@ def once(function: Callable[P, T]) -> Callable[P, T]:
         nonlocal had, answer
         had, answer = nothing, None
 
-    remembering.cache_clear = forget  # type: ignore[attr-defined]
-    return remembering
+    remembering: Any = wraps(function)(of_one if takes_one else of_several)
+    remembering.cache_clear = forget
+    return remembering  # type: ignore[no-any-return]

@@ -101,7 +101,9 @@ class _Row(Generic[W]):
         there = None if self.candidates is None else self.candidates(world)
         if there is None:
             there = starmap(self.action, product(*self.domains(world)))
-        yield from (action for action in there if self.why_not(world, action) is None)
+        for action in there:
+            if self.why_not(world, action) is None:
+                yield action
 
     def pick(self, world: W, draws: Sequence[int]) -> Action | None:
         """The action that ``draws`` (one small integer a field) stand for, enabled or not.

@@ -31,11 +31,11 @@ def of_inputs(*kinds: MessageType, source: str) -> Callable[[Check], Check]:
             before: Members, action: Action, after: Members, observed: tuple[Handled, ...]
         ) -> Iterator[str]:
             for seen in observed:
-                if not kinds or seen.given.type in kinds:
-                    for words in check(seen.before, seen.given, seen.after):
-                        yield f"member {seen.before.id} {words}"
+                for words in check(seen.before, seen.given, seen.after):
+                    yield f"member {seen.before.id} {words}"
 
-        transition("raft", source=source, reads=members_of, sees=(Handled,))(asked)
+        of = tuple(kind.value for kind in kinds)
+        transition("raft", source=source, reads=members_of, sees=(Handled,), of=of)(asked)
         return check
 
     return declare

@@ -28,9 +28,10 @@ def disks_of(group: RaftGroup) -> tuple[Disk, ...]:
     return tuple([member.disk for member in group.members.values()])
 
 
-def nodes_of(members: Members) -> list[Node]:
+@once
+def nodes_of(members: Members) -> tuple[Node, ...]:
     """The running nodes, ascending by id."""
-    return [m.memory.node for m in members.values() if m.memory is not None]
+    return tuple([m.memory.node for m in members.values() if m.memory is not None])
 
 
 def changed(before: Members, after: Members) -> Iterator[tuple[MemberId, Member, Member]]:
@@ -84,7 +85,7 @@ def may_stand(node: Node) -> bool:
 
 
 def _is_majority(voters: Collection[int], among: Collection[int]) -> bool:
-    return 2 * sum(voter in among for voter in voters) > len(voters)
+    return 2 * sum(map(among.__contains__, voters)) > len(voters)
 
 
 def is_quorum(configuration: Configuration, among: Collection[int]) -> bool:

@@ -43,7 +43,7 @@ def _led_by(member: Member) -> Node | None:
 @once
 def _leaders(members: Members) -> tuple[Node, ...]:
     """Most situations look at the leaders of the same world, one after the other."""
-    return tuple(node for node in nodes_of(members) if node.role is Role.LEADER)
+    return tuple([node for node in nodes_of(members) if node.role is Role.LEADER])
 
 
 def _oldest_uncommitted(node: Node) -> Entry | None:
@@ -151,8 +151,9 @@ def a_removed_server_does_not_know(members: Members) -> bool:
     return any(
         node.id in node.configuration.voters and node.id not in everybody_in(leader.configuration)
         for leader in _leaders(members)
-        for node in nodes_of(members)
         if leads_within(leader)
+        for node in nodes_of(members)
+        if node.configuration is not leader.configuration
     )
 
 
@@ -184,8 +185,10 @@ def _reads(group: RaftGroup) -> bool:
 def _deposed(members: Members) -> list[Node]:
     """Leaders that know what was committed, while a later one has committed more."""
     leaders = _leaders(members)
-    latest = max(leaders, key=lambda node: node.term, default=None)
-    if latest is None or latest.log.term_at(latest.commit) != latest.term:
+    if len(leaders) < 2:
+        return []
+    latest = max(leaders, key=lambda node: node.term)
+    if latest.log.term_at(latest.commit) != latest.term:
         return []
     return [
         node
@@ -262,11 +265,9 @@ def _finds_a_retry_and_an_old_answer(group: RaftGroup, leader: Node) -> bool:
 @sometimes("raft", source="etcd issue 20418", needs=_reads)
 def a_read_is_confirmed_before_all_have_answered(group: RaftGroup) -> bool:
     """The answer to a read is on its way, and so is another answer to the heartbeat for it."""
-    flying = [message for _, _, message in group.network.in_flight()]
+    flying = [m for queue in group.network.queues.values() for m in queue if m.context]
     answered = {m.source for m in flying if m.type is MessageType.READ_INDEX_RESP}
-    return any(
-        m.type is MessageType.HEARTBEAT_RESP and m.context and m.target in answered for m in flying
-    )
+    return any(m.type is MessageType.HEARTBEAT_RESP and m.target in answered for m in flying)
 
 
 @sometimes("raft", source="etcd issue 20418", needs=lambda group: group.config.reads > 2)

@@ -204,9 +204,8 @@ class ControlPlane:
 
     def view(self, controller: Controller) -> View:
         """What the informers of a controller's process have received so far."""
-        informers, name = self.informers, controller.name
+        informers, name, kinds = self.informers, controller.name, controller.kinds
         streams = self.watched_by(controller)
         caches = tuple([informers[stream][name].objects for stream in streams])
         now = self.clock + self.processes[name].skew
-        kinds = (*controller.kinds, *streams[len(controller.kinds) :])
-        return View(kinds, caches, now, self.config.flags)
+        return View(kinds + streams[len(kinds) :], caches, now, self.config.flags)

@@ -30,10 +30,9 @@ def around(plane: ControlPlane, controller: Controller) -> Around:
     """What a process sees, and the machine that it runs on."""
     machine = plane.machines[controller.node] if controller.node else None
     synced = None
-    streams = plane.watched_by(controller)
     tracks, reads = controller.tracks_its_writes, controller.reads_its_writes
     if tracks or (reads and plane.config.stale_controller_consistency):
-        synced = tuple(plane.synced(controller.name, each) for each in streams)
+        synced = tuple(plane.synced(controller.name, each) for each in plane.watched_by(controller))
     return Around(plane.view(controller), machine, synced, tracks)
 
 

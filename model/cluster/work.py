@@ -199,10 +199,9 @@ def _why_not_work(controller: Controller, plane: ControlPlane, key: str = "") ->
     """Why the process cannot begin with this key, or any; nobody works before all was listed."""
     name, informers = controller.name, plane.informers
     why = why_not_reconcile(controller, plane.processes[name], key)
-    if why is None and not all(
-        informers[each][name].position for each in plane.watched_by(controller)
-    ):
-        return "it has not listed all that it watches"
+    for stream in () if why else plane.watched_by(controller):
+        if not informers[stream][name].position:
+            return "it has not listed all that it watches"
     return why
 
 

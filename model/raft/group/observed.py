@@ -52,6 +52,12 @@ class Handled(Observation):
     given: Message
     after: Node
 
+    @property
+    def kind(self) -> str:
+        """What it was given, by etcd's name: ``MsgApp``."""
+        name: str = self.given.type._value_
+        return name
+
     def sentence(self) -> str:
         return f"member {self.before.id} handles {self.given.words()}"
 
