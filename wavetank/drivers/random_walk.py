@@ -80,6 +80,7 @@ def episode(
     misses_left: float = MISSES_MAX * length
     is_slow: dict[Action, bool] = {}
     chance = random.random
+    choice.begin(run.world)
     while length:
         chosen, missed = choice.draw(run.world, chance, misses_left)
         if chosen is None:
