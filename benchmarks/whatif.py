@@ -1,7 +1,8 @@
-"""What ``whatif`` costs on a large dump, and whether it agrees with runs of all controllers.
+"""What ``whatif`` costs on a large dump, and whether its plans agree with its runs.
 
-python -m benchmarks.whatif time 1000      # nodes, with 30 pods each; seconds of CPU
-python -m benchmarks.whatif agree 100      # small random clusters
+python -m benchmarks.whatif time 500 ["drain n1" upgrade ...]  # nodes, 30 pods each; CPU seconds
+python -m benchmarks.whatif dump 500 > cluster.json            # that cluster
+python -m benchmarks.whatif agree 100                          # small random clusters
 """
 
 import gc
@@ -12,27 +13,34 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from time import process_time
 
-from tests.whatif.dumps import apart, ask, budget, drawn, node, pods, spread
+from tests.whatif.dumps import apart, ask, budget, disks, drawn, node, pods, spread, stateful
 from wavetank.cli import GARBAGE_AFTER
 from wavetank.manifests.dump import read_dump
-from wavetank.whatif.confirm import confirm
 from wavetank.whatif.load import cluster_of
 
 WORKLOADS = 300
 
 
 def dump(nodes: int) -> str:
-    """Each workload has a budget; a tenth keep apart, a tenth spread over the three zones."""
-    items, each = [node(f"n{n}", 16, "abc"[n % 3]) for n in range(nodes)], nodes * 30 // WORKLOADS
-    for number in range(WORKLOADS):
-        app, on = f"app{number}", (f"n{(number * each + n) % nodes}" for n in range(each))
+    """Each workload has a budget; a tenth keep apart, a tenth spread over the three zones, a tenth
+    have a pod that is not ready. Each node also has a daemon and a member of a StatefulSet."""
+    names, each = [f"n{n}" for n in range(nodes)], nodes * 30 // WORKLOADS
+    items = [disks(), *(node(name, 16, "abc"[n % 3]) for n, name in enumerate(names))]
+    items += pods("agent", " ".join(names), 0.1, "DaemonSet")
+    for number in range(WORKLOADS - 20):
+        app, on = f"app{number}", (names[(number * each + n) % nodes] for n in range(each))
         rule = {0: apart(app), 1: spread(app)}.get(number // 10 % 10, {})
         items += pods(app, " ".join(on), (100 + 50 * (number % 9)) / 1000, **rule)
-        items.append(budget(app, maxUnavailable="10%"))
+        if not number % 10:
+            items[-1]["status"] = pods(app, "n0", ready=False)[0]["status"]
+        items.append(budget(app, maxUnavailable="10%" if number % 10 else "25%"))
+    for at in range(0, nodes, 25):
+        app, on = f"db{at}", " ".join(names[at : at + 25])
+        items += [*stateful(app, on), budget(app, maxUnavailable="20%")]
     return json.dumps({"apiVersion": "v1", "items": items, "kind": "List"})
 
 
-def time(nodes: int) -> None:
+def time(nodes: int, *questions: str) -> None:
     gc.set_threshold(GARBAGE_AFTER)
     with TemporaryDirectory() as folder:
         path = Path(folder, "dump.json")
@@ -40,11 +48,13 @@ def time(nodes: int) -> None:
         began = process_time()
         base = cluster_of(read_dump([str(path)]))
     print(f"{process_time() - began:6.1f} s  reading {len(base.facts.pods):,} pods", flush=True)
-    for words in ("drain n1", "lose 1", "lose zone", "upgrade"):
+    for words in questions or ("drain n1", "lose 1", "lose zone", "upgrade"):
         began = process_time()
         answer = ask(words, base, wave="10%")
         print(
             f"{process_time() - began:6.1f} s  {words}: {answer.verdict}, {answer.figures}",
+            answer.run or "",
+            sep="; ",
             flush=True,
         )
 
@@ -59,13 +69,14 @@ def agree(clusters: int) -> None:
             ("upgrade", {"wave": "2", "surge": "1"}),
         )[seed % 4]
         base = drawn(seed)
-        answer = ask(words, base, **options)
-        agrees = confirm(base, answer)
-        seen[f"{answer.verdict}, agrees: {agrees}"] += 1
-        if not agrees:
-            print(seed, words, options, answer.verdict, answer.remarks, answer.warnings, flush=True)
+        plan, run = (ask(words, base, True, runs, **options) for runs in (False, True))
+        seen[f"plan {plan.verdict}, run {run.verdict}"] += 1
+        if plan.verdict != run.verdict:
+            problem = (plan.problems or run.problems)[0]
+            print(seed, words, options, f"run {run.verdict}:", *problem.schedule[-2:], flush=True)
     print(dict(seen))
 
 
 if __name__ == "__main__":
-    {"time": time, "agree": agree}[sys.argv[1]](int(sys.argv[2]))
+    commands = {"time": time, "agree": agree, "dump": lambda nodes: print(dump(nodes))}
+    commands[sys.argv[1]](int(sys.argv[2]), *sys.argv[3:])

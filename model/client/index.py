@@ -14,6 +14,7 @@ from typing import Any
 from attrs import field, frozen
 
 from wavetank.model.api.meta import controller_of
+from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ObjectKey
@@ -39,12 +40,14 @@ class Cache(Mapping[str, Cached]):
     ``objects``: all of them. ``owners``, ``nodes``: which of them are managed by the owner with
     this uid (:data:`ORPHANS`: by nobody), are bound to this node (pods that are not bound: to "").
     ``others``: which of them also name the owner with this uid, which does not manage them.
+    ``labels``: which have a label (``default/app=web``), of those that somebody has asked for.
     """
 
     objects: FrozenMap[ObjectKey, Cached] = FrozenMap()
     owners: Index = field(default=FrozenMap(), repr=False, metadata=_DERIVED)
     nodes: Index = field(default=FrozenMap(), repr=False, metadata=_DERIVED)
     others: Index = field(default=FrozenMap(), repr=False, metadata=_DERIVED)
+    labels: Index | None = field(default=None, repr=False, metadata=_DERIVED)
 
     @classmethod
     def of(cls, objects: FrozenMap[ObjectKey, Cached]) -> Cache:
@@ -58,6 +61,32 @@ class Cache(Mapping[str, Cached]):
                         index.setdefault(value, []).append(key)
         made = (FrozenMap({value: tuple(keys) for value, keys in i.items()}) for i in found)
         return cls(objects, *made)
+
+    def of_node(self, node: str) -> Cache:
+        """The cache of the pods that are bound to this node."""
+        return Cache.of(FrozenMap({key: self.objects[key] for key in self.nodes.get(node, ())}))
+
+    def indexed_for(self, selectors: Iterable[tuple[str, LabelSelector | None]]) -> Cache:
+        """The same cache, in which what these select in their namespaces is found at once."""
+        found: dict[str, list[str]] = {
+            label: []
+            for namespace, selector in selectors
+            for label in _labels(namespace, selector.match_labels if selector else {})
+        }
+        for key, cached in self.objects.items() if found else ():
+            for label in _labels_of(cached):
+                if label in found:
+                    found[label].append(key)
+        labels = FrozenMap({label: tuple(keys) for label, keys in found.items()})
+        return Cache(self.objects, self.owners, self.nodes, self.others, labels)
+
+    def selected(self, namespace: str, selector: LabelSelector | None) -> list[Any]:
+        """The objects of this namespace with such labels, by key."""
+        among, index = self.in_namespace(namespace), self.labels
+        if index is not None and selector is not None:
+            known = [index[e] for e in _labels(namespace, selector.match_labels) if e in index]
+            among = self._found(min(known, key=len)) if known else among
+        return [obj for obj in among if matches(selector, obj.metadata.labels)]
 
     def set(self, key: str, cached: Cached) -> Cache:
         """The cache with this object under this key."""
@@ -86,7 +115,8 @@ class Cache(Mapping[str, Cached]):
                     others = _moved(others, key, uid, None)
                 for uid in now[2]:
                     others = _moved(others, key, None, uid)
-        return Cache(objects, owners, nodes, others)
+        labels = self.labels and _relabelled(self.labels, key, old, new)
+        return Cache(objects, owners, nodes, others, labels)
 
     def managed_by(self, uid: str) -> Iterator[Any]:
         """The objects whose controller has this uid, by key."""
@@ -161,12 +191,37 @@ def _places(cached: Cached | None) -> tuple[str | None, str | None, tuple[str, .
     return manager, getattr(spec, "node_name", None), others
 
 
+def _labels(namespace: str, labels: Mapping[str, str]) -> list[str]:
+    return [f"{namespace}/{key}={value}" for key, value in labels.items()]
+
+
+def _labels_of(cached: Cached | None) -> list[str]:
+    return _labels(cached.obj.metadata.namespace, cached.obj.metadata.labels) if cached else []
+
+
+def _relabelled(index: Index, key: str, old: Cached | None, new: Cached | None) -> Index:
+    """A label that nobody has any more stays in the index."""
+    was, now = _labels_of(old), _labels_of(new)
+    for label in now:
+        if label not in was and label in index:
+            index = _moved(index, key, None, label)
+    for label in was:
+        if label not in now and label in index:
+            index = index.set(label, _without(index[label], key))
+    return index
+
+
+def _without(keys: tuple[str, ...], key: str) -> tuple[str, ...]:
+    at = bisect_left(keys, key)
+    return keys[:at] + keys[at + 1 :]
+
+
 def _moved(index: Index, key: str, was: str | None, now: str | None) -> Index:
     """The index after the object of this key has changed its value."""
     if was == now:
         return index
     if was is not None:
-        left = tuple(each for each in index[was] if each != key)
+        left = _without(index[was], key)
         index = index.set(was, left) if left else index.discard(was)
     if now is not None:
         keys = index.get(now, ())

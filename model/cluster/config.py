@@ -138,6 +138,8 @@ class KubeConfig:
     ``missing_images``: images that cannot be pulled. ``granted``: ConfigMaps and Secrets that pods
     find although no object is there, as ``ConfigMap default/web``. ``static_pods``: those that
     files on the nodes say, each with its ``node_name``.
+    ``running``: in place of ``objects``, those of a cluster that is taken over as it is, with their
+    statuses and uids, counted from ``uid-0001`` (``cluster/taken_over.py``); None for no such.
     """
 
     nodes: tuple[Node, ...] = (
@@ -171,3 +173,4 @@ class KubeConfig:
     missing_images: tuple[str, ...] = ()
     granted: tuple[str, ...] = ()
     static_pods: tuple[Pod, ...] = ()
+    running: tuple[KubeObject, ...] | None = None

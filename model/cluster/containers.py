@@ -129,7 +129,17 @@ def _found(
     plane: ControlPlane, key: str, wanted: Callable[[Sandbox], bool]
 ) -> Iterator[tuple[str, Sandbox]]:
     """(node, containers) of the pods of this name that are as wanted."""
-    return (each for each in _by_key(plane.machines).get(key, ()) if wanted(each[1]))
+    return (each for each in _named(plane, key) if wanted(each[1]))
+
+
+def _named(plane: ControlPlane, key: str) -> Sequence[tuple[str, Sandbox]]:
+    """A cluster that is taken over is too large to be searched: there the API tells the node."""
+    if plane.config.running is None:
+        return _by_key(plane.machines).get(key, ())
+    pod = plane.object("Pod", key)
+    machine = None if pod is None else plane.machines.get(pod.spec.node_name)
+    sandbox = None if machine is None else machine.pods.get(pod.metadata.uid)
+    return () if sandbox is None else ((pod.spec.node_name, sandbox),)
 
 
 @once
@@ -147,7 +157,7 @@ def _why_not(
 ) -> Callable[[ControlPlane, OfPod], str | None]:
     def refuse(plane: ControlPlane, action: OfPod) -> str | None:
         reason = "it runs nowhere"
-        for _, sandbox in _by_key(plane.machines).get(action.pod, ()):
+        for _, sandbox in _named(plane, action.pod):
             if wanted(sandbox):
                 return None
             reason = why

@@ -28,6 +28,7 @@ from wavetank.model.cluster.cast import Cast, component_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, Informer
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.processes import start_process
+from wavetank.model.cluster.taken_over import taken_over
 from wavetank.model.controllers.binding import BINDER
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
@@ -54,6 +55,8 @@ def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPl
     Raises ``ValueError`` for an object that the API server refuses.
     """
     begins = parse_time(config.begins) or begins
+    if config.running is not None:
+        return taken_over(cast, config, begins)
     store, mint = Store(), Mint()
     leases = [_lease(node) for node in config.nodes]
     server = start_api_server(ApiServer("api-1"), store)
@@ -126,6 +129,8 @@ def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: 
         return binds_claims(config)
     if stream in OF_SPREADING:
         return bool(config.schedulers)
+    if stream == "Namespace":
+        return bool(config.schedulers) and cast.may_meet((stream,), kinds)
     if stream == "CSINode":
         return binds_claims(config) and cast.may_meet((stream,), kinds)
     if stream == Node.kind:

@@ -7,7 +7,7 @@ anew, never written again as it was (kubernetes/kubernetes#82149).
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from wavetank.model.api.meta import OwnerReference, controller_of, is_deleting, key_of
@@ -52,9 +52,7 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
     if pdb is None:
         return Reconciled()
     namespace = pdb.metadata.namespace
-    pods = [
-        pod for pod in view.list(Pod, namespace) if matches(pdb.spec.selector, pod.metadata.labels)
-    ]
+    pods = view.cache(Pod).selected(namespace, pdb.spec.selector)
     scales: dict[Uid, int] = {} if counts_unmanaged else {NOBODY: 0}
     managers: dict[Uid, Uid] = {}
     for pod in pods if needs_scales(pdb.spec) else ():
@@ -135,14 +133,27 @@ def _guarded(pod: Pod, managers: Mapping[Uid, Uid]) -> Guarded:
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == "PodDisruptionBudget":
         return (event.key,)
+    obj, old, namespace = event.obj, event.old, event.obj.metadata.namespace
     if event.kind == "ReplicaSet":
-        return tuple(key_of(pdb) for pdb in view.list(PodDisruptionBudget))
-    pods = [pod for pod in (event.obj, event.old) if pod is not None]
-    return tuple(
+        if event.type == "MODIFIED" and (old.metadata, old.spec) == (obj.metadata, obj.spec):
+            return ()  # no budget reads its status
+        return tuple(map(key_of, view.list(PodDisruptionBudget, namespace)))
+    budgets, labels = view.list(PodDisruptionBudget, namespace), obj.metadata.labels
+    found = _selecting(budgets, labels) if budgets else []
+    if budgets and old is not None and old.metadata.labels != labels:
+        found = sorted({*found, *_selecting(budgets, old.metadata.labels)})
+    return tuple(found)
+
+
+def _selecting(budgets: Iterable[PodDisruptionBudget], labels: Mapping[str, str]) -> list[str]:
+    pairs = labels.items()
+    return [
         key_of(pdb)
-        for pdb in view.list(PodDisruptionBudget)
-        if any(matches(pdb.spec.selector, pod.metadata.labels) for pod in pods)
-    )
+        for pdb in budgets
+        if (selector := pdb.spec.selector) is not None
+        and selector.match_labels.items() <= pairs  # spares nearly all calls
+        and matches(selector, labels)
+    ]
 
 
 DISRUPTION = Controller(

@@ -99,7 +99,7 @@ def scheduler(number: int = 0, plugins: tuple[Plugin, ...] = ()) -> Controller:
         observe=lambda *seen: follow(*seen),
         may_watch=(
             *("PodDisruptionBudget", "PersistentVolumeClaim", "PersistentVolume", "StorageClass"),
-            *("CSINode", *OF_SPREADING),
+            *("CSINode", "Namespace", *OF_SPREADING),
         ),
         configured=configured,
         wakes=lambda *seen: queue.woken(*seen),

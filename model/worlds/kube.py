@@ -22,6 +22,7 @@ from wavetank.model.controllers.address_repair import ADDRESS_REPAIR
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH
 from wavetank.model.controllers.autoscaling.controller import AUTOSCALER
 from wavetank.model.controllers.binding import BINDER
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.cron_job.controller import CRON_JOB
 from wavetank.model.controllers.daemon_set.controller import DAEMON_SET
 from wavetank.model.controllers.databases import DATABASES
@@ -79,6 +80,7 @@ ON_REQUEST: tuple[Controller, ...] = (
     ATTACH_DETACH,
     DESCHEDULER,
     SERVICE_ACCOUNTS,
+    CORDON_TAINT,
 )
 """Those that run only where a world's configuration names them, or has what they are for."""
 

@@ -100,24 +100,58 @@ def cluster(*items: Any) -> Cluster:
     return cluster_of(Manifests(decoded(*items)))
 
 
-def ask(words: str, base: Cluster, force: bool = False, **options: str) -> Answer:
+def ask(
+    words: str, base: Cluster, force: bool = False, runs: bool = True, **options: str
+) -> Answer:
     verb, *rest = words.split()
     answer = Answer(words)
-    work_of(Question(verb, tuple(rest), **options), base)(Inquiry(base, answer, force))
+    work_of(Question(verb, tuple(rest), **options), base)(Inquiry(base, answer, force, runs=runs))
     return answer
 
 
+def disks() -> Any:
+    """The class of volumes that are made in the zone of their first pod."""
+    waits = {"provisioner": "disks", "volumeBindingMode": "WaitForFirstConsumer"}
+    return thing("StorageClass", "disks", "storage.k8s.io", space="", **waits)
+
+
+def stateful(app: str, on: str, cpu: float = 1, **more: Any) -> list[Any]:
+    """A StatefulSet, then its members, then their claims of the class :func:`disks`."""
+    size = {"requests": {"storage": "1Gi"}}
+    claim = {"accessModes": ["ReadWriteOnce"], "storageClassName": "disks", "resources": size}
+    members, claims = pods(app, on, cpu, "StatefulSet"), []
+    for pod in members:
+        name = f"data-{pod['metadata']['name']}"
+        pod["spec"]["volumes"] = [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]
+        claims.append(thing("PersistentVolumeClaim", name, spec=claim))
+    spec = {
+        "replicas": len(members),
+        "selector": of(app),
+        "template": {"metadata": {"labels": {"app": app}}, "spec": pods(app, "-", cpu)[0]["spec"]},
+        "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
+    }
+    return [thing("StatefulSet", app, "apps", spec=spec | more), *members, *claims]
+
+
 def drawn(seed: int) -> Cluster:
-    """A small cluster with budgets, anti-affinity and spreading, in which all pods run."""
+    """A small cluster with some of everything that a drain can meet."""
     draw = Random(seed)
-    while True:
-        items = [
-            node(f"n{n}", draw.randint(3, 6), draw.choice("ab")) for n in range(draw.randint(2, 4))
-        ]
-        for app in ("web", "db", "log")[: draw.randint(1, 3)]:
-            rule = draw.choice(({}, {}, apart(app), spread(app)))
-            items += pods(app, "- " * draw.randint(1, 4), draw.randint(1, 2), **rule)
-            limit = draw.choice(({}, {"maxUnavailable": 1}, {"minAvailable": "50%"}))
-            items += [budget(app, **limit)] if limit else []
-        if not (found := cluster(*items)).pending:
-            return found
+    names = [f"n{n}" for n in range(draw.randint(2, 5))]
+    states = ["True"] * 30 + ["False", "Unknown"]
+    items = [node(n, draw.randint(3, 8), draw.choice("ab"), draw.choice(states)) for n in names]
+    items += [disks(), *(attaches(name, 2) for name in names)]
+    items += draw.choice(([], pods("agent", " ".join(names), 0.5, "DaemonSet")))
+    if draw.random() < 0.2:
+        items.append(thing("ResourceQuota", "q", spec={"hard": {"pods": str(draw.randint(8, 20))}}))
+    for app in ("web", "db", "log")[: draw.randint(1, 3)]:
+        on, cpu = f"{draw.choice(names)} " + "- " * draw.randint(0, 3), draw.randint(1, 2)
+        rule = draw.choice(({}, {"priority": 5}, apart(app), spread(app, nodeTaintsPolicy="Honor")))
+        owner = draw.choice(("ReplicaSet", "ReplicaSet", "Job", "StatefulSet", "Rollout", ""))
+        own = stateful(app, on, cpu) if draw.random() < 0.3 else pods(app, on, cpu, owner, **rule)
+        if draw.random() < 0.2:
+            ill = pods(app, "n0", ready=False)[0]["status"]
+            first = next(each for each in own if each["kind"] == "Pod")
+            first["status"] = ill | {"phase": draw.choice(("Running", "Pending"))}
+        limit = draw.choice(({}, {"maxUnavailable": 1}, {"minAvailable": draw.choice((1, "50%"))}))
+        items += [*own, budget(app, **limit)] if limit else own
+    return cluster(*items)

@@ -12,7 +12,7 @@ from wavetank.cli import main
 from wavetank.manifests.dump import LARGE
 
 Says = Callable[..., None]
-FEASIBLE, WHATIF = "feasible {} --drain n1", "whatif drain n1 {} --force --no-confirm"
+FEASIBLE, WHATIF = "feasible {} --drain n1", "whatif drain n1 {} --force --no-save"
 WEB, ONE_MAY_GO = pods("web", "n1 n2"), budget("web", maxUnavailable=1)
 GOES = {"deletionTimestamp": "2026-01-01T00:00:00Z"}
 

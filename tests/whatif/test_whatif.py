@@ -14,16 +14,16 @@ from tests.whatif.dumps import (
     attaches,
     budget,
     cluster,
+    disks,
     node,
-    of,
     pods,
     spread,
+    stateful,
     thing,
     with_disk,
 )
 from wavetank.cli import main
 from wavetank.whatif import losses
-from wavetank.whatif.confirm import confirm
 
 TWO = node("n1"), node("n2")
 ZONES = node("n1", zone="a"), node("n2", zone="b"), node("n3", zone="c")
@@ -124,27 +124,7 @@ def test_an_upgrade_finds_the_order_that_works() -> None:
 
 
 def test_a_stateful_set_is_tied_to_the_zones_where_it_first_ran() -> None:
-    claim = {
-        "accessModes": ["ReadWriteOnce"],
-        "storageClassName": "disks",
-        "resources": {"requests": {"storage": "1Gi"}},
-    }
-    template = {"metadata": {"labels": {"app": "db"}}, "spec": pods("db", "-")[0]["spec"]}
-    spec = {
-        "replicas": 3,
-        "selector": of("db"),
-        "template": template,
-        "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
-    }
-    disks = thing(
-        "StorageClass",
-        "disks",
-        "storage.k8s.io",
-        space="",
-        provisioner="disks",
-        volumeBindingMode="WaitForFirstConsumer",
-    )
-    base = cluster(*ZONES, disks, thing("StatefulSet", "db", "apps", spec=spec))
+    base = cluster(*ZONES, disks(), stateful("db", "- - -")[0])
     assert "PersistentVolume" in ask("lose zone", base).problems[0].schedule[-1].why
     assert ask("upgrade", base, surge="1").verdict == "works"
     assert ask("scale sts/db 5", base).figures == "5 of 5 replicas ready"
@@ -188,15 +168,6 @@ def test_a_loss_agrees_with_brute_force(seed: int) -> None:
     )
     answer = ask("lose n3", cluster(*items))
     assert (answer.verdict == "works" or answer.placement_exists) is exists
-
-
-def test_a_run_with_all_controllers_notices_a_wrong_answer() -> None:
-    base = cluster(*TWO, *pods("web", "n1 n1"), ONE_MAY_GO)
-    answer = ask("upgrade", base, surge="1")
-    assert confirm(base, answer) is True
-    assert (
-        confirm(cluster(*TWO, *pods("web", "n1"), budget("web", minAvailable=1)), answer) is False
-    )
 
 
 def whatif(folder: Path, words: str, *items: Any) -> int:

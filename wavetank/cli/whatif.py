@@ -27,10 +27,10 @@ from wavetank.report.words import replay_command
 from wavetank.shipped import shipped
 from wavetank.traces.keep import keep
 from wavetank.whatif.answer import Answer, Step, some
-from wavetank.whatif.confirm import confirm
 from wavetank.whatif.inquiry import Inquiry
 from wavetank.whatif.load import cluster_of
 from wavetank.whatif.questions import GOES_WITH, VERBS, Question, check, work_of
+from wavetank.whatif.running import CannotRun
 
 EPILOG = """\
 questions:
@@ -82,7 +82,7 @@ def add_to(commands: Any) -> None:
         metavar="SECONDS",
         help="give up after (default 300)",
     )
-    add("--no-confirm", action="store_true", help="do not run a small cluster with all controllers")
+    add("--plan-only", action="store_true", help="look ahead, and run no drain in the model")
     add("--steps", action="store_true", help="print every step and every problem")
     add("--json", action="store_true", help="print the answer as JSON")
     add_extensions(parser)
@@ -147,10 +147,14 @@ def _answered(
             size = f"{counted(nodes, 'node')}, {counted(len(base.facts.pods), 'pod')}"
             tell(str(question))
             work = work_of(question, base)
-            work(Inquiry(base, answer, options.force, lambda: end - time.monotonic(), tell))
-            if not options.no_confirm:
-                tell("running it with all controllers")
-                confirm(base, answer)
+            runs, records = not options.plan_only, not options.no_save
+            work(
+                Inquiry(
+                    base, answer, options.force, lambda: end - time.monotonic(), tell, runs, records
+                )
+            )
+        except CannotRun as error:
+            answer.undecided = f"the run cannot go on (--plan-only needs none): {error}"
         except NoProgram as error:
             raise BadInput(str(error)) from None
         except KeyboardInterrupt:
@@ -164,7 +168,7 @@ def _lines(
 ) -> Iterator[str]:
     yield from (f"assumed: {each}" for each in assumed)
     if answer.waves and most and not answer.problems:
-        yield "\nin this order:"
+        yield "\nin this order:" if answer.verdict == "works" else "\nthese waves went well:"
         yield from _numbered([some(each, most) for each in answer.waves], most)
     elif answer.schedule and not (most and answer.problems):
         yield "\nwhat happens:"
@@ -176,6 +180,10 @@ def _lines(
     if most and len(answer.problems) > most:
         yield f"\nand {counted(len(answer.problems) - most, 'more problem')} (--steps, --json)"
     yield ""
+    if answer.run is not None:
+        yield f"run in the model{' so far' * (answer.verdict == 'undecided')}: {answer.run}"
+    if answer.plan and answer.verdict == "undecided":
+        yield f"looking ahead, it {answer.plan} (--plan-only)"
     yield from answer.remarks
     if answer.trace is not None:
         yield from (f"replay it: {replay_command(answer.trace, path)}" for path in saved)
@@ -215,6 +223,7 @@ def _as_data(answer: Answer, assumed: Sequence[str], saved: Sequence[Path]) -> d
         "verdict": answer.verdict,
         **attrs.asdict(answer, recurse=False),
         "problems": problems,
+        "run": answer.run and attrs.asdict(answer.run),
         "schedule": steps(answer.schedule),
         "trace": str(saved[0]) if saved else None,
         "assumptions": list(assumed),

@@ -1,6 +1,6 @@
 """What comes of draining, upgrading, losing, adding and removing nodes, or of scaling.
 
-``cluster.py`` plays it through with the model's scheduler, evictions and budgets, at any size;
-``ahead.py`` asks feasibility whether anybody could do better; ``confirm.py`` runs a small cluster
-again with every controller and kubelet.
+``running.py`` runs drains in a world of the model that has taken the cluster over (``seeding.py``).
+``cluster.py`` looks ahead with the same decisions and no world: for orders, losses and sizes;
+``ahead.py`` asks feasibility whether anybody could do better.
 """

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from attrs import define, field, frozen
 
+from wavetank.counted import counted
 from wavetank.traces.trace import Trace
 
 SENTENCES = {
@@ -61,14 +62,28 @@ class Problem:
     schedule: tuple[Step, ...] = ()
 
 
+@frozen
+class Ran:
+    """How far a run in the model has come: small ``steps``, ``evictions``, pods ``unreplaced``."""
+
+    steps: int
+    evictions: int
+    unreplaced: int
+
+    def __str__(self) -> str:
+        waiting = f", {counted(self.unreplaced, 'pod')} not replaced" if self.unreplaced else ""
+        return f"{counted(self.evictions, 'eviction')} in {counted(self.steps, 'step')}{waiting}"
+
+
 @define
 class Answer:
     """It is filled in as the work goes on, so that an interrupt loses nothing.
 
     ``question``, ``figures``: in words. ``problems``: none if it works. ``warnings``: what somebody
     will not like though it works. ``schedule``: all that happened. ``waves``: the order of an
-    upgrade. ``remarks``: what feasibility says, and the run with all controllers, whose ``trace``
-    shows a problem. ``remedies``: what was tried instead, and works. ``undecided``: why the absence
+    upgrade. ``remarks``: what feasibility says. ``run``: in the model, whose ``trace`` shows a
+    problem. ``plan``: works or fails, as looking ahead has expected of it; "" for not known.
+    ``remedies``: what was tried instead, and works. ``undecided``: why the absence
     of problems means nothing, "" once it does. ``placement_exists``: for the pods that found no
     node, with those that moved; None where that was not asked, or not decided.
     """
@@ -82,8 +97,10 @@ class Answer:
     remarks: list[str] = field(factory=list)
     remedies: list[str] = field(factory=list)
     placement_exists: bool | None = None
+    run: Ran | None = None
+    plan: str = ""
     trace: Trace | None = None
-    undecided: str = "it was not played to its end; --timeout gives it more time"
+    undecided: str = "it has not come to its end; --timeout gives it more time"
 
     @property
     def verdict(self) -> str:

@@ -1,4 +1,4 @@
-"""A cluster in which nothing lags or fails: pods are evicted, made anew, scheduled and get ready.
+"""A cluster to look ahead in: pods are evicted, made anew, scheduled and get ready at once.
 
 Rules of this file: every decision is the model's: where a pod goes and who is preempted, what a
 budget allows, what the Eviction API answers. Left out is the way of each write through etcd and
@@ -11,7 +11,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterable, Mapping
 from copy import copy
 from itertools import chain, islice
-from typing import Any
+from typing import Any, Self
 
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import Condition, key_of
@@ -19,6 +19,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import READY, Pod, PodStatus
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.apiserver.eviction import can_ignore_budgets, disruption_refused, may_go_unready
+from wavetank.model.cluster.taken_over import is_silent
 from wavetank.model.controllers.budget import disruptions_allowed
 from wavetank.model.controllers.stateful_set.members import ordinal_of
 from wavetank.model.evolve import evolve
@@ -89,13 +90,36 @@ class Cluster:
             for pod in info.pods:
                 self._count(pod, 1)
 
-    def fork(self) -> Cluster:
+    def fork(self) -> Self:
         """The same cluster, to try something in; nothing has happened in it yet."""
         other = copy(self)
         for name in ("pending", "healthy", "ready", "replaced", "fresh", "_failed_on"):
             setattr(other, name, getattr(self, name).copy())
         other.steps, other.outages, other.refused = [], [], {}
         return other
+
+    def plan(self) -> Cluster:
+        """The cluster as it is now, for looking ahead in copies of it."""
+        return self
+
+    def do(self, step: Step) -> None:
+        """A user does this to a node."""
+        self.steps.append(step)
+
+    def evict(self) -> None:
+        """All evictions are asked for at once, and again when the replacements have got ready."""
+        while self.refused:
+            before = len(self.refused)
+            for key, pod in list(self.refused.items()):
+                info = self.node(pod.spec.node_name)
+                if id(pod) not in map(id, info.pods):  # it was preempted meanwhile
+                    del self.refused[key]
+                elif self.may_evict(pod) and not is_silent(info.node):
+                    del self.refused[key]
+                    self.take_away(pod, "evict", anew=self.is_managed(pod))
+            if len(self.refused) == before:
+                return
+            self.settle()
 
     def node(self, name: str) -> NodeInfo:
         """The node of this name, which is there."""
@@ -183,13 +207,18 @@ class Cluster:
         gone = (facts.pods[key] for key in self.replaced if key != own)
         if own in self.replaced and (why := not_made_anew(facts, pod, gone)):
             return why
-        owner = facts.owners[own]
+        first = self.waits_for(pod)
+        return first and f"its StatefulSet waits for {first} to be ready (OrderedReady)"
+
+    def waits_for(self, pod: Pod) -> str:
+        """The key of the member of its StatefulSet that has to be ready first, "" for none."""
+        facts = self.facts
+        owner = facts.owners[key_of(pod)]
         workload = facts.workloads.get(owner) if owner.kind == "StatefulSet" else None
         if workload is None or workload.spec.pod_management_policy == "Parallel":
             return ""
         before = (f"{owner.namespace}/{owner.name}-{number}" for number in range(ordinal_of(pod)))
-        first = next((key for key in before if key in self.pending or key in facts.unwell), "")
-        return first and f"its StatefulSet waits for {first} to be ready (OrderedReady)"
+        return next((key for key in before if key in self.pending or key in facts.unwell), "")
 
     def _schedule(self, key: str, pod: Pod) -> bool:
         profile, seen = self.facts.profile_of(pod), self.snapshot
@@ -202,7 +231,7 @@ class Cluster:
         self._next_node += decision.looked_at
         node = decision.node or self._make_room(pod, seen)
         if node:
-            self._bind(key, pod, node)
+            self.bind(key, pod, node)
         elif all(profile.plugins[name].is_local for name in decision.plugins):
             self._failed_on[key] = self.snapshot.nodes
         return bool(node)
@@ -235,7 +264,8 @@ class Cluster:
         owner = self.facts.owners.get(key_of(pod))
         return owner is not None and owner.kind != Pod.kind
 
-    def _bind(self, key: str, pod: Pod, node: str) -> None:
+    def bind(self, key: str, pod: Pod, node: str) -> None:
+        """The pending pod runs on the node."""
         info, status = self.node(node), RUNS
         if key in self.facts.unwell:
             status = WAITS if self.facts.pods[key].status.phase == "Pending" else FAILS

@@ -8,7 +8,7 @@ from itertools import permutations
 from math import factorial
 from random import Random
 
-from attrs import define, field
+from attrs import define, evolve, field
 
 from wavetank.counted import counted
 from wavetank.model.api.meta import key_of
@@ -23,20 +23,31 @@ from wavetank.whatif.problems import goes_well, problems, stranded
 STEPS_OF_A_SEARCH = 20_000
 """Steps in all that are spent on other orders of the nodes."""
 
+PLANNED_MOST = 40_000
+"""Pods of an upgrade up to which all of it is planned first; beyond, the run finds its order."""
+
 
 def drain(inquiry: Inquiry, names: Sequence[str], *, removes: bool = False) -> None:
     """Drain these nodes, all out of service at the end; ``removes``: and delete them."""
     base, answer, do = inquiry.base, inquiry.answer, events.remove if removes else events.drain
     event = partial(do, names)
-    after = inquiry.play(event)
+    after = inquiry.run(event, inquiry.play(event))
     answer.figures = _figures(after.steps, after)
     inquiry.judge(base, after, event)
     inquiry.conclude(after.steps, after.outages)
-    if not stranded(base, after):
-        return
+    inquiry.has_run(after)
+    if stranded(base, after):
+        _otherwise(inquiry, names, after, removes=removes)
+        inquiry.with_more_nodes(after, event, names)
+    inquiry.record(after)
+
+
+def _otherwise(inquiry: Inquiry, names: Sequence[str], after: Cluster, *, removes: bool) -> None:
+    """Look for an order of the nodes or of the pods in which each pod finds a node."""
+    base, answer, do = inquiry.base, inquiry.answer, events.remove if removes else events.drain
     is_possible = look_ahead(inquiry, after)
     for order in _other_orders(names, len(after.steps)) if is_possible else ():
-        if goes_well(base, played(base, partial(do, order))):
+        if inquiry.works(partial(do, order)):
             answer.remedies.append(f"the order {', '.join(order)}")
             break
     keys = [key_of(pod) for name in names for pod in base.movable(name)]
@@ -46,16 +57,17 @@ def drain(inquiry: Inquiry, names: Sequence[str], *, removes: bool = False) -> N
         else ()
     ):
         if goes_well(base, played(base, partial(events.evict_in_turn, names, order))):
-            answer.remedies.append(f"evicting one pod after the other: {', '.join(order)}")
+            answer.remedies.append(
+                f"evicting one pod after the other (not run): {', '.join(order)}"
+            )
             break
     if len(names) > 1 and not removes and len(after.steps) <= AGAIN_MOST:
-        single = _in_waves(base, names, 1, 0)
+        single = _tried(inquiry, names, 1, 0)
         if not single.blocked:
             order = [name for each in single.waves for name in each]
             answer.remedies.append(
                 f"one node at a time, each back before the next: {some(order, 20)}"
             )
-    inquiry.with_more_nodes(after, event, names)
 
 
 def _other_orders(names: Sequence[str], steps: int) -> Iterable[Sequence[str]]:
@@ -85,22 +97,22 @@ class _Upgrade:
     put_off: list[str] = field(factory=list)
 
 
+def _cut(names: Sequence[str], size: int) -> list[list[str]]:
+    return [list(names[at : at + size]) for at in range(0, len(names), size)]
+
+
 def _in_waves(
     base: Cluster,
-    names: Sequence[str],
-    size: int,
+    waves: Sequence[list[str]],
     surge: int,
-    tell: Callable[[str], None] = lambda words: None,
+    tell: Callable[[_Upgrade], None] = lambda so_far: None,
 ) -> _Upgrade:
     """Wave after wave; one that does not go well is taken back, and tried again after the rest."""
-    so_far = _Upgrade(
-        base, blocked=[list(names[at : at + size]) for at in range(0, len(names), size)]
-    )
-    every, done = len(so_far.blocked), -1
+    so_far, done = _Upgrade(base, blocked=list(waves)), -1
     while so_far.blocked and len(so_far.waves) > done:
         queue, done, so_far.blocked = so_far.blocked, len(so_far.waves), []
         for wave in queue:
-            tell(f"{len(so_far.waves):,} of {counted(every, 'wave')}")
+            tell(so_far)
             after = played(so_far.cluster, partial(events.wave, wave, surge))
             if goes_well(base, after):
                 so_far.cluster = after
@@ -113,51 +125,100 @@ def _in_waves(
     return so_far
 
 
+def _tried(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> _Upgrade:
+    """Planned, and run if the plan gets through."""
+    plan = _in_waves(inquiry.base, _cut(names, size), surge)
+    return (
+        plan
+        if plan.blocked or not inquiry.runs
+        else _in_waves(inquiry.running(), plan.waves, surge)
+    )
+
+
+def _planned(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> tuple[_Upgrade, int]:
+    """By name, or in the first other order that gets through; and how many were tried."""
+    base, orders = inquiry.base, 0
+
+    def tell(so_far: _Upgrade) -> None:
+        inquiry.answer.figures = f"{_come(so_far, names)} planned"
+        inquiry.tell(inquiry.answer.figures)
+
+    first = _in_waves(base, _cut(names, size), surge, tell)
+    for order in _other_orders(names, 6 * len(base.facts.pods)) if first.blocked else ():
+        other, orders = _in_waves(base, _cut(order, size), surge), orders + 1
+        if not other.blocked:
+            return evolve(other, put_off=first.put_off), orders
+    return first, orders or 1
+
+
+def _run(inquiry: Inquiry, names: Sequence[str], waves: list[list[str]], surge: int) -> _Upgrade:
+    """These waves in the model; a few other orders too, where the plan got through and they not."""
+    answer, start = inquiry.answer, inquiry.running()
+    had = inquiry.left()
+
+    def tell(so_far: _Upgrade) -> None:
+        put_off = f", put off: {some(so_far.put_off)}" if so_far.put_off else ""
+        answer.waves, answer.figures = so_far.waves, f"{_come(so_far, names)} run{put_off}"
+        if so_far.waves:
+            seconds = (had - inquiry.left()) * len(waves) / len(so_far.waves)
+            answer.undecided = f"at this pace the whole run takes {seconds:,.0f} s (--timeout)"
+
+    first = _in_waves(start, waves, surge, tell)
+    if first.blocked and answer.plan == "works":
+        for order in _other_orders(names, 60 * len(start.facts.pods)):
+            other = _in_waves(start, _cut(order, max(map(len, waves))), surge)
+            if not other.blocked:
+                return evolve(other, put_off=first.put_off)
+    return first
+
+
+def _come(so_far: _Upgrade, names: Sequence[str]) -> str:
+    done, waves = sum(map(len, so_far.waves)), counted(len(so_far.waves), "wave")
+    return f"{done:,} of {counted(len(names), 'node')} in {waves}"
+
+
 def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> None:
     """Drain these nodes, ``size`` at once, of which ``surge`` have a new node beforehand."""
     base, answer = inquiry.base, inquiry.answer
 
-    def tell(words: str) -> None:
-        answer.figures = words
-        inquiry.tell(words)
-
     if _is_hopeless(inquiry, names, surge):
         return
-    first = found = _in_waves(base, names, size, surge, tell)
-    cost, orders = 2 * len(base.facts.pods), 0
-    for order in _other_orders(names, 3 * cost) if first.blocked else ():
-        other, orders = _in_waves(base, order, size, surge), orders + 1
-        if not other.blocked:
-            found = other
-            break
+    found, orders = _Upgrade(base, blocked=_cut(names, size)), 1
+    moves = sum(len(base.node(name).pods) for name in names)
+    if not inquiry.runs or moves <= PLANNED_MOST:
+        found, orders = _planned(inquiry, names, size, surge)
+        answer.plan = "fails" if found.blocked else "works"
+    put_off = found.put_off
+    if inquiry.runs:
+        found = _run(inquiry, names, [*found.waves, *found.blocked], surge)
+        put_off += found.put_off
     answer.waves = found.waves
-    done = [name for each in found.waves for name in each]
-    answer.figures = (
-        f"{len(done):,} of {counted(len(names), 'node')} in {counted(len(found.waves), 'wave')}, "
-        f"{_figures(found.steps, found.cluster)}"
-    )
+    answer.figures = f"{_come(found, names)}, {_figures(found.steps, found.cluster)}"
     if not found.blocked:
-        if first.put_off:
-            answer.warnings.append(f"the order matters: by name it stops at {first.put_off[0]}")
+        if put_off:
+            answer.warnings.append(f"the order matters: by name it stops at {put_off[0]}")
         inquiry.conclude(found.steps, found.outages)
+        inquiry.has_run(found.cluster)
         return
     last, *_ = [_stopped(inquiry, found, wave, surge) for wave in found.blocked[:50]]
     inquiry.conclude([*found.steps, *last.steps], found.outages)
+    inquiry.has_run(last)
     left = some(name for wave in found.blocked for name in wave)
-    answer.remarks.append(f"not upgraded: {left}; tried in {counted(orders or 1, 'order')}")
+    answer.remarks.append(f"not upgraded: {left}; tried in {counted(orders, 'order')}")
     if stranded(base, last):
         look_ahead(inquiry, last)
     others = dict.fromkeys(((size, size), (1, 0), (1, 1)))
-    for its_size, its_surge in others if cost <= STEPS_OF_A_SEARCH else ():
+    for its_size, its_surge in others if 2 * moves <= STEPS_OF_A_SEARCH else ():
         is_new = (its_size, its_surge) != (size, surge)
-        if is_new and not _in_waves(base, names, its_size, its_surge).blocked:
+        if is_new and not _tried(inquiry, names, its_size, its_surge).blocked:
             answer.remedies.append(f"--wave {its_size} --surge {its_surge}")
+    inquiry.record(last)
 
 
 def _stopped(inquiry: Inquiry, found: _Upgrade, wave: Sequence[str], surge: int) -> Cluster:
     """Tell why the wave does not go well: as the first one, if it goes no better then."""
     event, base = partial(events.wave, wave, surge), inquiry.base
-    late, early = played(found.cluster, event), played(base, event)
+    late, early = played(found.cluster, event), played(inquiry.running(), event)
     if {p.about for p in problems(base, early)} >= {p.about for p in problems(found.cluster, late)}:
         inquiry.judge(base, early, event)
     else:
@@ -182,10 +243,12 @@ def _is_hopeless(inquiry: Inquiry, names: Sequence[str], surge: int) -> bool:
                 held.setdefault(its, []).append(name)
     for name in dict.fromkeys(nodes[0] for nodes in held.values()):
         event = partial(events.wave, [name], surge)
-        after = played(base, event)
+        after = played(inquiry.running(), event)
         inquiry.judge(base, after, event)
         if inquiry.answer.problems and not inquiry.answer.schedule:
             inquiry.conclude(after.steps, ())
+            inquiry.has_run(after)
+            inquiry.record(after)
     blocked = sorted({name for nodes in held.values() for name in nodes})
     if inquiry.answer.problems:
         inquiry.answer.figures = f"{len(blocked):,} of {counted(len(names), 'node')} blocked"

@@ -11,13 +11,13 @@ from collections import deque
 from collections.abc import Sequence
 from itertools import count
 
-from wavetank.model.api.meta import condition, key_of
-from wavetank.model.api.node import IS_READY, READY, Node, NodeSpec, NodeStatus
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import IS_READY, Node, NodeSpec, NodeStatus
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import Taint
+from wavetank.model.controllers.cordon_taint import with_cordon_taint
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.filters import UNSCHEDULABLE
 from wavetank.model.scheduler.snapshot import NodeInfo, with_node, with_nodes, with_pods
 from wavetank.model.scheduler.spread import HOSTNAME
 from wavetank.whatif.answer import Step
@@ -26,41 +26,17 @@ from wavetank.whatif.cluster import Cluster
 UNREACHABLE = Taint("node.kubernetes.io/unreachable")
 
 
-def is_unreachable(node: Node) -> bool:
-    """Whether its kubelet is silent, so that nobody confirms the end of its pods."""
-    told = condition(node.status.conditions, READY)
-    return told is not None and told.status == "Unknown"
-
-
 def cordon(cluster: Cluster, name: str, *, is_on: bool = True) -> None:
     """The node takes no more pods, or does again; with the taint that goes with it."""
     node = cluster.node(name).node
-    taints = tuple(each for each in node.spec.taints if each.key != UNSCHEDULABLE.key)
-    spec = NodeSpec(is_on, (*taints, UNSCHEDULABLE) if is_on else taints)
-    cluster.set_node(evolve(node, spec=spec))
-    cluster.steps.append(Step("cordon" if is_on else "uncordon", name))
+    cluster.set_node(with_cordon_taint(evolve(node, spec=evolve(node.spec, unschedulable=is_on))))
+    cluster.do(Step("cordon" if is_on else "uncordon", name))
 
 
 def _begin(cluster: Cluster, name: str) -> None:
     """The pods are listed once: one that tolerates the cordon and comes back is left alone."""
-    cluster.steps.append(Step("drain", name))
+    cluster.do(Step("drain", name))
     cluster.refused.update({key_of(pod): pod for pod in cluster.movable(name)})
-
-
-def _evict(cluster: Cluster) -> None:
-    """All evictions are asked for at once, and again when the replacements have got ready."""
-    while cluster.refused:
-        before = len(cluster.refused)
-        for key, pod in list(cluster.refused.items()):
-            info = cluster.node(pod.spec.node_name)
-            if id(pod) not in map(id, info.pods):  # it was preempted meanwhile
-                del cluster.refused[key]
-            elif cluster.may_evict(pod) and not is_unreachable(info.node):
-                del cluster.refused[key]
-                cluster.take_away(pod, "evict", anew=cluster.is_managed(pod))
-        if len(cluster.refused) == before:
-            return
-        cluster.settle()
 
 
 def stuck(cluster: Cluster) -> set[str]:
@@ -74,7 +50,7 @@ def drain(names: Sequence[str], cluster: Cluster) -> None:
         cordon(cluster, name)
     for name in names:
         _begin(cluster, name)
-        _evict(cluster)
+        cluster.evict()
 
 
 def evict_in_turn(names: Sequence[str], keys: Sequence[str], cluster: Cluster) -> None:
@@ -84,7 +60,7 @@ def evict_in_turn(names: Sequence[str], keys: Sequence[str], cluster: Cluster) -
     pods = {key_of(pod): pod for name in names for pod in cluster.movable(name)}
     for key in keys:
         cluster.refused[key] = pods[key]
-        _evict(cluster)
+        cluster.evict()
 
 
 def remove(names: Sequence[str], cluster: Cluster) -> None:
@@ -101,7 +77,7 @@ def wave(names: Sequence[str], surge: int, cluster: Cluster) -> None:
         cordon(cluster, name)
     for name in names:
         _begin(cluster, name)
-    _evict(cluster)
+    cluster.evict()
     _finish(cluster, names, names[:surge])
 
 
@@ -111,13 +87,13 @@ def _finish(cluster: Cluster, names: Sequence[str], removed: Sequence[str]) -> N
         left.difference_update(empty)
         for name in empty:
             if name in removed:
-                cluster.steps.append(Step("remove", name))
+                cluster.do(Step("remove", name))
                 _delete(cluster, name)
             else:
                 cordon(cluster, name, is_on=False)
         cluster.fresh = deque(empty)
         cluster.settle()
-        _evict(cluster)
+        cluster.evict()
 
 
 def lose(names: Sequence[str], cluster: Cluster) -> None:
@@ -191,7 +167,7 @@ def add(likes: Sequence[str], cluster: Cluster) -> None:
             limits = FrozenMap(storage.limits).set(name, storage.limits[like])
             storage = evolve(storage, limits=limits)
         cluster.snapshot = evolve(with_node(cluster.snapshot, info), storage=storage)
-        cluster.steps.append(Step("add", name, why=like))
+        cluster.do(Step("add", name, why=like))
         cluster.fresh.append(name)
     if likes:
         cluster.settle()

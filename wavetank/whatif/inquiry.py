@@ -6,14 +6,16 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import cycle, islice
 from typing import TypeAlias
 
-from attrs import define, evolve
+from attrs import define, evolve, field
 
 from wavetank.counted import counted
 from wavetank.whatif import events
-from wavetank.whatif.answer import Answer, Problem, Step, some
+from wavetank.whatif.answer import Answer, Problem, Ran, Step, some
 from wavetank.whatif.cluster import ORDERS, Cluster
 from wavetank.whatif.facts import Owner
 from wavetank.whatif.problems import goes_well, problems, stranded, unmanaged, warnings
+from wavetank.whatif.recording import recorded
+from wavetank.whatif.running import Running
 
 Event: TypeAlias = Callable[[Cluster], None]
 
@@ -39,6 +41,7 @@ class Inquiry:
     """``base``: the cluster at rest. ``answer``: so far. ``force``: as of ``kubectl drain``.
 
     ``left()``: seconds that remain. ``tell(words)``: where the work stands.
+    ``runs``: whether drains run in the model; else they are planned. ``records``: with a trace.
     """
 
     base: Cluster
@@ -46,6 +49,58 @@ class Inquiry:
     force: bool = False
     left: Callable[[], float] = lambda: 60.0
     tell: Callable[[str], None] = lambda words: None
+    runs: bool = True
+    records: bool = False
+    _running: Running | None = field(default=None, init=False)
+
+    def running(self) -> Cluster:
+        """The cluster at rest in the model's world. Raises ``CannotRun``."""
+        if self.runs and self._running is None:
+            self.tell("taking the cluster over")
+            self._running = Running(self.base, self._has_come)
+        return self._running or self.base
+
+    def _has_come(self, cluster: Running) -> None:
+        """Until there is a verdict, the answer says how far the run is."""
+        answer = self.answer
+        if answer.verdict == "undecided":
+            answer.run = Ran(cluster.driver.count, cluster.evictions, len(cluster.replaced))
+            if not len(cluster.steps) % 32:
+                self.tell(": ".join(filter(None, (answer.figures, str(answer.run)))))
+
+    def run(self, event: Event, planned: Cluster) -> Cluster:
+        """The cluster after the event has run in the model, its pods in the ``planned`` order."""
+        if not self.runs:
+            return planned
+        self.answer.plan = "works" if goes_well(self.base, planned) else "fails"
+        return played(self.running(), event, planned.order)
+
+    def works(self, event: Event) -> bool:
+        """Whether the event goes well as it is planned, and then in a run too."""
+        base = self.base
+        return goes_well(base, played(base, event)) and (
+            not self.runs or goes_well(base, played(self.running(), event))
+        )
+
+    def has_run(self, after: Cluster) -> None:
+        """The verdict is that of the run which has led here."""
+        answer = self.answer
+        if isinstance(after, Running):
+            answer.run = Ran(after.driver.count, after.evictions, len(after.replaced))
+            if answer.plan == ("fails" if goes_well(self.base, after) else "works"):
+                answer.warnings.append(
+                    f"it may hang on the order of events: looking ahead, it {answer.plan}"
+                )
+
+    def record(self, after: Cluster) -> None:
+        """Give the answer the trace of a run that has not gone well."""
+        if self.records and isinstance(after, Running) and not goes_well(self.base, after):
+            self.tell("making the trace")
+            found = recorded(self.base, after)
+            if isinstance(found, str):
+                self.answer.remarks.append(f"no trace: {found}")
+            else:
+                self.answer.trace = found
 
     def play(self, event: Event, when: str = "", first: Cluster | None = None) -> Cluster:
         """The cluster after the event, at its best; a warning where the order of pods matters."""
@@ -67,7 +122,7 @@ class Inquiry:
         known, first = {each.about for each in found}, len(found)
         found.extend(each for each in problems(before, after) if each.about not in known)
         for at in range(first, min(len(found), SHORTENED)):
-            steps = _shortest(before, after, event, found[at])
+            steps = _shortest(before.plan(), after, event, found[at])
             found[at] = evolve(found[at], schedule=(Step("before", why=lead),) * bool(lead) + steps)
 
     def conclude(self, steps: Sequence[Step], outages: Iterable[Owner]) -> None:
@@ -87,13 +142,13 @@ class Inquiry:
         if not waiting or not likes or len(after.steps) > AGAIN_MOST:
             return
 
-        def works(number: int) -> bool:
-            larger = self.base.fork()
+        def works(number: int, base: Cluster = self.base) -> bool:
+            larger = base.fork()
             events.add(list(islice(cycle(likes), number)), larger)
             return goes_well(larger, played(larger, event))
 
         number = fewest(works, max(waiting + len(after.refused), len(likes)))
-        if number is not None:
+        if number is not None and (self._running is None or works(number, self._running)):
             self.answer.remedies.append(
                 f"{counted(number, 'more node')} like {some(likes[:number])}"
             )

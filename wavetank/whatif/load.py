@@ -158,6 +158,8 @@ def _owner_of(facts: Facts, pod: Pod) -> Owner:
         likely = Owner("Deployment", meta.namespace, owner.name.rpartition("-")[0])
         if likely in facts.workloads:
             return likely
+    if owner in facts.members:  # nobody has taken in the first of its pods
+        return owner
     if owner.kind == "ReplicaSet" or (said is None and not meta.uid):
         for other, obj in facts.workloads.items():
             if other.namespace == meta.namespace and matches(obj.spec.selector, meta.labels):
@@ -215,6 +217,8 @@ def _note_the_rest(cluster: Cluster) -> None:
     for plugin in own_plugins():
         if plugin.reserve or plugin.permit or plugin.pre_bind or plugin.bind:
             facts.assume("a plugin lets each pod pass once its node is chosen", plugin.name)
+    if cron_jobs := facts.objects["CronJob"]:
+        facts.assume("CronJobs start no Job meanwhile", *map(key_of, cron_jobs))
     if not facts.pods:
         facts.assume("the nodes are empty, for the input has neither pods nor workloads")
     for kind, names in facts.admission.missing.items():
@@ -230,4 +234,4 @@ def _note_the_rest(cluster: Cluster) -> None:
                 "a budget allows what its pods say, not what its status does", key_of(told)
             )
     if len(cluster.snapshot.nodes) > AT_LEAST:
-        facts.assume(f"the scheduler takes the best of {SAMPLE} nodes that fit")
+        facts.assume(f"in looking ahead, the scheduler takes the best of {SAMPLE} nodes that fit")

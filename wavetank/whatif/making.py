@@ -95,15 +95,16 @@ def daemon_pods(facts: Facts, owner: Owner, nodes: Sequence[Node]) -> list[Pod]:
     return pods
 
 
-def successor(facts: Facts, pod: Pod) -> PodSpec:
-    """Of the pod that is made in its place: the same, unless the template has changed since."""
+def successor(facts: Facts, pod: Pod, *, is_made: bool = True) -> PodSpec:
+    """Of the pod that is made in its place, or would be: the same, unless its template is new."""
     key = key_of(pod)
     owner = facts.owners[key]
     if facts.stays(key):
         return pod.spec
     if owner not in facts.workloads or not is_replaced_by_another(facts.workloads[owner], pod):
         return evolve(pod.spec, node_name="")
-    facts.assume("pods are made anew from their template, which is not as they are", str(owner))
+    if is_made:
+        facts.assume("pods are made anew from their template, which is not as they are", str(owner))
     return evolve(_template(facts, owner), rest=pod.spec.rest)
 
 

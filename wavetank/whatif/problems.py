@@ -13,10 +13,10 @@ from wavetank.model.api.claims import modes_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_amount
+from wavetank.model.cluster.taken_over import is_silent
 from wavetank.model.scheduler.snapshot import pod_requests
 from wavetank.whatif.answer import Problem, Step, some
 from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.events import is_unreachable
 from wavetank.whatif.facts import Facts, Owner
 
 ADVICE = (
@@ -63,8 +63,8 @@ def problems(before: Cluster, after: Cluster) -> Iterator[Problem]:
     """
     held: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for key, pod in after.refused.items():
-        is_silent = is_unreachable(after.node(pod.spec.node_name).node)
-        held[() if is_silent else after.facts.guards[key]].append(key)
+        node = after.node(pod.spec.node_name).node
+        held[() if is_silent(node) else after.facts.guards[key]].append(key)
     for budgets, keys in held.items():
         yield _held(after, budgets, keys)
     waiting = stranded(before, after).values()

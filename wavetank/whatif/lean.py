@@ -1,0 +1,78 @@
+"""A pod's spec with only what places it, so that any API server takes it and any kubelet runs it.
+
+Rules of this file: it requests in all what it did. Gone are probes, hooks, environment, and volumes
+that are no disks: what they need is in no dump.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from wavetank.invariants.feasibility.problem import node_terms_of
+from wavetank.model.api.affinity import Affinity, NodeAffinity, NodeSelector
+from wavetank.model.api.carried import items_of
+from wavetank.model.api.container_validation import may_be_overcommitted
+from wavetank.model.api.pod import Container, ContainerPort, Pod, PodSpec, ResourceRequirements
+from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.selectors import NodeSelectorTerm, Requirement
+from wavetank.model.api.wire import Rest
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.snapshot import host_ports
+from wavetank.model.scheduler.storage import MIGRATED
+from wavetank.model.scheduler.volumes import DISKS
+
+IMAGE = "app:1"
+KEPT = ("priorityClassName", "preemptionPolicy", "schedulingGates", "activeDeadlineSeconds")
+SOURCES = frozenset({"persistentVolumeClaim", *(each[0] for each in (*DISKS, *MIGRATED))})
+
+
+def lean(pod: Pod, scheduler: str) -> PodSpec:
+    """Without a node, for this scheduler. One more container asks for what init containers,
+    sidecars, overhead and the pod as a whole do."""
+    spec = pod.spec
+    ports = tuple(
+        ContainerPort(
+            container_port=p.host_port,
+            protocol=p.protocol,
+            host_port=p.host_port,
+            host_ip=p.host_ip,
+        )
+        for p in host_ports(pod)
+    )
+    containers = tuple(
+        Container(c.name, c.image or IMAGE, _resources(c.requests, c.limits), () if at else ports)
+        for at, c in enumerate(spec.containers)
+    )
+    has = requests_of(PodSpec(containers))
+    more = {name: max(0, n - has.get(name, 0)) for name, n in requests_of(spec).items()}
+    if any(more.values()) or not containers:
+        containers += (Container("all-besides", IMAGE, _resources(more, more)),)
+    rest = {name: spec.rest[name] for name in KEPT if spec.rest.get(name)}
+    if volumes := tuple(v for _, v in items_of(spec.rest, "volumes") if SOURCES & v.keys()):
+        rest["volumes"] = volumes
+    return PodSpec(
+        containers,
+        node_selector=spec.node_selector,
+        tolerations=spec.tolerations,
+        affinity=spec.affinity,
+        topology_spread_constraints=spec.topology_spread_constraints,
+        priority=spec.priority,
+        scheduler_name=scheduler,
+        rest=Rest(rest),
+    )
+
+
+def _resources(requests: Mapping[str, int], limits: Mapping[str, int]) -> ResourceRequirements:
+    exact = {name: n for name, n in requests.items() if not may_be_overcommitted(name)}
+    return ResourceRequirements(FrozenMap(requests), FrozenMap({**limits, **exact}))
+
+
+def pinned(spec: PodSpec, node: str) -> PodSpec:
+    """The scheduler may put it on this node only; "" changes nothing."""
+    if not node:
+        return spec
+    here = (Requirement("metadata.name", "In", (node,)),)
+    terms = (evolve(t, match_fields=here) for t in node_terms_of(spec) or (NodeSelectorTerm(),))
+    wanted = NodeAffinity(NodeSelector(tuple(terms)))
+    return evolve(spec, affinity=evolve(spec.affinity or Affinity(), node_affinity=wanted))

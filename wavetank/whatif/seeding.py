@@ -1,0 +1,299 @@
+"""From a cluster to the world that takes it over: every node, pod, budget, quota and claim.
+
+Rules of this file: a dump has pods, and seldom the templates that they came from with all that
+admission added. So the pods of one owner that are alike get a ReplicaSet, or a Job, with them as
+its template; a Deployment above tells budgets the owner's scale. A StatefulSet that is in the
+input, and whose members are alike, is itself. Daemons and static pods only take their room.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+from itertools import count
+from typing import Any
+
+from wavetank.model.api.batch import Job, JobSpec
+from wavetank.model.api.kinds import owner_of
+from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod, PodSpec, PodTemplate, Probe
+from wavetank.model.api.quota import PriorityClass
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy
+from wavetank.model.api.storage import PersistentVolume
+from wavetank.model.api.wire import Rest, freeze
+from wavetank.model.api.workloads import Deployment, DeploymentSpec, ReplicaSet, ReplicaSetSpec
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.taken_over import sandbox_of
+from wavetank.model.controllers.binding import BINDER, BOUND, with_claim
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.controllers.disruption import DISRUPTION
+from wavetank.model.controllers.job.controller import JOB
+from wavetank.model.controllers.replica_set import REPLICA_SET
+from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
+from wavetank.model.controllers.revisions import HASH
+from wavetank.model.controllers.stateful_set.claims import has_its_volumes, volumes_for
+from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
+from wavetank.model.controllers.stateful_set.members import POD_INDEX, POD_NAME, ordinal_of
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.status import reported_status
+from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.machines.machine import Machine
+from wavetank.model.scheduler.scheduler import SCHEDULER
+from wavetank.model.sorts import Uid
+from wavetank.whatif.cluster import FAILS, RUNS, WAITS, Cluster
+from wavetank.whatif.facts import STAY, Owner
+from wavetank.whatif.lean import lean, pinned
+from wavetank.whatif.making import admitted, successor
+from wavetank.worlds import own_plugins
+
+GROUP = "wavetank.example/workload"
+"""The label by which a workload selects its pods, and no others."""
+
+UNWELL = "never-ready:1"
+PROBE = Probe(rest=freeze({"tcpSocket": {"port": 8080}}))
+RETRIES = 10_000
+
+COUNTED_ANEW = ("PodDisruptionBudget", "ResourceQuota")
+AS_GIVEN = ("Service", "Namespace", "CSINode")
+NEEDED_FOR = {Job.kind: JOB, StatefulSet.kind: STATEFUL_SET, "ResourceQuota": RESOURCE_QUOTA}
+
+
+class Seeding:
+    """Makes the objects of the world for the cluster ``base``; pods keep their names."""
+
+    def __init__(self, base: Cluster) -> None:
+        self.base, self.facts = base, base.facts
+        self._uids, self._numbers = count(1), count(1)
+        self._classes: dict[str, PriorityClass] = {}
+        self._governed = {each.metadata.namespace for each in self.facts.objects["ResourceQuota"]}
+
+    def config(self) -> KubeConfig:
+        """Of the ``operations`` world."""
+        base, facts, storage = self.base, self.facts, self.base.snapshot.storage
+        assert storage is not None
+        pods = {
+            key_of(pod): pod for info in base.snapshot.nodes for pod in info.pods
+        } | base.pending
+        scales = self._scales()
+        objects = [
+            obj
+            for owner, keys in facts.members.items()
+            for obj in self._of_owner(owner, {k: pods[k] for k in keys if k in pods}, scales[owner])
+        ]
+        objects += (self._stored(obj) for kind in AS_GIVEN for obj in facts.objects[kind])
+        for obj in (obj for kind in COUNTED_ANEW for obj in facts.objects[kind]):
+            objects.append(type(obj)(self._stored(obj).metadata, obj.spec))
+        objects += (*self._storage(), *self._classes.values())
+        kinds = {obj.kind for obj in objects}
+        playing = [CORDON_TAINT, DISRUPTION, REPLICA_SET, SCHEDULER]
+        playing += [each for kind, each in NEEDED_FOR.items() if kind in kinds]
+        if any(claim.status.phase != BOUND for claim in storage.claims.values()):
+            playing.append(BINDER)
+        return KubeConfig(
+            nodes=tuple(self._stored(info.node) for info in base.snapshot.nodes),
+            objects=(),
+            running=tuple(objects),
+            controllers=tuple(each.name for each in playing),
+            schedulers=(facts.config,),
+            bad_images=(UNWELL,),
+            faults=FrozenMap(),
+        )
+
+    def _meta(self, name: str, space: str, **more: Any) -> ObjectMeta:
+        return ObjectMeta(name, space, Uid(f"uid-{next(self._uids):04}"), 1, **more)
+
+    def _stored(self, obj: Any) -> Any:
+        was = obj.metadata
+        meta = self._meta(was.name, was.namespace, labels=was.labels, annotations=was.annotations)
+        if obj.kind == "PersistentVolumeClaim":
+            meta = evolve(meta, deletion_timestamp=was.deletion_timestamp)
+        return evolve(obj, metadata=meta)
+
+    def _storage(self) -> Iterator[Any]:
+        """A bound claim whose volume is not known gets one that can be anywhere."""
+        storage = self.base.snapshot.storage
+        assert storage is not None
+        volumes = dict(storage.volumes)
+        for claim in map(self._stored, storage.claims.values()):
+            if claim.status.phase == BOUND:
+                name = claim.spec.rest.get("volumeName") or f"pvc-{claim.metadata.uid}"
+                volume = volumes.get(name) or PersistentVolume(ObjectMeta(name, ""))
+                volumes[name] = evolve(volume, spec=with_claim(volume.spec, claim))
+                spec = evolve(claim.spec, rest=claim.spec.rest.set("volumeName", name))
+                claim = evolve(claim, spec=spec)
+            yield claim
+        yield from map(self._stored, (*volumes.values(), *storage.classes))
+
+    def _scales(self) -> dict[Owner, int | None]:
+        """None for an owner without one. Of one that is not in the input only budgets may tell."""
+        facts = self.facts
+        scales = {o: facts.replicas.get(o, len(keys)) for o, keys in facts.members.items()}
+        guarded: dict[str, dict[Owner, None]] = defaultdict(dict)
+        for owner, keys in facts.members.items():
+            for budget in facts.guards.get(keys[0], ()) if owner.kind != Pod.kind else ():
+                guarded[budget][owner] = None
+        for told in facts.objects["PodDisruptionBudget"]:
+            owners = guarded[key_of(told)]
+            unknown = next((each for each in owners if each not in facts.replicas), None)
+            is_scale = told.status.expected_pods and not isinstance(told.spec.min_available, int)
+            if unknown and is_scale:
+                scales[unknown] += told.status.expected_pods - sum(scales[o] for o in owners)
+        return {**scales, **dict.fromkeys(facts.uncountable.values())}
+
+    def _of_owner(self, owner: Owner, pods: dict[str, Pod], scale: int | None) -> Iterator[Any]:
+        if owner.kind in (*STAY, Pod.kind):
+            yield from self._unmanaged(owner, pods)
+            return
+        own = LabelSelector(FrozenMap({GROUP: f"w{next(self._numbers)}"}))
+        groups: dict[PodTemplate, list[tuple[PodSpec, list[Pod]]]] = defaultdict(list)
+        for alike in self._alike(pods):
+            groups[self._template(alike[0], own)].append((self.spec_of(alike[0]), alike))
+        if members := self._stateful(owner, pods, own):
+            yield from members
+            return
+        above: tuple[OwnerReference, ...] = ()
+        if groups and owner.kind != Job.kind and (len(groups) > 1 or scale != len(pods)):
+            wanted = DeploymentSpec(scale or 0, own, next(iter(groups)))
+            deployment = Deployment(self._meta(self._name(owner), owner.namespace), wanted)
+            above = (owner_of(deployment),)
+            yield from () if scale is None else (deployment,)
+        for template, shapes in groups.items():
+            meta = self._meta(self._name(owner), owner.namespace, owner_references=above)
+            number = sum(len(alike) for _, alike in shapes)
+            workload: Any = ReplicaSet(meta, ReplicaSetSpec(number, own, template))
+            if owner.kind == Job.kind:
+                workload = Job(meta, JobSpec(number, None, RETRIES, own, _at_work(template)))
+            yield workload
+            for spec, alike in shapes:
+                yield from self._pods(alike, spec, template.labels, (owner_of(workload),))
+
+    def _name(self, owner: Owner) -> str:
+        """After which new pods are named otherwise than any that is there."""
+        return f"{owner.name[:40].rstrip('.')}-w{next(self._numbers)}"
+
+    def _alike(self, pods: dict[str, Pod]) -> list[list[Pod]]:
+        """Those that share all their parts, as a large dump is read."""
+        found: dict[Hashable, list[Pod]] = defaultdict(list)
+        for key, pod in pods.items():
+            s, labels = pod.spec, pod.metadata.labels
+            parts = s.containers, s.init_containers, s.tolerations, s.affinity, s.rest, labels
+            more = s.node_selector, s.topology_spread_constraints, s.resources, s.overhead
+            found[
+                key in self.facts.unwell, s.priority, s.scheduler_name, *map(id, parts + more)
+            ].append(pod)
+        return list(found.values())
+
+    def spec_of(self, pod: Pod) -> PodSpec:
+        """Lean; where there are quotas, admission asks for a class that has its priority."""
+        spec = lean(pod, self.facts.profile_of(pod).config.scheduler_name)
+        if not self._governed:
+            return spec
+        policy = spec.rest.get("preemptionPolicy", "PreemptLowerPriority")
+        said, rest = spec.rest.get("priorityClassName", ""), Rest({"preemptionPolicy": policy})
+        if not (said or spec.priority or policy == "Never"):
+            return spec
+        for name in filter(None, (said, f"{policy.lower()}{spec.priority}")):
+            if name not in self._classes:
+                self._classes[name] = PriorityClass(self._meta(name, ""), spec.priority, rest=rest)
+            if (self._classes[name].value, self._classes[name].rest) == (spec.priority, rest):
+                break
+        return evolve(spec, rest=spec.rest.set("priorityClassName", name))
+
+    def _template(self, pod: Pod, own: LabelSelector, *, is_well: bool = False) -> PodTemplate:
+        """Of its successor."""
+        meta, wanted = pod.metadata, successor(self.facts, pod, is_made=False)
+        if meta.namespace in self._governed:
+            wanted = evolve(wanted, containers=admitted(self.facts, Pod(meta, wanted)).containers)
+        spec = pinned(self.spec_of(Pod(meta, wanted)), wanted.node_name)
+        if key_of(pod) in self.facts.unwell and not is_well:
+            spec = _with_first(spec, image=UNWELL, readiness_probe=PROBE)
+        labels = meta.labels.update(own.match_labels)
+        notes = meta.annotations if own_plugins() else FrozenMap[str, str]()
+        return PodTemplate(ObjectMeta(namespace="", labels=labels, annotations=notes), spec)
+
+    def _pods(
+        self,
+        alike: Sequence[Pod],
+        spec: PodSpec,
+        labels: FrozenMap[str, str],
+        owners: tuple[OwnerReference, ...],
+    ) -> Iterator[Pod]:
+        pending, first = self.base.pending, Pod(ObjectMeta(uid=Uid("uid-0")), spec, RUNS)
+        runs = reported_status(first, sandbox_of(Machine(Node(ObjectMeta())), first, 0))
+        for pod in alike:
+            was, node, status = pod.metadata, pod.spec.node_name, pod.status
+            meta = self._meta(was.name, was.namespace, labels=labels, owner_references=owners)
+            if pending and key_of(pod) in pending:
+                yield Pod(meta, pinned(spec, node), WAITS)
+            else:
+                status = runs if status.ready else WAITS if status.phase == "Pending" else FAILS
+                yield Pod(meta, evolve(spec, node_name=node), status)
+
+    def _unmanaged(self, owner: Owner, pods: dict[str, Pod]) -> Iterator[Pod]:
+        owners = () if owner.kind == Pod.kind else (daemon_set(owner.name),)
+        for alike in self._alike(pods):
+            yield from self._pods(alike, self.spec_of(alike[0]), alike[0].metadata.labels, owners)
+
+    def _stateful(self, owner: Owner, pods: dict[str, Pod], own: LabelSelector) -> list[Any]:
+        """The StatefulSet and its pods; nothing where one template cannot make them all."""
+        given = self.facts.workloads.get(owner) if owner.kind == StatefulSet.kind else None
+        if given is None:
+            return []
+        was, templates = given.spec, set()
+        ordinals = range(was.start, was.start + was.replicas)
+        if pods.keys() != {f"{owner.namespace}/{owner.name}-{each}" for each in ordinals}:
+            return []
+        for pod in pods.values():
+            if not has_its_volumes(given, pod, ordinal_of(pod)):
+                return []
+            its = self._template(pod, own, is_well=True)
+            labels = its.labels.discard(POD_NAME).discard(POD_INDEX).discard(HASH)
+            volumes = volumes_for(given, 0, its.spec.rest)[len(was.volume_claim_templates) :]
+            rest = (
+                its.spec.rest.set("volumes", volumes)
+                if volumes
+                else its.spec.rest.discard("volumes")
+            )
+            templates.add(
+                PodTemplate(evolve(its.metadata, labels=labels), evolve(its.spec, rest=rest))
+            )
+        if len(templates) != 1:
+            return []
+        (template,) = templates
+        if not self.facts.unwell.isdisjoint(pods):  # the run tells who answers it
+            template = evolve(template, spec=_with_first(template.spec, readiness_probe=PROBE))
+        spec = StatefulSetSpec(
+            was.replicas,
+            own,
+            template,
+            pod_management_policy=was.pod_management_policy,
+            update_strategy=StatefulSetUpdateStrategy("OnDelete"),
+            volume_claim_templates=was.volume_claim_templates,
+            ordinals=was.ordinals,
+        )
+        workload = StatefulSet(self._meta(owner.name, owner.namespace), spec)
+        found: list[Any] = [workload]
+        for key, pod in pods.items():
+            if key not in self.base.pending or not self.base.waits_for(pod):
+                labels = pod.metadata.labels.update(own.match_labels)
+                found += self._pods([pod], self.spec_of(pod), labels, (owner_of(workload),))
+        return found
+
+
+def daemon_set(name: str) -> OwnerReference:
+    """The owner of a pod that belongs to its node, by which a drain leaves it alone."""
+    return OwnerReference("DaemonSet", name, Uid(f"of-{name}"), api_version="apps/v1")
+
+
+def _with_first(spec: PodSpec, **changes: Any) -> PodSpec:
+    first, *others = spec.containers
+    return evolve(spec, containers=(evolve(first, **changes), *others))
+
+
+def _at_work(template: PodTemplate) -> PodTemplate:
+    """For a Job that does not come to its end meanwhile."""
+    meta = evolve(template.metadata, annotations=template.annotations.set(EXIT_CODES, HANGS))
+    return PodTemplate(meta, evolve(template.spec, restart_policy="Never"))
