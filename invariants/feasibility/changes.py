@@ -92,6 +92,12 @@ def drained(problem: Problem, names: Collection[str]) -> Problem:
     return after(cordoned(problem, names), [leaves(pod, name) for name, pod in evicted], groups)
 
 
+def in_a_while(problem: Problem) -> Problem:
+    """The pods that are terminating are gone."""
+    gone = [leaves(pod, r.name) for r in problem.nodes for pod in r.running if pod.group.stopping]
+    return after(problem, gone, problem.groups) if gone else problem
+
+
 def leaves(pod: Running, node: str) -> Step:
     """The step by which the pod leaves its node."""
     return Step(pod.group, node, -1, pod.name)

@@ -31,6 +31,9 @@ from wavetank.invariants.feasibility.words import some
 from wavetank.invariants.selection import selects
 from wavetank.model.api.selectors import LabelSelector
 
+NOT_READY = "wavetank.example/not-ready"
+"""A label that tells such pods from the others of their workload."""
+
 
 @frozen
 class Budget:
@@ -88,9 +91,6 @@ def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: L
         go_on(left)
         guards[group] = [budget for budget in budgets if budget.guards(group)]
     free = [step for step in evictions if any(step.pod in b.free for b in guards[step.group])]
-    healed = Counter(budget for step in free for budget in guards[step.group])
-    for own in guards.values():  # their successors will be ready
-        own[:] = [evolve(budget, allowed=budget.allowed + healed[budget]) for budget in own]
     for step in evictions:
         own, must = guards[step.group], f"pod {step.pod} must leave {step.node}"
         if len(own) > 1 and step.pod not in own[0].unstarted:
@@ -105,14 +105,21 @@ def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: L
     if not said:
         return Feasible(steps=(*every, *end.steps), by=end.by)
     stopped = [*(step for step in every if step.group.stopping), *free]
+    unwell = _successors(free)
+    guards.update({group: [] for group in unwell})
     drain = _Drain(Placing(after(problem, stopped), left), problem.groups, end.steps, left)
-    for step in free:
-        drain.wait(step.group, 1)
     drain.begin([step for step in evictions if step not in free], guards)
+    for group, pods in unwell.items():
+        drain.wait(group, pods)
     steps = drain.search()
     if steps is None:
         return drain.dead_end(some(list(said)), left)
     return Feasible(steps=(*stopped, *steps), by="search")
+
+
+def _successors(free: Sequence[Step]) -> Counter[PodGroup]:
+    """They need a place, and are no more ready than these were: no budget gains by them."""
+    return Counter(evolve(step.group, labels=step.group.labels.set(NOT_READY, "")) for step in free)
 
 
 class _Drain(Course):

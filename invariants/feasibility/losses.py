@@ -26,6 +26,7 @@ from wavetank.invariants.feasibility.answers import (
 from wavetank.invariants.feasibility.changes import leaves, moves, without_nodes
 from wavetank.invariants.feasibility.check import Placing
 from wavetank.invariants.feasibility.deadline import Left, OutOfTime, go_on, share, within
+from wavetank.invariants.feasibility.preemption import with_preemption
 from wavetank.invariants.feasibility.problem import (
     NodeRoom,
     PodGroup,
@@ -43,12 +44,18 @@ Loss = tuple[str, tuple[str, ...], int]
 
 
 def after_losing(
-    problem: Problem, lose: int | str, left: Left | None = None, *, not_ready: bool = False
+    problem: Problem,
+    lose: int | str,
+    left: Left | None = None,
+    *,
+    not_ready: bool = False,
+    preempt: bool = False,
 ) -> Outcome:
     """The first loss after which there is no placement, or that there is none such.
 
     ``lose``: so many nodes, whichever; or a label, for all nodes with any one value of it.
-    ``left``: 20 seconds unless given. ``not_ready``: see :func:`without_nodes`.
+    ``left``: 20 seconds unless given. ``not_ready``: see :func:`without_nodes`. ``preempt``: the
+    pods may push out others, as in :func:`with_preemption`.
     """
     left = left or within(20)
     done, open_case = 0, None
@@ -67,7 +74,8 @@ def after_losing(
             go_on(left)
             if repair is None or not repair.works(names):
                 rest = without_nodes(problem, names, not_ready=not_ready)
-                answer = feasible(rest, left=left if done + alike == cases else share(left, 0.6))
+                its = left if done + alike == cases else share(left, 0.6)
+                answer = with_preemption(rest, its).answer if preempt else feasible(rest, left=its)
                 if isinstance(answer, Infeasible):
                     return Outcome(answer, f"after losing {words}", names, done)
                 if isinstance(answer, Undecided):

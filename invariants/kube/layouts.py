@@ -21,6 +21,7 @@ from wavetank.model.api.node import Node, NodeSpec
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Asked, MakesRoom
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.leadership import leaders
 from wavetank.model.cluster.observed import Bound
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -69,8 +70,9 @@ def one_scheduler_keeps_pods_apart(
 def whoever_leads_keeps_pods_apart(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Bound, ...]
 ) -> Iterator[str]:
-    """Required anti-affinity holds in the API, whichever process of the scheduler has bound."""
-    yield from _bound_though(after, observed, TOO_NEAR)
+    """Required anti-affinity holds in the API, also while two schedulers believe they lead."""
+    if sum(each.component == "scheduler" for each in leaders(after)) > 1:
+        yield from _bound_though(after, observed, TOO_NEAR)
 
 
 @transition(

@@ -25,7 +25,7 @@ from wavetank.model.client.candidacy import (
 from wavetank.model.client.leader_election import ELECTION
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.leadership import candidates, elects, leaders
+from wavetank.model.cluster.leadership import MISS_DEADLINE, candidates, elects, leaders
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
@@ -53,10 +53,15 @@ def _names(rivals: tuple[Candidacy, ...]) -> str:
     when=processes,
 )
 def one_leader_while_answers_are_quick(plane: ControlPlane) -> Iterator[str]:
-    """No two processes of a component lead at once, unless an answer took more than 3 seconds."""
+    """No two processes of a component lead at once, unless an answer took more than 3 seconds.
+
+    Or one was made to miss its deadline: it tries no more before its end.
+    """
     if plane.config.controller_replicas == 1:
         return
     for rivals in _rivals(plane):
+        if MISS_DEADLINE in plane.config.faults and any(e.again == e.until for e in rivals):
+            continue
         if all(each.response_delay <= SLOWEST_ANSWER for each in rivals):
             yield f"{_names(rivals)} both lead, and no answer to either was slow"
 
@@ -197,3 +202,28 @@ def a_leader_outlasts_its_lease(plane: ControlPlane) -> bool:
         other.record == lead.record and other.observed + LEASE_DURATION < (lead.until or 0)
         for lead, other in _followers(plane)
     )
+
+
+def _deadlines_may_be_missed(plane: ControlPlane) -> bool:
+    return elects(plane) and not plane.faults.is_spent(MISS_DEADLINE)
+
+
+def _with_a_stale_follower(plane: ControlPlane) -> Iterator[Candidacy]:
+    """The leaders for whom one waits who knows less of the pods, and learns no more."""
+    informers = plane.informers["Pod"]
+    for leader, other in _followers(plane):
+        its, cache = informers.get(other.name), plane.cache_for(other.name)
+        if its and cache and not its.connected and its.objects.objects != cache.list("Pod"):
+            yield leader
+
+
+@sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_deadlines_may_be_missed)
+def a_follower_has_missed_a_write(plane: ControlPlane) -> bool:
+    """The watch of pods of one who waits for the lease has broken before a change."""
+    return any(_with_a_stale_follower(plane))
+
+
+@sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_deadlines_may_be_missed)
+def a_leader_hangs_beside_a_stale_follower(plane: ControlPlane) -> bool:
+    """The leader for whom such a one waits renews its lease no more, and works on."""
+    return any(each.again == each.until for each in _with_a_stale_follower(plane))

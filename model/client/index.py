@@ -85,7 +85,8 @@ class Cache(Mapping[str, Cached]):
         among, index = self.in_namespace(namespace), self.labels
         if index is not None and selector is not None:
             known = [index[e] for e in _labels(namespace, selector.match_labels) if e in index]
-            among = self._found(min(known, key=len)) if known else among
+            known.sort(key=len)
+            among = self._found(known[0]) if known else among
         return [obj for obj in among if matches(selector, obj.metadata.labels)]
 
     def set(self, key: str, cached: Cached) -> Cache:

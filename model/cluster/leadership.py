@@ -3,8 +3,7 @@
 Rules of this file: which process may work is part of the process (``client/candidacy.py``), and how
 it comes to lead are its programs (``client/leader_election.py``). A leader that has not renewed in
 time ends at that very second, with all that it had in hand: so does a real one, whose deadline is a
-timer of its own. A process that stands still beyond its deadline and writes before it notices is
-left out.
+timer of its own. One that works on beyond it is a fault, :class:`MissDeadline`.
 """
 
 from __future__ import annotations
@@ -19,12 +18,17 @@ from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.handling import end_process
 from wavetank.model.cluster.observed import StoppedLeading
-from wavetank.model.cluster.processes import spawn, start_process
+from wavetank.model.cluster.processes import spawn, start_process, with_process
+from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Observation, Rule, Transition
 
 Moved = Transition[ControlPlane]
+
+MISS_DEADLINE = "miss deadline"
+HANGS_FOR = 30
+"""Seconds: twice as long as a lease lasts."""
 
 
 @frozen
@@ -52,6 +56,20 @@ class StopLeader(Action):
 
     def sentence(self) -> str:
         return f"{self.process} is told to end, and started again"
+
+
+@frozen
+class MissDeadline(Action):
+    """A leader's loop of renewals hangs for a while, and with it the timer that would end it,
+    while its workers go on (kubernetes/kubernetes#65257).
+
+    ``process``: its name.
+    """
+
+    process: ProcessName
+
+    def sentence(self) -> str:
+        return f"{self.process} stops renewing its lease, and works on"
 
 
 def elects(plane: ControlPlane) -> bool:
@@ -109,9 +127,21 @@ def _stop(cast: Cast, plane: ControlPlane, action: StopLeader) -> Moved:
     return Transition(moved.world, (seen, *moved.observed))
 
 
-def _why_not_stop(plane: ControlPlane, action: StopLeader) -> str | None:
+def _miss_deadline(plane: ControlPlane, action: MissDeadline) -> Moved:
+    process, end = plane.processes[action.process], plane.clock + HANGS_FOR
+    assert process.candidacy is not None
+    hanging = evolve(process.candidacy, again=end, until=end)
+    return Transition(with_process(plane, evolve(process, candidacy=hanging)))
+
+
+def _why_not_stop(plane: ControlPlane, action: StopLeader | MissDeadline) -> str | None:
     candidacy = plane.processes[action.process].candidacy
     return None if candidacy is not None and candidacy.leads else "it does not lead"
+
+
+def _why_not_miss(plane: ControlPlane, action: MissDeadline) -> str | None:
+    renews = any(each.key == ELECTION for each in plane.processes[action.process].running.values())
+    return "it is renewing" if renews else _why_not_stop(plane, action)
 
 
 def _processes(plane: ControlPlane) -> tuple[Sequence[ProcessName]]:
@@ -134,4 +164,5 @@ def leadership_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
             _processes,
             _why_not_stop,
         ),
+        fault_rule(MISS_DEADLINE, MissDeadline, _miss_deadline, _processes, _why_not_miss),
     )

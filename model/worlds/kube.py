@@ -45,6 +45,7 @@ from wavetank.model.controllers.replica_set import REPLICA_SET
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
 from wavetank.model.controllers.volumes import VOLUMES
+from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.memory import Memory
 from wavetank.model.scheduler.scheduler import NAMES, SCHEDULER, scheduler
 from wavetank.model.sorts import Moment
@@ -103,7 +104,12 @@ def cast_of(
     plugins = tuple(p for c in extra if isinstance(c.start, Memory) for p in c.start.plugins)
     extra = tuple(each for each in extra if not isinstance(each.start, Memory))
     first, *further = (scheduler(number, plugins) for number in range(len(NAMES)))
-    stock = (first if plugins and each is SCHEDULER else each for each in stock)
+    stock = (
+        evolve(first, reconcile=each.reconcile, keys=each.keys)
+        if plugins and each.name == first.name
+        else each
+        for each in stock
+    )
     always = (*_collecting(tuple(stock), extra), *extra)
     names = {each.name for each in always}
     on_request = [each for each in (*ON_REQUEST, *further) if each.name not in names]

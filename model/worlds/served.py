@@ -25,6 +25,8 @@ from wavetank.model.controllers.replica_set import REPLICATION
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
 from wavetank.model.evolve import evolve
+from wavetank.model.scheduler.scheduler import SCHEDULER
+from wavetank.model.scheduler.unschedulable import SCHEDULER_IN_FULL
 from wavetank.model.world import Component, Layer
 from wavetank.model.worlds.kube import STOCK, kube_layer
 
@@ -46,8 +48,12 @@ SERVED_STOCK: tuple[Controller, ...] = (
 collector knows all kinds and all ways to delete."""
 
 
-FOR_CLIENTS = (*SERVED_STOCK, CORE_ENDPOINTS, REPLICATION)
-"""With those of the old kinds, which only clients from outside look at."""
+FOR_CLIENTS = (
+    *(SCHEDULER_IN_FULL if each is SCHEDULER else each for each in SERVED_STOCK),
+    CORE_ENDPOINTS,
+    REPLICATION,
+)
+"""With what only clients from outside look at: the old kinds, and why a pod has no node."""
 
 
 def served_layer(

@@ -238,3 +238,14 @@ def test_preemption() -> None:
             assert as_it_is == all(step.count > 0 for step in answer.steps)
         seen.add((as_it_is, truth))
     assert len(seen) == 3
+
+
+def test_losses_with_preemption() -> None:
+    for seed in range(8 * TIMES):
+        objects = [o for o in cluster(seed, ("resources",), waiting=1) if not is_deleting(o)]
+        nodes = [obj for obj in objects if obj.kind == "Node"]
+        truth = all(
+            can_be_placed(rest) or any(not pods(each, "") for each in reachable(rest, preemptions))
+            for rest in (emptied(but(objects, node), node.metadata.name) for node in nodes)
+        )
+        agrees(after_losing(problem(objects), 1, preempt=True).answer, truth, seed)

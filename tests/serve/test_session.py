@@ -49,6 +49,29 @@ def test_a_session_is_read_back_from_its_trace_and_ends_in_the_same_state() -> N
     assert replay(again).outcome == "holds"
 
 
+def test_a_pod_is_told_why_it_has_no_node_until_it_has_one() -> None:
+    session = Session(empty_cluster())
+
+    def scheduled(method: str, path: str, body: object) -> dict[str, str]:
+        session.call(Call("somebody", method, path, body=json.dumps(body)))
+        session.settle()
+        there = session.call(Call("somebody", "GET", f"{PODS}/web"))
+        assert isinstance(there, HttpResponse)
+        said = thaw(there.body)["status"]["conditions"]
+        return next(each for each in said if each["type"] == "PodScheduled")
+
+    told = scheduled("POST", PODS, POD | {"spec": POD["spec"] | {"nodeSelector": {"disk": "ssd"}}})
+    assert (told["status"], told["reason"]) == ("False", "Unschedulable")
+    assert "didn't match Pod's node affinity/selector" in told["message"]
+    name = session.plane.nodes[0]
+    node = {
+        "apiVersion": "v1",
+        "kind": "Node",
+        "metadata": {"name": name, "labels": {"disk": "ssd"}},
+    }
+    assert scheduled("PUT", f"/api/v1/nodes/{name}", node)["status"] == "True"
+
+
 def test_over_a_replicated_etcd_an_answer_comes_when_the_write_is_committed() -> None:
     session = ReplicatedSession(empty_cluster())
     made = session.call(Call("somebody", "POST", PODS, body=json.dumps(POD)))

@@ -70,6 +70,18 @@ DRAINS = {
         [*WEB, ILL[2], workload("Deployment", replicas=2), ONE_MAY_GO],
         0,
     ),
+    "a terminating pod gives its room": (
+        [WEB[0], but(pods("log", "n2", 4)[0], "metadata", **GOES)],
+        0,
+    ),
+    "the successor of an unready pod frees no budget": (
+        [ILL[0], *pods("web", "n1 n1 n2")[1:], ONE_MAY_GO],
+        1,
+    ),
+    "nor does it use one": (
+        [ILL[0], *pods("web", "n1 n1 n1")[1:], budget("web", maxUnavailable=2)],
+        0,
+    ),
     "a daemon is yet to come": (
         [*pods("web", "n1", owner="DaemonSet"), workload("DaemonSet"), *pods("db", "n1 n2", 2)],
         1,
@@ -98,6 +110,22 @@ def test_a_successor_comes_from_the_template(says: Says, change: Any) -> None:
     says(WHATIF, items, 1, "no node for 1 pod")
 
 
+def test_the_pods_of_a_lost_node_may_preempt(says: Says) -> None:
+    items = [*pods("db", "n1", 3, priority=9), *pods("agent", "n2", 3, "DaemonSet")]
+    says("feasible {} --lose 1", items, 1)
+    says("feasible {} --lose 1 --preempt", items, 0, "any 1 node, with preemption")
+    says("feasible {} --drain n1 --preempt", items, 2, "alone or with --lose")
+
+
+@pytest.mark.parametrize(("cpu", "suspend", "code"), [(3, False, 0), (4, False, 3), (4, True, 0)])
+def test_room_is_looked_for_the_next_job(says: Says, cpu: int, suspend: bool, code: int) -> None:
+    pod = pods("backup", "-", cpu, restartPolicy="Never")[0]["spec"]
+    job = {"spec": {"template": {"spec": pod}}}
+    spec = {"schedule": "0 3 * * *", "suspend": suspend, "jobTemplate": job}
+    words = "CronJob backup" if code else "one Job at a time"
+    says("feasible {}", [*WEB, thing("CronJob", "backup", "batch", spec=spec)], code, words)
+
+
 def test_so_do_further_replicas(says: Says) -> None:
     says("whatif scale web=3 {}", [*WEB, workload("Deployment", 4, replicas=2)], 1, "cpu 4")
 
@@ -121,9 +149,10 @@ TWO_CONTAINERS = but(WEB[0], "spec", containers=[{"name": "a"}, {"name": "proxy"
 @pytest.mark.parametrize(
     ("command", "items", "words"),
     [
-        (FEASIBLE, [but(WEB[1], "metadata", **GOES)], "terminating keep their room"),
+        (FEASIBLE, [but(WEB[1], "metadata", **GOES)], "terminating is gone in time"),
+        ("feasible {}", [but(WEB[1], "metadata", **GOES)], "terminating keep their room"),
         (FEASIBLE, [workload("Deployment"), ONE_MAY_GO], "need no eviction"),
-        (FEASIBLE, [ILL[0], WEB[1], ONE_MAY_GO], "replaced by ready ones"),
+        (FEASIBLE, [ILL[0], WEB[1], ONE_MAY_GO], "and so does its replacement"),
         (FEASIBLE, [RESIZED], "has the size of its spec"),
         ("feasible {} --rollout", [TWO_CONTAINERS, workload("Deployment")], "were injected"),
         (WHATIF, [TWO_CONTAINERS], "pods request nothing"),

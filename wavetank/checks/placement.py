@@ -9,6 +9,7 @@ from attrs import frozen
 
 from wavetank.bad_input import BadInput
 from wavetank.checks.placing.confirm import confirm
+from wavetank.checks.placing.cron_jobs import with_next_jobs
 from wavetank.checks.placing.questions import Question, ask
 from wavetank.checks.placing.remarks import assumptions, not_looked_at
 from wavetank.checks.placing.wanted import Wanted
@@ -25,6 +26,7 @@ from wavetank.invariants.feasibility import (
 from wavetank.invariants.feasibility.changes import cordoned
 from wavetank.invariants.feasibility.deadline import Left, share, within
 from wavetank.invariants.feasibility.preemption import possible_victims
+from wavetank.invariants.feasibility.words import some
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump import read_dump
 
@@ -126,10 +128,15 @@ def read_wanted(paths: Sequence[str]) -> Wanted:
 
 def decide(wanted: Wanted, question: Question, left: Left) -> Placement:
     """The answer, with what it rests on. Raises ``BadInput`` for a question about nothing."""
-    manifests, problem = wanted.manifests, wanted.problem
-    unseen = unseen_workloads(manifests, (*PLACED, "DaemonSet"))
-    unasked, assumed = not_looked_at(wanted, question), assumptions(wanted, question)
+    manifests, problem = wanted.manifests, question.problem(wanted)
+    unseen, busy = unseen_workloads(manifests, RUN), with_next_jobs(wanted)
+    unasked, assumed = not_looked_at(busy, question), assumptions(busy, question)
     outcome, confirmed = ask(wanted, question, left), 0
+    if isinstance(outcome.answer, Feasible) and busy is not wanted:
+        then = ask(busy, question, left).answer
+        if not isinstance(then, Feasible):
+            why = then.why if isinstance(then, Undecided) else then.summary or some(then.reasons)
+            unasked += (f"when CronJobs run; all else has a place, but with a Job of each: {why}",)
     if isinstance(outcome.answer, Feasible) and len(wanted.pods) + problem.pods <= CONFIRMED_MAX:
         before = cordoned(problem, question.drain)
         confirmed = confirm(before, outcome.answer.steps, share(left, 0.5))

@@ -67,7 +67,11 @@ def add_to(commands: Any) -> None:
         metavar="NAME",
         help="in every state of a rolling update (default: of each workload)",
     )
-    one("--preempt", action="store_true", help="pods may push out pods of lower priority")
+    parser.add_argument(
+        "--preempt",
+        action="store_true",
+        help="pods may push out pods of lower priority, also after --lose",
+    )
     parser.add_argument(
         "--not-ready",
         action="store_true",
@@ -111,6 +115,8 @@ def _question(options: argparse.Namespace) -> Question:
     lose = options.lose
     if options.not_ready and lose is None:
         raise BadInput("--not-ready says how nodes are lost; add --lose 1 or --lose zone")
+    if options.preempt and (options.drain or options.rollout is not None):
+        raise BadInput("--preempt goes alone or with --lose; whatif drain runs one with preemption")
     return Question(
         int(lose) if lose and lose.removeprefix("-").isdecimal() and len(lose) < 20 else lose,
         options.not_ready,

@@ -8,6 +8,7 @@ from typing import TypeAlias
 
 from attrs import define, evolve, field
 
+from wavetank.checks.placing.gaps import MADE_BY_HAND
 from wavetank.counted import counted
 from wavetank.whatif import events
 from wavetank.whatif.answer import Answer, Problem, Ran, Step, some
@@ -132,6 +133,10 @@ class Inquiry:
         answer.warnings += warnings(facts, steps, outages)
         if not self.force:
             answer.problems += unmanaged(facts, steps)
+        if bare := [
+            s.pod for s in steps if s.verb == "vanish" and facts.owners[s.pod].kind == "Pod"
+        ]:
+            facts.assume(MADE_BY_HAND, *bare)
         placed = (each.pod for each in steps if each.verb in ("move", "bind"))
         unknown = some(key for key in placed if facts.pods[key].spec.rest.get("resourceClaims"))
         answer.undecided = unknown and f"not looked at: the resourceClaims of {unknown}"

@@ -15,7 +15,7 @@ from attrs import evolve
 from wavetank.bad_input import BadInput
 from wavetank.checks.nodes import PODS, nodes_of, nodes_remark
 from wavetank.checks.placing.admitted import Admission
-from wavetank.checks.placing.gaps import gaps
+from wavetank.checks.placing.gaps import GONE_IN_TIME, STAYS_UNREADY, gaps
 from wavetank.checks.workloads import workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of
@@ -122,7 +122,7 @@ def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
         pod = evolve(pod, spec=admitted(facts, pod))
     key, node, status, owner = key_of(pod), pod.spec.node_name, pod.status, _owner_of(facts, pod)
     if is_deleting(pod):
-        facts.assume("a pod that is terminating is gone in time", key)
+        facts.assume(GONE_IN_TIME, key)
         if owner.kind != "StatefulSet" or owner in facts.workloads:
             return  # its successor is there, or is made from the template
         meta = evolve(pod.metadata, deletion_timestamp=None)
@@ -134,7 +134,7 @@ def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
         pod = Pod(pod.metadata, evolve(pod.spec, node_name=""), WAITS)
     elif node and not status.ready and not _is_down(nodes[node]):
         if status.conditions or not all(each.ready for each in status.container_statuses):
-            facts.assume("a pod that is not ready stays so, and so does its replacement", key)
+            facts.assume(STAYS_UNREADY, key)
             facts.unwell.add(key)
         else:
             facts.assume("a pod that has a node and tells no conditions is ready", key)

@@ -18,6 +18,10 @@ from wavetank.model.api.pod_requests import requests_of
 
 RESIZING = ("PodResizePending", "PodResizeInProgress")
 
+GONE_IN_TIME = "a pod that is terminating is gone in time"
+MADE_BY_HAND = "pods without an owner need a new place too"
+STAYS_UNREADY = "a pod that is not ready stays so, and so does its replacement"
+
 
 def asks_for_more(template: PodSpec, spec: PodSpec) -> bool:
     """Whether the template wants what a pod lacks. Admission only adds, so it has changed since."""

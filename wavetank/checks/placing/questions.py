@@ -16,6 +16,7 @@ from wavetank.invariants.feasibility import (
     ZONE,
     Infeasible,
     Outcome,
+    Problem,
     Rollout,
     after_losing,
     during_drain,
@@ -23,6 +24,7 @@ from wavetank.invariants.feasibility import (
     feasible,
     with_preemption,
 )
+from wavetank.invariants.feasibility.changes import in_a_while
 from wavetank.invariants.feasibility.deadline import Left
 from wavetank.invariants.feasibility.problem import domain
 from wavetank.model.api.causes import nearest
@@ -33,7 +35,7 @@ ALL = "all"
 
 @frozen
 class Question:
-    """One of these at most; none asks for a placement of all that waits.
+    """One of these at most, or ``lose`` with ``preempt``; none asks about all that waits.
 
     ``lose``: a number of nodes, ``zone``, or a label of nodes; ``not_ready``: lost nodes stay as
     objects. ``drain``: names of nodes. ``rollout``: ``all``, or workloads as ``name``,
@@ -45,6 +47,15 @@ class Question:
     drain: tuple[str, ...] = ()
     rollout: tuple[str, ...] = ()
     preempt: bool = False
+
+    @property
+    def takes_time(self) -> bool:
+        """Whether it is about an operation, and not about this moment."""
+        return bool(self.lose or self.drain or self.rollout)
+
+    def problem(self, wanted: Wanted) -> Problem:
+        """From which it starts."""
+        return in_a_while(wanted.problem) if self.takes_time else wanted.problem
 
     def lost(self, wanted: Wanted) -> int | str:
         """The number of nodes, or the label. Raises ``BadInput`` where there are none such."""
@@ -66,9 +77,16 @@ class Question:
 
 def ask(wanted: Wanted, question: Question, left: Left) -> Outcome:
     """The answer. Raises ``BadInput`` for a question about what is not there."""
-    problem = wanted.problem
+    problem = question.problem(wanted)
     if question.lose is not None:
-        found = after_losing(problem, question.lost(wanted), left, not_ready=question.not_ready)
+        found = after_losing(
+            problem,
+            question.lost(wanted),
+            left,
+            not_ready=question.not_ready,
+            preempt=question.preempt,
+        )
+        found = evolve(found, when=found.when + ", with preemption" * question.preempt)
     elif question.drain:
         names = [room.name for room in problem.nodes]
         for name in sorted(set(question.drain) - set(names)):

@@ -11,7 +11,13 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 
 from wavetank.checks.placing.budgets import is_unready
-from wavetank.checks.placing.gaps import gaps, is_replaced_by_another
+from wavetank.checks.placing.gaps import (
+    GONE_IN_TIME,
+    MADE_BY_HAND,
+    STAYS_UNREADY,
+    gaps,
+    is_replaced_by_another,
+)
 from wavetank.checks.placing.questions import Question, rolled_out
 from wavetank.checks.placing.wanted import Wanted
 from wavetank.counted import counted
@@ -101,6 +107,9 @@ def assumptions(wanted: Wanted, question: Question) -> tuple[str, ...]:
     about["kinds that are not known make no pods but those given"] = sorted(
         wanted.manifests.skipped
     )
+    about["a CronJob has one Job at a time, or none while it is suspended"] = [
+        each.metadata.name for each in wanted.manifests.of_kind("CronJob")
+    ]
     if question.preempt:
         missing = sorted(wanted.admission.missing["PriorityClass"])
         about["PriorityClasses that are not among the manifests have the value 0"] = missing
@@ -125,7 +134,8 @@ def _of_nodes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
                 yield "nodes that are not ready and have no taint take pods", room.name
         for pod in room.running:
             if pod.group.stopping:
-                yield "pods that are terminating keep their room", pod.name
+                now = "pods that are terminating keep their room"
+                yield GONE_IN_TIME if question.takes_time else now, pod.name
         if isinstance(key, str) and domain(node, key) is None:
             yield f"nodes without the label {key} are never lost", room.name
 
@@ -141,7 +151,7 @@ def _of_changes(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]
             yield "pods that are not in the input need no eviction (see whatif drain)", title
         for pod in filter(is_unready, _leaving(wanted, question)):
             if is_active(pod) and not is_tied(pod):
-                yield "pods that are not ready are replaced by ready ones", pod.metadata.name
+                yield STAYS_UNREADY, pod.metadata.name
 
 
 def _containers(spec: PodSpec) -> int:
@@ -165,7 +175,8 @@ def _of_pods(wanted: Wanted, question: Question) -> Iterator[tuple[str, str]]:
                 yield "without CSINodes a node attaches any number of volumes", claim.driver
     for group in _displaced(wanted, question):
         if group.name.startswith("Pod "):
-            yield "pods without an owner need a new place too", group.name
+            how = " (kubectl drain refuses them, and deletes them with --force)"
+            yield MADE_BY_HAND + how * bool(question.drain), group.name
     if wanted.admission.selects_namespaces and not wanted.manifests.of_kind("Namespace"):
         for name in sorted(wanted.admission.namespaces):
             yield "namespaces have no labels but their names", name

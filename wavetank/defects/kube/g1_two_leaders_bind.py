@@ -11,18 +11,18 @@ from wavetank.model.frozen_map import FrozenMap
 DEFECT = Anomaly(
     id="G1",
     name="sched-leader-overlap-antiaffinity",
-    title="The scheduler changes its leader, and two pods that must be apart get one node.",
+    title="Two schedulers lead at once, and two pods that must be apart get one node.",
     source="kubernetes/kubernetes issue 65257",
     layer="kube",
     breaks=("whoever_leads_keeps_pods_apart",),
     holds=("the_scheduler_binds_where_the_pod_fits",),
-    faults="a leader that loses its lease, a slow answer or a slow cache",
+    faults="a leader that works on when its lease is over, and a slow cache",
     config=in_zones(
         "a",
         web_pod("web-b", affinity=APART),
         web_pod("web-a", affinity=APART),
         controllers=("scheduler",),
         controller_replicas=2,
-        faults=FrozenMap({"slow answer": 4, "break watch": 4, "crash process": 2}),
+        faults=FrozenMap({"miss deadline": 2, "break watch": 4}),
     ),
 )
