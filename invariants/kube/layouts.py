@@ -70,9 +70,14 @@ def one_scheduler_keeps_pods_apart(
 def whoever_leads_keeps_pods_apart(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Bound, ...]
 ) -> Iterator[str]:
-    """Required anti-affinity holds in the API, also while two schedulers believe they lead."""
-    if sum(each.component == "scheduler" for each in leaders(after)) > 1:
-        yield from _bound_though(after, observed, TOO_NEAR)
+    """Required anti-affinity holds in the API, also where a leader binds beside its successor."""
+    both = [each for each in leaders(after) if each.component == "scheduler"]
+    if len(both) > 1:
+        old, *_, new = sorted(both, key=lambda each: each.record.lease_transitions)
+        late = tuple(each for each in observed if each.by == old.name)
+        for wrong in _bound_though(after, late, TOO_NEAR):
+            yield wrong
+            yield f"{old.name} and {new.name} both lead; the lease is that of {new.name}"
 
 
 @transition(

@@ -208,22 +208,24 @@ def _deadlines_may_be_missed(plane: ControlPlane) -> bool:
     return elects(plane) and not plane.faults.is_spent(MISS_DEADLINE)
 
 
-def _with_a_stale_follower(plane: ControlPlane) -> Iterator[Candidacy]:
-    """The leaders for whom one waits who knows less of the pods, and learns no more."""
-    informers = plane.informers["Pod"]
-    for leader, other in _followers(plane):
-        its, cache = informers.get(other.name), plane.cache_for(other.name)
-        if its and cache and not its.connected and its.objects.objects != cache.list("Pod"):
-            yield leader
+def _with_work(plane: ControlPlane) -> list[Candidacy]:
+    """The leaders that have several keys in their queue."""
+    return [each for each in leaders(plane) if len(plane.processes[each.name].queue) > 1]
 
 
 @sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_deadlines_may_be_missed)
-def a_follower_has_missed_a_write(plane: ControlPlane) -> bool:
-    """The watch of pods of one who waits for the lease has broken before a change."""
-    return any(_with_a_stale_follower(plane))
+def a_leader_has_work_waiting(plane: ControlPlane) -> bool:
+    """It has its lease, and has not begun."""
+    return any(not plane.processes[each.name].running for each in _with_work(plane))
 
 
 @sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_deadlines_may_be_missed)
-def a_leader_hangs_beside_a_stale_follower(plane: ControlPlane) -> bool:
-    """The leader for whom such a one waits renews its lease no more, and works on."""
-    return any(each.again == each.until for each in _with_a_stale_follower(plane))
+def a_leader_with_work_stops_renewing(plane: ControlPlane) -> bool:
+    """It will still have that work when its lease is over."""
+    return any(each.again == each.until for each in _with_work(plane))
+
+
+@sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_deadlines_may_be_missed)
+def two_leaders_have_work(plane: ControlPlane) -> bool:
+    """Both are about to do the same."""
+    return any(set(rivals) <= set(_with_work(plane)) for rivals in _rivals(plane))
