@@ -99,6 +99,19 @@ def test_a_trace_has_claims_unready_pods_and_new_nodes(tmp_path: Path, capsys: A
     assert "default/db lets no pod go" in capsys.readouterr().out
 
 
+def test_a_large_upgrade_fails_early_with_a_small_trace(
+    tmp_path: Path, capsys: Any, monkeypatch: Any
+) -> None:
+    monkeypatch.setattr("wavetank.whatif.recording.WHOLE", 0)
+    monkeypatch.setattr("wavetank.whatif.drains.RUN_TO_ITS_END", 0)
+    items = [*pods("ballast", "n1", 3, "DaemonSet"), *pods("web", "n2 n2", 2), ONE_MAY_GO]
+    assert whatif(tmp_path, "upgrade --json", *TWO, *items) == 1
+    said = json.loads(capsys.readouterr().out)
+    assert not said["waves"] and "ballast" not in Path(said["trace"]).read_text()
+    assert main(["replay", said["trace"]]) == 1
+    assert "waits for 1 pod without a node" in capsys.readouterr().out
+
+
 @pytest.mark.parametrize("seed", range(3, 9))
 def test_plan_and_run_agree(seed: int) -> None:
     answer = ask("remove n0", drawn(seed), force=True)

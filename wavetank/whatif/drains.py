@@ -23,6 +23,9 @@ from wavetank.whatif.problems import goes_well, problems, stranded
 STEPS_OF_A_SEARCH = 20_000
 """Steps in all that are spent on other orders of the nodes."""
 
+RUN_TO_ITS_END = 2_000
+"""Pods of an upgrade up to which all other waves are run before one that is expected to fail."""
+
 PLANNED_MOST = 40_000
 """Pods of an upgrade up to which all of it is planned first; beyond, the run finds its order."""
 
@@ -87,7 +90,8 @@ def _figures(steps: Sequence[Step], after: Cluster) -> str:
 @define
 class _Upgrade:
     """How far it has come: the ``cluster`` after its ``waves``, with their ``steps`` and
-    ``outages``. ``blocked``: waves that do not go well from there; ``put_off``: ever did not."""
+    ``outages``. ``blocked``: waves that do not go well from there; ``put_off``: ever did not.
+    ``first_stop``: the cluster after the first of those."""
 
     cluster: Cluster
     waves: list[list[str]] = field(factory=list)
@@ -95,6 +99,7 @@ class _Upgrade:
     outages: list[Owner] = field(factory=list)
     blocked: list[list[str]] = field(factory=list)
     put_off: list[str] = field(factory=list)
+    first_stop: Cluster | None = None
 
 
 def _cut(names: Sequence[str], size: int) -> list[list[str]]:
@@ -122,6 +127,7 @@ def _in_waves(
             else:
                 so_far.blocked.append(wave)
                 so_far.put_off += wave
+                so_far.first_stop = so_far.first_stop or after
     return so_far
 
 
@@ -157,11 +163,16 @@ def _run(inquiry: Inquiry, names: Sequence[str], waves: list[list[str]], surge: 
     had = inquiry.left()
 
     def tell(so_far: _Upgrade) -> None:
-        put_off = f", put off: {some(so_far.put_off)}" if so_far.put_off else ""
+        put_off = ""
+        if so_far.first_stop is not None:
+            why = next(problems(start, so_far.first_stop)).title
+            put_off = f", put off: {some(so_far.put_off)} ({why})"
         answer.waves, answer.figures = so_far.waves, f"{_come(so_far, names)} run{put_off}"
         if so_far.waves:
             seconds = (had - inquiry.left()) * len(waves) / len(so_far.waves)
-            answer.undecided = f"at this pace the whole run takes {seconds:,.0f} s (--timeout)"
+            answer.undecided = (
+                f"at this pace it takes --timeout {seconds:.0f}; --plan-only is quicker"
+            )
 
     first = _in_waves(start, waves, surge, tell)
     if first.blocked and answer.plan == "works":
@@ -188,6 +199,8 @@ def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> No
     if not inquiry.runs or moves <= PLANNED_MOST:
         found, orders = _planned(inquiry, names, size, surge)
         answer.plan = "fails" if found.blocked else "works"
+        if inquiry.runs and moves > RUN_TO_ITS_END and _fails_at_once(inquiry, found, surge):
+            return
     put_off = found.put_off
     if inquiry.runs:
         found = _run(inquiry, names, [*found.waves, *found.blocked], surge)
@@ -215,6 +228,26 @@ def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> No
     inquiry.record(last)
 
 
+def _fails_at_once(inquiry: Inquiry, plan: _Upgrade, surge: int) -> bool:
+    """Tell a wave that the plan gets through at no time, if the run fails in it as the first."""
+    if not plan.blocked:
+        return False
+    base, answer, event = inquiry.base, inquiry.answer, partial(events.wave, plan.blocked[0], surge)
+    after = played(inquiry.running(), event)
+    if goes_well(base, after):
+        return False
+    left = [name for wave in plan.blocked for name in wave]
+    answer.figures = f"{counted(len(left), 'node')} blocked"
+    inquiry.judge(base, after, event)
+    inquiry.conclude(after.steps, after.outages)
+    inquiry.has_run(after)
+    answer.remarks.append(f"run as the first wave; looking ahead, blocked later too: {some(left)}")
+    if stranded(base, after):
+        look_ahead(inquiry, after)
+    inquiry.record(after)
+    return True
+
+
 def _stopped(inquiry: Inquiry, found: _Upgrade, wave: Sequence[str], surge: int) -> Cluster:
     """Tell why the wave does not go well: as the first one, if it goes no better then."""
     event, base = partial(events.wave, wave, surge), inquiry.base
@@ -228,7 +261,10 @@ def _stopped(inquiry: Inquiry, found: _Upgrade, wave: Sequence[str], surge: int)
 
 
 def _is_hopeless(inquiry: Inquiry, names: Sequence[str], surge: int) -> bool:
-    """Tell the pods that cannot be evicted even now, under budgets that wait for nobody."""
+    """Tell the pods that cannot be evicted even now, under budgets that wait for nobody.
+
+    The first few are run.
+    """
     base, guards = inquiry.base, inquiry.base.facts.guards
     down = (p for i in base.snapshot.nodes for p in i.pods if not p.status.ready)
     may_heal = {*base.pending, *map(key_of, down)} - base.facts.unwell
@@ -243,7 +279,7 @@ def _is_hopeless(inquiry: Inquiry, names: Sequence[str], surge: int) -> bool:
                 held.setdefault(its, []).append(name)
     for name in dict.fromkeys(nodes[0] for nodes in held.values()):
         event = partial(events.wave, [name], surge)
-        after = played(inquiry.running(), event)
+        after = played(base if len(inquiry.answer.problems) >= 3 else inquiry.running(), event)
         inquiry.judge(base, after, event)
         if inquiry.answer.problems and not inquiry.answer.schedule:
             inquiry.conclude(after.steps, ())

@@ -15,7 +15,7 @@ from wavetank.whatif.answer import Answer, Problem, Ran, Step, some
 from wavetank.whatif.cluster import ORDERS, Cluster
 from wavetank.whatif.facts import Owner
 from wavetank.whatif.problems import goes_well, problems, stranded, unmanaged, warnings
-from wavetank.whatif.recording import recorded
+from wavetank.whatif.recording import record
 from wavetank.whatif.running import Running
 
 Event: TypeAlias = Callable[[Cluster], None]
@@ -97,11 +97,7 @@ class Inquiry:
         """Give the answer the trace of a run that has not gone well."""
         if self.records and isinstance(after, Running) and not goes_well(self.base, after):
             self.tell("making the trace")
-            found = recorded(self.base, after)
-            if isinstance(found, str):
-                self.answer.remarks.append(f"no trace: {found}")
-            else:
-                self.answer.trace = found
+            record(self.base, after, self.answer)
 
     def play(self, event: Event, when: str = "", first: Cluster | None = None) -> Cluster:
         """The cluster after the event, at its best; a warning where the order of pods matters."""

@@ -1,29 +1,112 @@
-"""The trace of a run that does not end well, for ``wavetank replay`` and ``wavetank show``."""
+"""The trace of a run that does not end well, for ``wavetank replay`` and ``wavetank show``.
+
+Rules of this file: a trace holds its whole world. So a large cluster is cut down to the workloads
+of one problem, and run again; that counts only if it comes to the same problem.
+"""
 
 from __future__ import annotations
 
+from collections import defaultdict
+
+from attrs import evolve
+
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
+from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.meta import key_of
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.scheduler.snapshot import NodeInfo, only_with
 from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run
-from wavetank.traces.trace import Trace
+from wavetank.whatif import events
+from wavetank.whatif.answer import Answer, Problem
 from wavetank.whatif.cluster import Cluster
 from wavetank.whatif.driver import KEPT
+from wavetank.whatif.problems import problems
 from wavetank.whatif.running import Running
 
-PODS_MOST = 2_000
-"""A trace holds the whole cluster, and in its fair rounds every pod has its turn."""
+WHOLE, MOST = 100, 1_000
+"""Nodes and pods up to which a trace has all; and of which it has no more."""
 
 
-def recorded(base: Cluster, after: Running) -> Trace | str:
-    """Its steps taken once more, then fair rounds under an invariant; or why there is no trace."""
-    driver, layer = after.driver, after.driver.layer
-    if driver.count > KEPT or len(after.facts.pods) > PODS_MOST:
-        return f"those are for up to {PODS_MOST:,} pods and {KEPT:,} steps"
-    if not after.refused and (base.pending or base.facts.unwell):
-        return "workloads lack ready pods from the start"
-    name = "a_drain_ends" if after.refused else "a_workload_has_its_pods"
-    run = Run(layer, driver.config, Checker.of(layer, [invariant_named(layer, name)]))
-    for action in driver.actions:
+def record(base: Cluster, after: Running, answer: Answer) -> None:
+    """Give the answer a trace: the steps once more, then fair rounds under an invariant."""
+    if _size(base) > WHOLE or after.driver.count > KEPT or _lacks_pods(base, after):
+        problem = answer.problems[0]
+        base = _excerpt(base, problem)
+        if _size(base) > MOST:
+            answer.remarks.append(f"no trace: it would take over {MOST:,} nodes and pods")
+            return
+        after = Running(base, lambda cluster: None)
+        events.drain([each.node for each in problem.schedule if each.verb == "cordon"], after)
+        is_same = any(
+            (p.about, p.why) == (problem.about, problem.why) for p in problems(base, after)
+        )
+        if not is_same or after.driver.count > KEPT or _lacks_pods(base, after):
+            answer.remarks.append("no trace: a short drain of its own workloads does not show it")
+            return
+        answer.remarks.append(f"the trace has only what concerns {problem.about}")
+    layer, name = after.driver.layer, "a_drain_ends" if after.refused else "a_workload_has_its_pods"
+    run = Run(layer, after.driver.config, Checker.of(layer, [invariant_named(layer, name)]))
+    for action in after.driver.actions:
         run.step(action)
-    return trace_of(run, None, "whatif", None) if run.settle() else f"{name} does not tell of it"
+    if run.settle():
+        answer.trace = trace_of(run, None, "whatif", None)
+    else:
+        answer.remarks.append(f"no trace: {name} does not tell of it")
+
+
+def _size(cluster: Cluster) -> int:
+    return len(cluster.pending) + sum(1 + len(info.pods) for info in cluster.snapshot.nodes)
+
+
+def _lacks_pods(base: Cluster, after: Cluster) -> bool:
+    """Whether the invariant would be broken without any drain."""
+    return not after.refused and bool(base.pending or base.facts.unwell)
+
+
+def _excerpt(base: Cluster, problem: Problem) -> Cluster:
+    """With the pods of the owners in its schedule, and of their budgets; the others only take room.
+
+    Where no pod looks for a node, with their nodes only.
+    """
+    facts, storage = base.facts, base.snapshot.storage
+    assert storage is not None
+    named = {problem.pods[0], *(each.pod for each in problem.schedule if each.pod in facts.owners)}
+    budgets = {budget for key in named for budget in facts.guards.get(key, ())}
+    named.update(key for key, own in facts.guards.items() if not budgets.isdisjoint(own))
+    members = {owner: facts.members[owner] for owner in sorted({facts.owners[k] for k in named})}
+    keys = {key for own in members.values() for key in own}
+    moves = any(each.verb in ("move", "strand") for each in problem.schedule)
+    cordoned = {each.node for each in problem.schedule}
+    thinned = (_with_only(info, keys) for info in base.snapshot.nodes)
+    nodes = {info.name: info for info in thinned if moves or info.pods or info.name in cordoned}
+    claims = {c: storage.claims[c] for key in sorted(keys) for c in claims_of(facts.pods[key])}
+    volumes = {each.metadata.name: each for each in filter(None, map(storage.volume_of, claims))}
+    wanted = {"PodDisruptionBudget": budgets, "CSINode": set(nodes if claims else ())}
+    objects = {
+        kind: [e for e in facts.objects[kind] if key_of(e) in wanted[kind]] for kind in wanted
+    }
+    found = Cluster(
+        evolve(
+            facts, members=members, objects=defaultdict(list, objects), unwell=facts.unwell & keys
+        ),
+        evolve(
+            base.snapshot,
+            nodes=tuple(nodes.values()),
+            storage=evolve(storage, claims=claims, volumes=volumes),
+        ),
+    )
+    found.pending = {key: pod for key, pod in base.pending.items() if key in keys}
+    return found
+
+
+def _with_only(info: NodeInfo, keys: set[str]) -> NodeInfo:
+    """As much of it is free as was."""
+    own, status = only_with(info, (p for p in info.pods if key_of(p) in keys)), info.node.status
+    room = {
+        name: max(0, has - info.requested.get(name, 0)) + own.requested.get(name, 0)
+        for name, has in status.allocatable.items()
+    }
+    status = evolve(status, allocatable=FrozenMap(room), images=())
+    return evolve(own, node=evolve(info.node, status=status))
