@@ -14,6 +14,7 @@ from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import key_of
+from wavetank.model.cluster.users import Cordon, Drain
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import NodeInfo, only_with
 from wavetank.runs.record import trace_of
@@ -48,12 +49,16 @@ def record(base: Cluster, after: Running, answer: Answer) -> None:
         answer.remarks.append(f"the trace has only what concerns {problem.about}")
     layer, name = after.driver.layer, "a_drain_ends" if after.refused else "a_workload_has_its_pods"
     run = Run(layer, after.driver.config, Checker.of(layer, [invariant_named(layer, name)]))
+    short = Run.resume(run)
     for action in after.driver.actions:
         run.step(action)
-    if run.settle():
-        answer.trace = trace_of(run, None, "whatif", None)
-    else:
+    if not run.settle():
         answer.remarks.append(f"no trace: {name} does not tell of it")
+        return
+    short.follow(each for each in after.driver.actions if isinstance(each, Cordon | Drain))
+    if [e.evidence for e in short.settle()] == [e.evidence for e in run.findings]:
+        run = short  # the fair rounds do the rest
+    answer.trace = trace_of(run, None, "whatif", None)
 
 
 def _size(cluster: Cluster) -> int:
