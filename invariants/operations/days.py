@@ -33,6 +33,9 @@ from wavetank.model.world import Action
 LACKS_PODS = "does not get its pods ready"
 """How the first sentence about each such workload ends."""
 
+OF_EACH_POD = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
+"""Labels that tell the pods of a StatefulSet apart."""
+
 SHORTER = ROUNDS - 12
 """Rounds less than after faults, of which some are only noticed after minutes: two minutes stay."""
 
@@ -67,12 +70,21 @@ def a_service_keeps_a_ready_pod(
             selector = LabelSelector(service.spec.selector)
             if service.metadata.namespace != space or not service.spec.selector:
                 continue
-            if not matches(selector, labels):
+            if not matches(selector, labels) or _is_its_address(after, service, seen.obj):
                 continue
             others = (pod for pod in after.objects(Pod.kind) if pod.metadata.namespace == space)
             if not any(_answers(pod) and matches(selector, pod.metadata.labels) for pod in others):
                 yield f"Service {key_of(service)} has nobody to send requests to"
                 yield f"pod {seen.key} was the last that was ready"
+
+
+def _is_its_address(plane: ControlPlane, service: Service, pod: Pod) -> bool:
+    """Whether the Service is for one member of a StatefulSet, which is to come again."""
+    owner, ordinal = controller_of(pod), pod.metadata.name.rpartition("-")[2]
+    if owner is None or not any(label in service.spec.selector for label in OF_EACH_POD):
+        return False
+    its = plane.object(StatefulSet.kind, f"{pod.metadata.namespace}/{owner.name}")
+    return its is not None and int(ordinal) < its.spec.start + its.spec.replicas
 
 
 @eventually(
@@ -94,7 +106,7 @@ def a_drain_ends(plane: ControlPlane) -> Iterator[str]:
             held = [pod for pod in left if _guards(budget, pod)]
             if held:
                 yield f"PodDisruptionBudget {key_of(budget)} lets no pod go"
-                yield from _without_a_place(plane, budget)
+                yield from _waited_for(plane, budget)
         names = ", ".join(key_of(pod) for pod in left[:3])
         more = f" and {counted(len(left) - 3, 'other')}" if len(left) > 3 else ""
         yield f"still on {node}: {names or 'no pod'}{more}"
@@ -111,11 +123,14 @@ def _left_on(plane: ControlPlane, node: NodeName) -> list[Pod]:
     ]
 
 
-def _without_a_place(plane: ControlPlane, budget: PodDisruptionBudget) -> Iterator[str]:
+def _waited_for(plane: ControlPlane, budget: PodDisruptionBudget) -> Iterator[str]:
     """Those that the budget waits for."""
     pods = [each for each in plane.objects(Pod.kind) if _guards(budget, each)]
     waiting = [pod for pod in pods if not pod.spec.node_name and not has_ended(pod)]
-    if waiting:
+    unready = [pod for pod in pods if pod.spec.node_name and not (has_ended(pod) or is_ready(pod))]
+    if unready:
+        yield f"it waits for {counted(len(unready), 'pod')} to get ready"
+    elif waiting:
         yield f"it waits for {counted(len(waiting), 'pod')} without a node"
 
 

@@ -64,6 +64,7 @@ def _unmeasured(
                 ),
                 f"let every container request {resource}",
                 about=about(target.template_of),
+                blames=(f"requests.{resource}",),
                 experiment=_under_load(scaler, target, resource),
             )
 

@@ -102,6 +102,7 @@ def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
         ),
         f"allow one disruption: maxUnavailable 1{more}",
         about=about(budget),
+        blames=(limit.split()[0], *("minReplicas" for each in guarded if each.scaled_by and least)),
         experiment=Experiment(
             a_drain_ends, (*(each.as_scaled for each in guarded), budget), (drain,), whole=True
         ),

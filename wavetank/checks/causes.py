@@ -33,6 +33,7 @@ class Cause:
     ``about_nodes``: whether other nodes would change it.
     ``about``: kind and key of the object that has to change (``Service default/web``), "" for many.
     ``shown``: the run that shows it, where one does; ``happened``: what happens in it, a line each.
+    ``blames``: the fields or kinds that it comes of, where several can lead to it.
     ``experiment``: how to come to such a run.
     """
 
@@ -44,6 +45,7 @@ class Cause:
     about: str = ""
     shown: Trace | None = None
     happened: tuple[str, ...] = ()
+    blames: tuple[str, ...] = ()
     experiment: Experiment | None = field(default=None, eq=False, repr=False)
 
     @property
@@ -57,7 +59,7 @@ def about(obj: Any) -> str:
     return f"{obj.kind} {key_of(obj)}"
 
 
-def the_same_of(others: Sequence[str]) -> tuple[str, ...]:
+def the_same_of(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
     """The line of a story that names what is alike; none where nothing is."""
-    more = f" and {counted(len(others) - 3, 'other')}" if len(others) > 3 else ""
-    return (f"the same of {', '.join(others[:3])}{more}",) if others else ()
+    more = f" and {counted(len(others) - most, 'other')}" if len(others) > most else ""
+    return (f"the same of {', '.join(others[:most])}{more}",) if others else ()

@@ -11,11 +11,11 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any
 
 from attrs import evolve, frozen
 
 from wavetank.bad_input import BadInput
+from wavetank.checks.applied import as_created, as_installed, is_created
 from wavetank.checks.autoscalers import autoscaler_causes
 from wavetank.checks.budgets import budget_causes
 from wavetank.checks.causes import Cause, Weight, about
@@ -23,6 +23,7 @@ from wavetank.checks.claims import claim_causes, made_up_classes
 from wavetank.checks.conditions import USUAL, Conditions
 from wavetank.checks.days import Days, ordinary_days
 from wavetank.checks.deadline import at_most
+from wavetank.checks.experiment import next_of
 from wavetank.checks.needs import granted, made_up_pod_classes, need_causes
 from wavetank.checks.nodes import nodes_of, nodes_remark, schedulers_for
 from wavetank.checks.outcomes import CHURN, joined
@@ -41,7 +42,7 @@ from wavetank.checks.requests import request_causes
 from wavetank.checks.rollouts import drain_causes, paused_causes, rollout_causes, slow_causes
 from wavetank.checks.selectors import selector_causes
 from wavetank.checks.showing import shown
-from wavetank.checks.small import as_created, pods_in
+from wavetank.checks.small import pods_in
 from wavetank.checks.suspicions import suspicions
 from wavetank.checks.trials import trials
 from wavetank.checks.troubles import failing_images, trouble_causes
@@ -54,6 +55,7 @@ from wavetank.invariants.feasibility import Infeasible, Undecided
 from wavetank.invariants.invariant import Kind
 from wavetank.manifests import Manifests, read_manifests
 from wavetank.manifests.changes import other_versions
+from wavetank.manifests.other_kinds import may_bring_pods
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.failure import watched
 from wavetank.worlds import MANIFESTS, layer_named
@@ -98,26 +100,12 @@ PODS_MAX = 3_000
 """So many pods are run at most: a step of a world costs with what is in it."""
 
 
-NOT_CREATED = ("Node", "ReplicaSet", "Pod", "ControllerRevision", "EndpointSlice", "Lease", "Event")
-"""Kinds of a dump that the cluster makes by itself, or that are created on their own below."""
-
-
 def config_of(manifests: Manifests) -> tuple[KubeConfig, bool]:
     """A ``kube`` world of what was read, and whether its nodes had to be made up."""
     nodes = nodes_of(manifests)
     scaled = {about(each.template_of): each.as_scaled for each in workloads(manifests)}
-    objects: tuple[Any, ...] = tuple(
-        as_created(scaled.get(about(obj), obj))
-        for obj in manifests.objects
-        if obj.kind not in NOT_CREATED
-        and (obj.kind, obj.metadata.name) != ("ServiceAccount", "default")
-    )
-    bare = tuple(
-        as_created(obj)
-        for kind in ("ReplicaSet", "Pod")
-        for obj in manifests.of_kind(kind)
-        if not obj.metadata.owner_references
-    )
+    objects = [as_created(scaled.get(about(o), o)) for o in filter(is_created, manifests.objects)]
+    objects.sort(key=lambda obj: (obj.kind == "Pod", obj.kind == "ReplicaSet"))
     images = sorted(
         {
             container.image
@@ -126,12 +114,12 @@ def config_of(manifests: Manifests) -> tuple[KubeConfig, bool]:
             for container in workload.spec.template.spec.containers
         }
     )
-    new = tuple(f"{image}-next" for image in images)
+    new = tuple(map(next_of, images))
     bad = tuple(f"{image}-bad" for image in images)
     config = KubeConfig(
         schedulers=schedulers_for(manifests),
         nodes=nodes,
-        objects=(*made_up_pod_classes(manifests), *objects, *bare, *made_up_classes(manifests)),
+        objects=(*made_up_pod_classes(manifests), *objects, *made_up_classes(manifests)),
         edits=tuple(other_versions(manifests.objects)),
         images=(*new, *bad, *images),
         bad_images=(*bad, *sorted(failing_images(manifests))),
@@ -154,7 +142,7 @@ def world_of(paths: Sequence[str]) -> ManifestWorld:
 
     Raises ``BadInput``, also for more pods than can be run.
     """
-    manifests = read_manifests(paths)
+    manifests = as_installed(read_manifests(paths))
     config, made_up = config_of(manifests)
     why = too_many_pods(manifests)
     if why:
@@ -263,7 +251,8 @@ class Checked:
     def is_undecided(self) -> bool:
         """Nothing is known to be wrong, but not all of it was looked at."""
         left_open = any(cause.undecided for cause in self.causes)
-        left_out = self.unseen or self.manifests.skipped or self.not_hunted
+        unknown = any(map(may_bring_pods, self.manifests.skipped))
+        left_out = self.unseen or unknown or self.not_hunted
         return not self.problems and bool(left_open or left_out)
 
 
@@ -278,7 +267,7 @@ def check(
     """Read the manifests, look at them, try an ordinary day, hunt. Raises ``BadInput``."""
     limit = HuntBudget.parse(budget)
     ends = time.monotonic() + (float("inf") if limit.seconds is None else limit.seconds)
-    manifests = read_manifests(paths)
+    manifests = as_installed(read_manifests(paths))
     config, made_up = config_of(manifests)
     config = conditions.of(config)
 
@@ -318,7 +307,7 @@ def check(
         manifests,
         config,
         made_up,
-        tuple(causes),
+        tuple(sorted(causes, key=lambda cause: list(Weight).index(cause.weight))),
         evolve(result, budget=limit, traces=traces),
         unseen_workloads(manifests, RUN),
         not_hunted,

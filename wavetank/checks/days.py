@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Callable, Container, Iterable, Sequence
+from collections.abc import Callable, Container, Hashable, Iterable, Sequence
+from itertools import count
 from typing import Any
 
 from attrs import define, evolve, field, frozen
@@ -16,7 +17,7 @@ from attrs import define, evolve, field, frozen
 from wavetank.checks.causes import about
 from wavetank.checks.deadline import at_most
 from wavetank.checks.parts import Part
-from wavetank.checks.plans import NODES_MAX, Kind, Plan, plans
+from wavetank.checks.plans import NODES_MAX, Kind, Plan, lone_services, plans
 from wavetank.checks.stories import happened
 from wavetank.checks.trials import Trial
 from wavetank.checks.workloads import pod_of
@@ -46,6 +47,9 @@ WARM_UP_MAX = 20
 
 SHRINKS_MAX = 40
 """Runs in which to look for a shorter story of one outcome."""
+
+OUTAGES_MAX = 3
+"""So many Services at most are taken out, one after the other, to see which fails next."""
 
 OF_ONE_DRAIN = ("a_drain_ends", "a_workload_has_its_pods")
 """What is found with one drain; with two it may only be that they take too much room."""
@@ -111,6 +115,7 @@ class _Day:
     tried: list[Plan] = field(factory=list)
     possible: int = 0
     is_at_rest: bool = False
+    bases: dict[Hashable, Run[Any]] = field(factory=dict)
     began: float = field(factory=time.monotonic)
 
     def of_cluster(self, config: KubeConfig, part: Part | None = None) -> None:
@@ -143,7 +148,7 @@ class _Day:
 
     def of_plan(self, base: Run[Any], plan: Plan, small: Part | Trial | None) -> None:
         """Try one thing; again without what has broken, for that ends a run and may hide more."""
-        while True:
+        for turn in count():
             run = Run.resume(base)
             if not run.follow(plan.actions):
                 run.settle()
@@ -152,11 +157,24 @@ class _Day:
             self._keep(plan, run, small, _rolled_out(base.world, plan))
             if run.calm is not None or isinstance(small, Trial) or plan.kind is Kind.DRAINS:
                 break
-            left = [inv for inv in base.checker.invariants if inv is not run.findings[0].invariant]
+            broken = run.findings[0]
+            named = {name for name in _by_object(broken.evidence) if name.startswith("Service ")}
+            if named and plan.kind is not Kind.ROLLOUT and turn < OUTAGES_MAX:
+                base = self._without(base, named | lone_services(base.world))
+                continue
+            left = [inv for inv in base.checker.invariants if inv is not broken.invariant]
             base = Run(self.layer, base.config, Checker.of(self.layer, left))
         self.tried.append(plan)
         doing = f"trying what people do, {len(self.tried):,} of {self.possible:,}"
         self.on_progress(Progress(len(self.tried), 0, time.monotonic() - self.began, doing))
+
+    def _without(self, base: Run[Any], names: set[str]) -> Run[Any]:
+        """The same cluster without these Services, whose outage would hide that of others."""
+        key = base, frozenset(names)
+        if key not in self.bases:
+            rest = tuple(obj for obj in base.config.objects if about(obj) not in names)
+            self.bases[key] = Run(self.layer, evolve(base.config, objects=rest), base.checker)
+        return self.bases[key]
 
     def _keep(
         self, plan: Plan, run: Run[Any], small: Part | Trial | None, owner: Any = None
@@ -225,7 +243,8 @@ def ordinary_days(
         for trial in alone if day.is_at_rest else ():
             day.possible += 1
             base = Run(day.layer, evolve(trial.config, wishes=1), ordinary_checker(day.layer))
-            day.of_plan(base, trial.plan, trial)
+            actions = trial.plan.actions if trial.step is None else tuple(trial.step(base.world))
+            day.of_plan(base, evolve(trial.plan, actions=actions), trial)
     found = tuple(day.outcomes.values())
     return Days(found, tuple(day.tried), day.possible, day.is_at_rest, not end.passed, len(parts))
 

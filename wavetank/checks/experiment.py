@@ -71,7 +71,7 @@ def waiting(seconds: int) -> tuple[Step, ...]:
 
 def next_of(image: str) -> str:
     """The image that it is rolled out to."""
-    return f"{image}-next"
+    return f"{image.partition('@')[0]}-next"
 
 
 def rollout_of(owner: Any, image: str = "") -> RollOut:

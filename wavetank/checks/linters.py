@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from wavetank.checks.causes import Cause
+
 KUBE_LINTER, KUBE_SCORE, POLARIS = "kube-linter", "kube-score", "polaris"
 
 REFUSED = "the API server refuses the manifest"
@@ -79,6 +81,33 @@ SHOWN: Mapping[str, Checks] = {
 }
 """By outcome: the checks that want to prevent it. A run confirms it, or a look at the manifests."""
 
+ABOUT: Mapping[str, str] = {
+    check: blamed
+    for blamed, checks in {
+        "minReplicas": "hpa-minimum-three-replicas horizontalpodautoscaler-replicas "
+        "hpaMinAvailability pdbMinAvailableGreaterThanOrEqualToHPAMinReplicas",
+        "maxUnavailable": "pdb-max-unavailable",
+        "minAvailable": "pdb-min-available",
+        "neither": "poddisruptionbudget-has-policy",
+        "Recreate": "no-rolling-update-strategy deployment-strategy",
+        "readinessProbe": "no-readiness-probe pod-probes readinessProbeMissing readiness-port",
+        "livenessProbe": "liveness-port",
+        "startupProbe": "startup-port",
+        "hostNetwork": "host-network hostNetworkSet",
+        "hostPort": "hostPortSet",
+        "requests.cpu": "unset-cpu-requirements cpuRequestsMissing",
+        "requests.memory": "unset-memory-requirements memoryRequestsMissing",
+        "limits.cpu": "cpuLimitsMissing",
+        "limits.memory": "memoryLimitsMissing",
+        "ServiceAccount": "non-existent-service-account",
+        "env": "env-value-from",
+        "Deployment": "deployment-has-poddisruptionbudget deployment-has-host-podantiaffinity",
+        "StatefulSet": "statefulset-has-poddisruptionbudget statefulset-has-host-podantiaffinity",
+    }.items()
+    for check in checks.split()
+}
+"""What an outcome has to be blamed on to confirm a check: most have other reasons too."""
+
 NO_HARM: Checks = _of(
     "no-liveness-probe latest-tag job-ttl-seconds-after-finished "
     "duplicate-env-var priority-class-name no-node-affinity dnsconfig-options "
@@ -122,11 +151,17 @@ def linted_as(cause: str) -> tuple[str, ...]:
     )
 
 
+def confirmed_by(cause: Cause) -> tuple[str, ...]:
+    """Those of them that speak of what this one comes of."""
+    blamed = (None, *cause.blames)
+    return tuple(c for c in linted_as(cause.name) if ABOUT.get(c.partition("/")[2]) in blamed)
+
+
 CONFIRMED, HARMLESS, OPEN = "confirmed", "no harm in what was explored", "not explored"
 
 
-def verdicts(causes: Iterable[str], *, is_whole: bool) -> dict[str, str]:
-    """What has come of each check that speaks of an outcome, given the names of the causes found.
+def verdicts(causes: Iterable[Cause], *, is_whole: bool) -> dict[str, str]:
+    """What has come of each check that speaks of an outcome, given the causes found.
 
     ``is_whole``: whether everything was run; else nothing is called harmless.
     """
@@ -137,5 +172,5 @@ def verdicts(causes: Iterable[str], *, is_whole: bool) -> dict[str, str]:
         for check in names
     }
     for cause in causes:
-        found |= dict.fromkeys(linted_as(cause), f"{CONFIRMED}: {cause}")
+        found |= dict.fromkeys(confirmed_by(cause), f"{CONFIRMED}: {cause.name}")
     return dict(sorted(found.items()))

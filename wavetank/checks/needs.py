@@ -39,7 +39,7 @@ def granted(objects: Sequence[Any]) -> tuple[str, ...]:
     As ``KubeConfig.granted`` has them: in a run pods find them.
     """
     pods = (pod for pod in map(pod_of, objects) if pod is not None)
-    needed = {each.name for pod in pods for each in _configuration(pod)}
+    needed = {each.name for pod in pods for each in configuration_of(pod)}
     return tuple(sorted(needed - set(map(about, objects))))
 
 
@@ -56,7 +56,8 @@ def made_up_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
     )
 
 
-def _configuration(pod: Pod) -> Iterator[Reference]:
+def configuration_of(pod: Pod) -> Iterator[Reference]:
+    """The ConfigMaps and Secrets that a pod is given."""
     yield from in_volumes(pod)
     for container in (*pod.spec.init_containers, *pod.spec.containers):
         yield from in_environment(pod, container)
@@ -72,7 +73,7 @@ def _classes(pod: Pod) -> Iterator[Reference]:
 def _needed(workload: Workload) -> Iterator[Reference]:
     space = workload.namespace
     pod = Pod(ObjectMeta(workload.name, space), workload.spec)
-    yield from (each for each in _configuration(pod) if not each.optional)
+    yield from (each for each in configuration_of(pod) if not each.optional)
     yield from _classes(pod)
     account = pod.spec.rest.get("serviceAccountName") or "default"
     if account != "default":
@@ -127,6 +128,7 @@ _NAMED_AS_MADE = re.compile(
 
 def _not_there(workload: Workload, needed: Reference) -> Cause:
     kind, name, owner = needed.kind, needed.key.rpartition("/")[2], workload.template_of
+    pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
     is_data = kind in ("ConfigMap", "Secret")
     if is_data:
         experiment = Experiment(what_is_asked_for_runs, (owner,), says=name, without=needed.name)
@@ -148,6 +150,7 @@ def _not_there(workload: Workload, needed: Reference) -> Cause:
         f"add the {kind}" + (", or mark the reference optional" if is_data else ""),
         Weight.WARNING,
         about=about(owner),
+        blames=("env",) if is_data and needed not in in_volumes(pod) else (kind,),
         experiment=experiment,
     )
 

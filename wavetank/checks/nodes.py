@@ -1,4 +1,4 @@
-"""Nodes for manifests that have none: as kubelets would register them, three in three zones."""
+"""Nodes for manifests that have none: as kubelets would register them, in three zones."""
 
 from __future__ import annotations
 
@@ -6,12 +6,14 @@ from collections.abc import Sequence
 
 from attrs import evolve
 
-from wavetank.checks.workloads import with_pods, workloads
-from wavetank.invariants.feasibility.problem import requests_of
+from wavetank.checks.workloads import Workload, with_pods
+from wavetank.invariants.feasibility.problem import HOSTNAME, node_terms_of, requests_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.node import Node
+from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import format_amount
-from wavetank.model.cluster.config import GIB, KubeConfig
+from wavetank.model.api.selectors import node_affinity_matches
+from wavetank.model.cluster.config import GIB, example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
 
@@ -24,55 +26,124 @@ SIZES = (1, 2, 4, 8, 16, 32)
 PODS = 110
 
 
-def nodes_of(manifests: Manifests) -> tuple[Node, ...]:
-    """The nodes among the manifests; where there are none, three that are made up.
+POOL_SIZES = range(3, 100, 3)
+"""How many nodes of one sort there may be."""
 
-    Two of these have room for all pods and one more, unless no usual machine is as large.
+ZONES = ("zone-a", "zone-b", "zone-c")
+
+REGISTERED = {
+    "kubernetes.io/os": "linux",
+    "kubernetes.io/arch": "amd64",
+    "beta.kubernetes.io/os": "linux",
+    "beta.kubernetes.io/arch": "amd64",
+    "topology.kubernetes.io/region": "region-1",
+}
+"""Labels that every kubelet sets, beside the name and the zone."""
+
+
+def nodes_of(manifests: Manifests) -> tuple[Node, ...]:
+    """The nodes among the manifests; where there are none, three or more that are made up.
+
+    They have the labels and the devices that pods ask for, in several pools where one cannot suit
+    all. Two zones have room for all pods and one more, unless no usual machine is as large.
     """
     nodes: tuple[Node, ...] = manifests.of_kind("Node")
     if nodes:
         return nodes
-    asked = [(w.replicas or 2, requests_of(w.spec)) for w in with_pods(manifests)]
-
-    def suffices(size: int) -> bool:
-        return all(
-            sum(pods * each.get(name, 0) for pods, each in asked)
-            + 2 * max((each.get(name, 0) for _, each in asked), default=0)
-            <= 2 * size * amount
-            for name, amount in ROOM.items()
-        )
-
-    size = next(filter(suffices, SIZES), SIZES[-1])
-    return tuple(_as_registered(node, size) for node in KubeConfig().nodes)
+    number, room = _room_for(with_pods(manifests))
+    for labels in _pools(with_pods(manifests)):
+        nodes += tuple(_made_up(len(nodes) + nth, labels, room) for nth in range(number))
+    return nodes
 
 
-def nodes_remark(nodes: Sequence[Node]) -> str:
-    """That they are made up, and what they have."""
-    names = ", ".join(node.metadata.name for node in nodes)
-    cpu, memory, disk = (format_amount(name, nodes[0].status.allocatable[name]) for name in ROOM)
-    size = f"{cpu} cpu, {memory} of memory, {disk} of ephemeral storage, {PODS} pods"
-    return f"no Node among the manifests: made up three, {names} (each {size})"
+def _room_for(some: Sequence[Workload]) -> tuple[int, dict[str, int]]:
+    """How many nodes a pool has, and what each of them has."""
+    asked = [(each, requests_of(each.spec)) for each in some]
+
+    def share(name: str, nodes: int) -> int:
+        amounts = [(each, requests.get(name, 0)) for each, requests in asked]
+        everywhere = sum(amount for each, amount in amounts if each.kind == "DaemonSet")
+        spread = sum(each.replicas * amount for each, amount in amounts)
+        largest = max((amount for _, amount in amounts), default=0)
+        return everywhere + largest + -(-spread // (nodes // 3 * 2))
+
+    rooms = [{name: size * has for name, has in ROOM.items()} | {"pods": PODS} for size in SIZES]
+    enough = (
+        (number, room)
+        for number in POOL_SIZES
+        for room in rooms
+        if all(share(name, number) <= has for name, has in room.items())
+    )
+    number, room = next(enough, (POOL_SIZES[0], rooms[-1]))
+    devices = {name for _, requests in asked for name in requests} - room.keys()
+    return number, room | {name: share(name, number) for name in devices}
 
 
-def _as_registered(node: Node, size: int) -> Node:
-    """With the labels and the room that every kubelet tells."""
-    labels = {
-        **dict(node.metadata.labels.items()),
-        "kubernetes.io/os": "linux",
-        "kubernetes.io/arch": "amd64",
-        "beta.kubernetes.io/os": "linux",
-        "beta.kubernetes.io/arch": "amd64",
-        "topology.kubernetes.io/region": "region-1",
+Labels = dict[str, tuple[str, ...]]
+"""The values of each label, which the nodes of a pool have by turns."""
+
+
+def _pools(some: Sequence[Workload]) -> list[Labels]:
+    """As few sorts of nodes as it takes; a pod that names a machine gets none for that."""
+    pools: list[tuple[Labels, list[PodSpec]]] = [({}, [])]
+    for spec in {(w.spec.node_selector, node_terms_of(w.spec)): w.spec for w in some}.values():
+        wanted = _labels_for(spec)
+        for labels, members in pools:
+            more = {} if _suits(labels, spec) else wanted
+            if all(_suits(labels | more, each) for each in (*members, spec)):
+                labels.update(more)
+                members.append(spec)
+                break
+        else:
+            if _suits(wanted, spec):
+                pools.append((wanted, [spec]))
+    return [labels for labels, _ in pools]
+
+
+def _labels_for(spec: PodSpec) -> Labels:
+    wanted: Labels = {
+        each.key: each.values or ("",)
+        for term in (node_terms_of(spec) or ())[:1]
+        for each in term.match_expressions
+        if each.operator in ("In", "Exists")
     }
-    room = {name: size * amount for name, amount in ROOM.items()} | {"pods": PODS}
+    wanted |= {key: (value,) for key, value in spec.node_selector.items()}
+    return {key: values for key, values in wanted.items() if key != HOSTNAME}
+
+
+def _suits(labels: Labels, spec: PodSpec) -> bool:
+    nodes = (_made_up(nth, labels, {}).metadata for nth in range(len(ZONES)))
+    terms = node_terms_of(spec)
+    return any(node_affinity_matches(spec.node_selector, terms, n.labels, n.name) for n in nodes)
+
+
+def _made_up(nth: int, labels: Labels, room: dict[str, int]) -> Node:
+    node = example_node(f"n{nth + 1}", ZONES[nth % len(ZONES)])
+    own = {key: values[nth % len(values)] for key, values in labels.items()}
     return evolve(
         node,
-        metadata=evolve(node.metadata, labels=FrozenMap(labels)),
+        metadata=evolve(node.metadata, labels=node.metadata.labels.update(REGISTERED | own)),
         status=evolve(node.status, allocatable=FrozenMap(room)),
     )
 
 
+def nodes_remark(nodes: Sequence[Node]) -> str:
+    """That they are made up, and what they have."""
+    room = nodes[0].status.allocatable
+    names = "three, n1, n2, n3" if len(nodes) == 3 else f"{len(nodes)}, n1 to n{len(nodes)}"
+    cpu, memory, disk = (format_amount(name, room[name]) for name in ROOM)
+    size = f"{cpu} cpu, {memory} of memory, {disk} of ephemeral storage, {PODS} pods"
+    special = {name for name in room if name not in (*ROOM, "pods")} | {
+        f"{key}={value}"
+        for nth, node in enumerate(nodes)
+        for key, value in node.metadata.labels.items()
+        if _made_up(nth, {}, {}).metadata.labels.get(key) != value
+    }
+    more = f"; yours need what pods ask for too: {', '.join(sorted(special))}" if special else ""
+    return f"no Node among the manifests: made up {names} (each {size}){more}"
+
+
 def schedulers_for(manifests: Manifests) -> tuple[SchedulerConfig, ...]:
     """Where pods name schedulers of their own, the default one stands in for all of them."""
-    names = {DEFAULT_SCHEDULER, *(each.spec.scheduler_name for each in workloads(manifests))}
+    names = {DEFAULT_SCHEDULER, *(each.spec.scheduler_name for each in with_pods(manifests))}
     return (SchedulerConfig(tuple(map(ProfileConfig, sorted(names)))),) if len(names) > 1 else ()

@@ -11,11 +11,13 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.checks.causes import Cause, Weight, the_same_of
+from wavetank.checks.causes import Cause, Weight, about, the_same_of
 from wavetank.checks.days import Outcome
 from wavetank.checks.needs import NO_KEY
 from wavetank.checks.plans import Kind
 from wavetank.checks.troubles import DO_NOT_RUN
+from wavetank.checks.workloads import behind
+from wavetank.manifests import Manifests
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
@@ -151,9 +153,11 @@ def joined(causes: Sequence[Cause], outcomes: Sequence[Outcome]) -> Iterator[Cau
             yield cause
         else:
             yield evolve(cause, shown=outcome.trace, happened=outcome.happened)
+    told = list(causes)
     for outcome in left.values():
-        if not any(_explains(cause, outcome) for cause in causes):
-            yield _cause_of(outcome)
+        if not any(_explains(cause, outcome) for cause in told):
+            told.append(_cause_of(outcome))
+            yield told[-1]
 
 
 def _explains(cause: Cause, outcome: Outcome) -> bool:
@@ -171,7 +175,7 @@ def _explains(cause: Cause, outcome: Outcome) -> bool:
     if kind is Kind.ROLLOUT and is_same and cause.name == "a rollout waits for a volume":
         return True
     has_no_node = any("without a node" in line for line in outcome.evidence)
-    return cause.name.startswith(NO_ROOM if has_no_node else REFUSED)
+    return kind is Kind.REST and cause.name.startswith(NO_ROOM if has_no_node else REFUSED)
 
 
 def _words(outcome: Outcome) -> _Words:
@@ -223,4 +227,14 @@ def _cause_of(outcome: Outcome) -> Cause:
         about=outcome.about,
         shown=outcome.trace,
         happened=outcome.happened,
+        blames=_blamed(outcome),
     )
+
+
+def _blamed(outcome: Outcome) -> tuple[str, ...]:
+    """How a Deployment is rolled out; else the kinds of the workloads behind a Service."""
+    if isinstance(outcome.owner, Deployment):
+        return (outcome.owner.spec.strategy.type,)
+    there = Manifests(outcome.trace.config.objects)
+    services = (each for each in there.of_kind("Service") if about(each) == outcome.about)
+    return tuple(workload.kind for each in services for workload in behind(there, each))

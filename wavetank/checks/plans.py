@@ -153,6 +153,12 @@ def _of_services(plane: ControlPlane) -> Iterator[Plan]:
             yield Plan(Kind.NODE, (SwitchOff(nodes[0]),))
 
 
+def lone_services(plane: ControlPlane) -> set[str]:
+    """Kind and key of the Services that have a single pod."""
+    pods = plane.objects(Pod.kind)
+    return {about(each) for each in plane.objects(Service.kind) if len(_serving(each, pods)) == 1}
+
+
 def _serving(service: Any, pods: Sequence[Pod]) -> list[Pod]:
     selector = LabelSelector(service.spec.selector) if service.spec.selector else None
     return [

@@ -12,6 +12,7 @@ from typing import Any
 
 from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.experiment import Experiment, asking, waiting
+from wavetank.checks.needs import configuration_of
 from wavetank.checks.workloads import Workload, behind, with_pods
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.purposes import (
@@ -21,14 +22,18 @@ from wavetank.invariants.operations.purposes import (
     whoever_asks_is_answered,
 )
 from wavetank.manifests import Manifests
-from wavetank.model.api.pod import Container, Probe
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Container, Pod, Probe
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import probe_named
 from wavetank.model.machines.behaviour import Behaviour
 
-PROBES = ("readiness", "liveness", "startup")
-"""Those of a container; the model may read them or only carry them."""
+PROBES = ("startup", "liveness", "readiness")
+"""Those of a container; where several fail, the first decides what becomes of it."""
+
+OF_COMPONENTS = range(10_248, 10_260)
+"""Where components of Kubernetes, its ingress controller too, answer probes without listing it."""
 
 
 NOT_LISTED = "a probe asks a port that nobody lists"
@@ -38,12 +43,16 @@ def port_causes(manifests: Manifests) -> Iterator[Cause]:
     """Probes and Services that ask for a port which no container lists."""
     for workload in with_pods(manifests):
         for container in _running(workload):
+            asked: dict[Any, list[str]] = {}
             for name in PROBES:
-                yield from _probe(workload, container, name)
+                asked.setdefault(_port_asked(container, name)[1], []).append(name)
+            for port, names in asked.items():
+                if not _is_open(manifests, workload, container, port):
+                    yield _probe(workload, container, names)
     for service in manifests.of_kind("Service"):
         serving = behind(manifests, service)
         for port in service.spec.ports if serving else ():
-            yield from _service(serving, service, port)
+            yield from _service(manifests, serving, service, port)
 
 
 def _running(workload: Workload) -> tuple[Container, ...]:
@@ -63,11 +72,14 @@ def lists(workload: Workload, port: Any) -> bool:
     )
 
 
-def _is_told_of(workload: Workload, port: int) -> bool:
-    """Whether the number is in a command line or the environment: then it will be open."""
+def _is_told_of(manifests: Manifests, workload: Workload, port: int) -> bool:
+    """Whether the number is in a command line, the environment or a ConfigMap: it will be open."""
+    pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
+    given = {each.name for each in configuration_of(pod)}
     said = [
         each.rest.get(name) for each in _running(workload) for name in ("command", "args", "env")
     ]
+    said += [each.data for each in manifests.of_kind("ConfigMap") if about(each) in given]
     return re.search(rf"\b{port}\b", repr(said)) is not None
 
 
@@ -89,16 +101,20 @@ def _port_asked(container: Container, name: str) -> tuple[Probe, Any]:
     return probe, None if asks.get("host") else asks.get("port")
 
 
-def _probe(workload: Workload, container: Container, name: str) -> Iterator[Cause]:
+def _is_open(manifests: Manifests, workload: Workload, container: Container, port: Any) -> bool:
     """A name is looked up in the container alone; a number may be that of any in the pod."""
+    if not isinstance(port, int):
+        return port is None or any(port == each.name for each in container.ports)
+    if not container.ports or lists(workload, port) or port in OF_COMPONENTS:
+        return True
+    return _is_told_of(manifests, workload, port)
+
+
+def _probe(workload: Workload, container: Container, names: Sequence[str]) -> Cause:
+    """These probes all ask one port that is closed."""
+    is_name = isinstance(_port_asked(container, names[0])[1], str)
+    name = "readiness" if is_name and "readiness" in names else names[0]
     probe, port = _port_asked(container, name)
-    is_name = isinstance(port, str)
-    if port is None or any(port == each.name for each in container.ports):
-        return
-    if not is_name and (
-        not container.ports or lists(workload, port) or _is_told_of(workload, port)
-    ):
-        return
     owner, opened = (workload.template_of,), as_listed(workload)
     patience = waiting(probe.initial_delay_seconds + probe.period_seconds * probe.failure_threshold)
     if name == "readiness" or (is_name and name == "startup"):
@@ -112,28 +128,32 @@ def _probe(workload: Workload, container: Container, name: str) -> Iterator[Caus
         fate = "it is killed again and again"
         experiment = Experiment(containers_keep_running, owner, patience * 4, "", opened)
     listed = [f"{each.container_port} {each.name}".strip() for each in container.ports]
-    yield Cause(
+    probes = f"{' and '.join(names)} probe{'s' * (len(names) > 1)}"
+    return Cause(
         NOT_LISTED,
         (
-            f"the {name} probe of container {container.name} of {workload.title} asks port "
-            f"{port}, and the container lists {', '.join(listed) or 'none'}: "
+            f"container {container.name} of {workload.title} has its {probes} on port "
+            f"{port}, and lists {', '.join(listed) or 'none'}: "
             + (fate if is_name else f"if it opens no other, {fate}"),
         ),
         "list the port if the container listens on it, or let the probe ask another",
         Weight.WRONG if is_name else Weight.WARNING,
         about=about(workload.template_of),
+        blames=tuple(f"{each}Probe" for each in names),
         experiment=experiment,
     )
 
 
-def _service(serving: Sequence[Workload], service: Service, port: ServicePort) -> Iterator[Cause]:
+def _service(
+    manifests: Manifests, serving: Sequence[Workload], service: Service, port: ServicePort
+) -> Iterator[Cause]:
     meta, target = service.metadata, port.target_port or port.port
     if any(lists(workload, target) for workload in serving):
         return
     if isinstance(target, int):
         containers = [each for workload in serving for each in _running(workload)]
         probed = {_port_asked(each, name)[1] for each in containers for name in PROBES}
-        is_open = target in probed or any(_is_told_of(each, target) for each in serving)
+        is_open = target in probed or any(_is_told_of(manifests, each, target) for each in serving)
         if is_open or service.spec.cluster_ip == "None" or not all(c.ports for c in containers):
             return
     listed = ", ".join(map(str, _listed(*serving))) or "none"

@@ -70,6 +70,7 @@ def _unsaid(quota: Any, inside: Sequence[Workload]) -> Iterator[Cause]:
                 ),
                 "let each container say it, or add a LimitRange with defaults",
                 about=about(workload.template_of),
+                blames=tuple(name if "." in name else f"requests.{name}" for name in missing),
                 experiment=_within(quota, workload),
             )
 

@@ -150,7 +150,11 @@ def _without_idle_steps(run: Run[Any]) -> Run[Any]:
 def _cause(run: Run[Any], alike: Sequence[Workload], service: Service) -> Cause:
     """In the words of the other findings."""
     trace = trace_of(run, None, "ordinary day", None)
-    why, suggestion = TOO_EARLY if "does not listen" in trace.evidence[1] else TOO_SOON
+    is_early = "does not listen" in trace.evidence[1]
+    why, suggestion = TOO_EARLY if is_early else TOO_SOON
+    hooks = (each.rest.get("lifecycle") or () for each in alike[0].spec.containers)
+    if is_early and not any("preStop" in each for each in hooks):
+        suggestion += f"; and when a pod stops, {TOO_SOON[1]}"
     story = [
         f"{alike[0].title}: while it is rolled out, some requests to Service "
         f"{service.metadata.name} fail, though other pods could answer: {why}",
@@ -163,7 +167,8 @@ def _cause(run: Run[Any], alike: Sequence[Workload], service: Service) -> Cause:
         Weight.WARNING,
         about=about(service),
         shown=trace,
-        happened=happened(run),
+        happened=happened(run, with_evidence=True),
+        blames=("readinessProbe",) if is_early else (),
     )
 
 

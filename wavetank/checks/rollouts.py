@@ -105,6 +105,7 @@ def _no_room(workload: Workload, wanted: Wanted, ends: float) -> Iterator[Cause]
             ),
             "set maxUnavailable to 1, or add a node that fits",
             about_nodes=True,
+            blames=_of_the_host(workload),
             about=about(workload.template_of),
             experiment=Experiment(
                 what_is_asked_for_runs,
@@ -114,6 +115,14 @@ def _no_room(workload: Workload, wanted: Wanted, ends: float) -> Iterator[Cause]
                 whole=True,
             ),
         )
+
+
+def _of_the_host(workload: Workload) -> tuple[str, ...]:
+    """The field by which its pods take ports of their node, if they do."""
+    ports = [port for each in workload.spec.containers for port in each.ports]
+    if ports and workload.spec.rest.get("hostNetwork"):
+        return ("hostNetwork",)
+    return ("hostPort",) if any(port.host_port for port in ports) else ()
 
 
 def _all_at_once(manifests: Manifests, workload: Workload) -> Iterator[Cause]:
@@ -178,6 +187,7 @@ def drain_causes(manifests: Manifests) -> Iterator[Cause]:
                 "two replicas, and a PodDisruptionBudget with maxUnavailable 1",
                 Weight.WARNING,
                 about=about(serving[0]),
+                blames=("minReplicas",) if workload.scaled_by else (),
                 experiment=_outage(workload, serving[0], drain),
             )
 

@@ -12,16 +12,16 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.checks.applied import as_created
 from wavetank.checks.causes import about
 from wavetank.checks.needs import granted
 from wavetank.checks.plans import ZONE
-from wavetank.checks.workloads import pod_of
+from wavetank.checks.workloads import pod_of, with_pod_spec
 from wavetank.invariants.kube.pods import why_not_on
-from wavetank.model.api.config import Secret
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, PodSpec
+from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
@@ -33,6 +33,7 @@ GOVERNING = ("LimitRange", "PriorityClass", "RuntimeClass", "CustomResourceDefin
 
 def alone(config: KubeConfig, objects: Sequence[Any], nodes: int = NODES_MOST) -> KubeConfig:
     """The cluster of ``config`` with just these objects, so many nodes at most, and no fault."""
+    objects = [_near_to_who_is_there(obj, objects) for obj in objects]
     spaces = {"", *(obj.metadata.namespace for obj in objects)}
     names = set(map(about, objects))
     is_custom = any(isinstance(obj, CustomResource) for obj in objects)
@@ -53,6 +54,17 @@ def alone(config: KubeConfig, objects: Sequence[Any], nodes: int = NODES_MOST) -
         granted=granted(objects),
         faults=FrozenMap(),
     )
+
+
+def _near_to_who_is_there(obj: Any, objects: Sequence[Any]) -> Any:
+    """Pods do not wait for neighbours that were left out."""
+    pod = pod_of(obj)
+    if pod is None or pod.spec.affinity is None:
+        return obj
+    affinity, there = pod.spec.affinity, list(filter(None, map(pod_of, objects)))
+    if all(any(matches(t.label_selector, p.metadata.labels) for p in there) for t in affinity.pod):
+        return obj
+    return with_pod_spec(obj, evolve(pod.spec, affinity=evolve(affinity, pod_affinity=None)))
 
 
 def _suited(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> tuple[Node, ...]:
@@ -84,35 +96,3 @@ def pods_in(config: KubeConfig) -> int:
         len(config.nodes) if obj.kind == "DaemonSet" else getattr(obj.spec, "replicas", 1)
         for obj in owners
     )
-
-
-BLANK = "e30="
-"""``{}`` in base64, which every type of Secret takes."""
-
-
-def as_created(obj: Any) -> Any:
-    """The object as it is put into a world, and so into traces: of a Secret only the keys."""
-    if isinstance(obj, Secret):
-        keys = (*obj.data, *(obj.rest.get("stringData") or ()))
-        notes = obj.metadata.annotations.discard("kubectl.kubernetes.io/last-applied-configuration")
-        return evolve(
-            obj,
-            metadata=evolve(obj.metadata, annotations=notes),
-            data=FrozenMap(dict.fromkeys(keys, BLANK)),
-            rest=obj.rest.discard("stringData"),
-        )
-    if isinstance(obj, Pod):
-        obj = evolve(obj, spec=evolve(obj.spec, node_name=""))
-    pod = pod_of(obj)
-    return _let_through(obj) if pod is not None and GATES in pod.spec.rest else obj
-
-
-GATES = "schedulingGates"
-
-
-def _let_through(obj: Any) -> Any:
-    """Without the scheduling gates of its pods: whoever would lift them does not run here."""
-    if isinstance(obj, PodSpec):
-        return evolve(obj, rest=obj.rest.discard(GATES))
-    name = next(each for each in ("spec", "job_template", "template") if hasattr(obj, each))
-    return evolve(obj, **{name: _let_through(getattr(obj, name))})

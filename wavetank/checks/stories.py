@@ -5,6 +5,7 @@ The whole story, with what every controller looked at, is that of the trace.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from itertools import groupby
 from operator import itemgetter
@@ -25,9 +26,12 @@ from wavetank.model.cluster.users import (
     Scale,
 )
 from wavetank.model.services.outcome import ANSWERED, Requested
+from wavetank.model.world import Action
 from wavetank.runs.run import Run
 
 SCALED = ("Deployment", "ReplicaSet", "StatefulSet")
+
+ROUNDS_TOLD = 4
 
 LINES_MAX = 5
 """Of what happened; the end is what counts."""
@@ -43,31 +47,49 @@ def happened(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, ...]:
     """
     lines: list[tuple[str, bool]] = []
     world = run.layer.start(run.config)
-    for action in run.actions:
+    evidence = run.findings[0].evidence
+    named = set() if with_evidence else set(map(_workload, _KEY.findall(" ".join(evidence))))
+    for action in (*run.actions, *_first_rounds(run)):
         moved = run.layer.step(world, action)
         world = moved.world
         if isinstance(action, ASKED):
             lines.append((action.sentence(), True))
-        lines += [(line, False) for line in _told(moved.observed)]
+        lines += [(line, False) for line in _told(moved.observed, named)]
     told = [] if lines and lines[0][1] else ["the manifests are applied"]
     for is_asked, some in groupby(lines[:-LINES_MAX], key=itemgetter(1)):
         said = [line for line, _ in some]
         told += said if is_asked or len(said) == 1 else [f"... {len(said):,} things later"]
     told += [line for line, _ in lines[-LINES_MAX:]]
-    evidence = run.findings[0].evidence
     if run.calm is not None:
         first, *rest = evidence[1:4] or evidence
         minutes = counted(run.calm.rounds * SECONDS_A_ROUND // 60, "minute")
         told += [f"{minutes} later: {first}", *(rest if with_evidence else ())]
-    elif with_evidence and evidence[0] not in told:
+    elif evidence[0] not in told:
         told.append(evidence[0])
     return tuple(told)
 
 
-def _told(observed: tuple[Any, ...]) -> Iterator[str]:
+_KEY = re.compile(r"[\w-]+/[\w.-]+")
+
+
+def _workload(key: str) -> str:
+    """``default/web`` of its ReplicaSet ``default/web-1``, and of a pod of that."""
+    return re.sub(r"(-\d+(c\d+)?)+$", "", key)
+
+
+def _first_rounds(run: Run[Any]) -> tuple[Action, ...]:
+    """How it has come to a standstill, where that is the finding."""
+    if run.calm is None:
+        return ()
+    return run.calm.actions[: max(run.calm.round_ends[:ROUNDS_TOLD], default=0)]
+
+
+def _told(observed: tuple[Any, ...], named: set[str]) -> Iterator[str]:
+    """Of nodes, requests, and the workloads ``named``; of all where none is."""
     for seen in observed:
         if isinstance(seen, ApiEvent) and (said := _sentence(seen)):
-            yield said
+            if not named or seen.kind == "Node" or _workload(seen.key) in named:
+                yield said
         elif isinstance(seen, Requested) and seen.outcome.fate != ANSWERED:
             yield seen.sentence()
 

@@ -12,6 +12,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.checks.causes import about
+from wavetank.checks.experiment import Step, drain
 from wavetank.checks.plans import Kind, Plan
 from wavetank.checks.small import alone
 from wavetank.checks.workloads import Workload, behind, scaler_of, with_at_most, workloads
@@ -21,7 +22,7 @@ from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.rare_wishes import loaded
-from wavetank.model.cluster.users import Apply, Drain
+from wavetank.model.cluster.users import Apply
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 
 AT_REST = 4
@@ -41,11 +42,13 @@ class Trial:
     """A small cluster and what is done in it.
 
     ``others``: the objects for which it stands too, as they are alike in all that matters.
+    ``step``: the actions of the plan, where they depend on how the cluster has come to rest.
     """
 
     config: KubeConfig
     plan: Plan
     others: tuple[str, ...] = ()
+    step: Step | None = None
 
 
 def trials(manifests: Manifests, config: KubeConfig) -> Iterator[Trial]:
@@ -97,12 +100,12 @@ def _guarded(manifests: Manifests) -> Iterator[tuple[Hashable, str, Any]]:
 
 
 def _drained_while_failing(config: KubeConfig, budget: Any, workload: Workload) -> Trial:
-    """Pods that a budget guards never become ready, and the only node is drained."""
-    small = alone(config, (with_at_most(workload.as_scaled, MORE_MOST), budget), nodes=1)
+    """Pods that a budget guards never become ready, and the node of one is drained."""
+    small = alone(config, (with_at_most(workload.as_scaled, MORE_MOST), budget), MORE_MOST)
     images = {container.image for container in workload.spec.containers}
     small = evolve(small, bad_images=tuple(sorted(images)), warm_up=AT_REST)
-    said = f"its node is drained while the pods of {about(workload.template_of)} fail"
-    return Trial(small, Plan(Kind.FAILING, (Drain(small.nodes[0].metadata.name),), said))
+    said = f"a node is drained while the pods of {about(workload.template_of)} fail"
+    return Trial(small, Plan(Kind.FAILING, said=said), step=drain)
 
 
 def _applied_again(manifests: Manifests, config: KubeConfig, workload: Workload) -> Iterator[Trial]:

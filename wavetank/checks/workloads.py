@@ -13,6 +13,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.invariants.feasibility.problem import named
+from wavetank.invariants.operations.days import OF_EACH_POD
 from wavetank.manifests import Manifests
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
@@ -152,7 +153,14 @@ def pod_of(obj: Any) -> Pod | None:
     return Pod(meta, template.spec)
 
 
-_OF_EACH_POD = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
+def with_pod_spec(obj: Any, spec: PodSpec) -> Any:
+    """A pod or a workload with another spec of its pods."""
+    if isinstance(obj, PodSpec):
+        return spec
+    name = next(each for each in ("spec", "job_template", "template") if hasattr(obj, each))
+    return evolve(obj, **{name: with_pod_spec(getattr(obj, name), spec)})
+
+
 _OF_JOBS = ("job-name", "batch.kubernetes.io/job-name")
 """Labels that controllers add to those of a template."""
 
@@ -167,7 +175,7 @@ def _by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Workload
             start = each.template_of.spec.start
             numbers = range(start, start + min(each.replicas or 1, 100))
             added = [
-                dict(zip(_OF_EACH_POD, (f"{each.name}-{n}", str(n)), strict=True)) for n in numbers
+                dict(zip(OF_EACH_POD, (f"{each.name}-{n}", str(n)), strict=True)) for n in numbers
             ]
         for labels in map(each.labels.update, added):
             for label in ((), *labels.items()):

@@ -8,11 +8,11 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from wavetank.checks.causes import Cause, Weight
+from wavetank.checks.causes import Cause, Weight, about, the_same_of
 from wavetank.checks.checks import SECONDS_A_POD, Checked, check, not_run_remark
 from wavetank.checks.conditions import Conditions, parse_faults
 from wavetank.checks.formats import as_junit, as_sarif
-from wavetank.checks.linters import linted_as, verdicts
+from wavetank.checks.linters import confirmed_by, verdicts
 from wavetank.checks.nodes import nodes_remark
 from wavetank.checks.placement import unlooked
 from wavetank.checks.small import pods_in
@@ -109,8 +109,14 @@ def run(options: argparse.Namespace) -> int:
     return 3 if checked.is_undecided else 0
 
 
+TRIED_ALONE = (
+    *("Ingress", "ServiceAccount", "PersistentVolumeClaim", "PriorityClass", "RuntimeClass"),
+    *("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
+)
+"""Kinds that have runs of their own, though a hunt may only store them."""
+
 TOLD_MAX = 3
-"""Findings of one name that are told whole."""
+"""Warnings of one name and one remedy that are told; of problems :data:`NAMED_MAX` are."""
 
 NAMED_MAX = 20
 """Of those that are not, how many are named."""
@@ -123,14 +129,14 @@ def shown_in(checked: Checked) -> tuple[Trace, ...]:
 
 def _linted(checked: Checked) -> dict[str, str]:
     is_whole = not checked.not_hunted and not any(cause.undecided for cause in checked.causes)
-    return verdicts((c.name for c in checked.causes if not c.undecided), is_whole=is_whole)
+    return verdicts((c for c in checked.causes if not c.undecided), is_whole=is_whole)
 
 
 def _print(checked: Checked, kept: Kept) -> None:
     result, config = checked.result, checked.config
     traces = (*shown_in(checked), *result.traces)
     saved = dict(zip(traces, kept.paths, strict=True))
-    for line in skipped_lines(checked.manifests):
+    for line in skipped_lines(checked.manifests, TRIED_ALONE):
         say(line)
     if checked.made_up and not unlooked(checked.manifests):
         say(nodes_remark(config.nodes))
@@ -160,25 +166,24 @@ def grouped(causes: Sequence[Cause]) -> Iterator[list[Cause]]:
 
 
 def _say_causes(alike: Sequence[Cause], saved: Mapping[Trace, Path | None]) -> None:
-    """Findings of one name: the first ones with all that is known, the others by what they hit."""
+    """Findings of one name: for each remedy what needs it, and one run that shows why."""
     say()
     say(_headline(alike[0]), style="bold")
-    told = alike[:TOLD_MAX]
-    for cause in told:
-        for line in cause.story:
+    most = TOLD_MAX if alike[0].weight is Weight.WARNING else NAMED_MAX
+    for suggestion in dict.fromkeys(cause.suggestion for cause in alike):
+        some = [cause for cause in alike if cause.suggestion == suggestion]
+        for line in (line for cause in some[:most] for line in cause.story):
             say(f"  {line}")
-        if cause is told[-1] or cause.suggestion != alike[0].suggestion or cause.shown:
-            say(f"  try: {cause.suggestion}")
-        if cause.shown is not None:
+        others = [cause.about or cause.story[0] for cause in some[most:]]
+        for line in the_same_of(others, NAMED_MAX):
+            say(f"  {line}")
+        say(f"  try: {suggestion}")
+        first = next((cause for cause in some if cause.shown is not None), some[0])
+        if first.shown is not None:
             say("  seen in a run in which nothing else happens:")
-            for line in cause.happened:
+            for line in first.happened:
                 say(f"    {line}")
-            _say_saved(cause.shown, saved[cause.shown])
-    others = [cause.about or cause.story[0] for cause in alike[TOLD_MAX:]]
-    if others:
-        left = len(others) - NAMED_MAX
-        more = f" and {counted(left, 'other')}" if left > 0 else ""
-        say(f"  the same of {', '.join(others[:NAMED_MAX])}{more}")
+            _say_saved(first.shown, saved[first.shown])
 
 
 def _say_saved(trace: Trace, path: Path | None) -> None:
@@ -245,7 +250,14 @@ def _summary(checked: Checked) -> str:
 
 
 def _as_json(checked: Checked, kept: Kept) -> str:
-    result = checked.result
+    result, manifests = checked.result, checked.manifests
+    saved: dict[Trace | None, str] = {
+        trace: str(path) for trace, path in zip(shown_in(checked), kept.paths, strict=False) if path
+    }
+    places = {
+        about(obj): {"file": place.file, "line": place.line}
+        for obj, place in zip(manifests.objects, manifests.places, strict=True)
+    }
     data: dict[str, Any] = {
         "paths": list(checked.paths),
         "seed": result.seed,
@@ -254,6 +266,7 @@ def _as_json(checked: Checked, kept: Kept) -> str:
         "seconds": round(result.seconds, 3),
         "interrupted": result.interrupted,
         "not_run": list(checked.unseen),
+        "not_looked_at": skipped_lines(manifests, TRIED_ALONE),
         "not_hunted": checked.not_hunted,
         "made_up_nodes": checked.made_up,
         "tried": [plan.sentence() for plan in checked.days.tried],
@@ -265,8 +278,10 @@ def _as_json(checked: Checked, kept: Kept) -> str:
                 "weight": cause.weight.value,
                 "undecided": cause.undecided,
                 "about": cause.about,
-                "linted_as": list(linted_as(cause.name)),
+                "linted_as": list(confirmed_by(cause)),
                 "shown_by": list(cause.happened),
+                "trace": saved.get(cause.shown),
+                **places.get(cause.about, {}),
             }
             for cause in checked.causes
         ],

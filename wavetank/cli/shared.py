@@ -67,14 +67,14 @@ def warn(text: str) -> None:
     print(f"wavetank: {text}", file=sys.stderr)
 
 
-def skipped_lines(manifests: Manifests) -> list[str]:
-    """What was left out of account, a line each."""
+def skipped_lines(manifests: Manifests, looked_at: tuple[str, ...] = ()) -> list[str]:
+    """What was left out of account, a line each; not the kinds that are ``looked_at``."""
     lines = []
     if manifests.skipped:
         kinds = ", ".join(f"{kind} ({n})" for kind, n in sorted(manifests.skipped.items()))
         lines.append(f"skipped, the model does not know these kinds: {kinds}")
-    if manifests.not_acted_on:
-        counted = sorted(manifests.not_acted_on.items())
+    counted = sorted(each for each in manifests.not_acted_on.items() if each[0] not in looked_at)
+    if counted:
         kinds = ", ".join(f"{kind} ({n})" for kind, n in counted)
         lines.append(f"stored, nothing in the model acts on these kinds: {kinds}")
     if manifests.stood_in:

@@ -7,7 +7,6 @@ the codec, the defaults and the validation of the API server. Here is only where
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -16,7 +15,9 @@ from attrs import evolve, field, frozen
 
 from wavetank.bad_input import BadInput
 from wavetank.cel_rules import cel_rules
-from wavetank.manifests.source import Located, Place, documents, read_text
+from wavetank.manifests.files import how_to_render, texts_of
+from wavetank.manifests.other_kinds import BUILT_IN, may_bring_pods
+from wavetank.manifests.source import Located, Place, documents
 from wavetank.manifests.stand_ins import as_replica_set, promised_by
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
 from wavetank.model.api.codec import Undecodable, unread
@@ -39,30 +40,18 @@ from wavetank.shipped import shipped
 Excuse = Callable[[Cause], bool]
 """Whether something for which an API server refuses an object is let pass."""
 
-SUFFIXES = (".yaml", ".yml", ".json")
-
-_OTHER_KINDS = frozenset(
-    {
-        *("Binding", "ComponentStatus", "PodTemplate"),
-        *("Scale", "Eviction", "IngressClass", "NetworkPolicy"),
-        *("ServiceCIDR", "CSIDriver", "CSIStorageCapacity", "VolumeAttachment"),
-        *("VolumeAttributesClass",),
-    }
-)
-"""Kinds of the groups and versions that the model knows, which it has no row for."""
-
-
 _LOOKED_INTO = (CustomResourceDefinition, LimitRange, PodDisruptionBudget, ResourceQuota)
 """Classes of which the API server reads what is carried untyped."""
 
 _OF_PODS = re.compile(
     r"\b(volumes|hostNetwork|serviceAccount(Name)?|(priority|runtime)ClassName)$"
+    r"|^spec\.((ex|in)ternalTrafficPolicy|sessionAffinity(Config)?|trafficDistribution)$"
     r"|\b(containers|initContainers)\."
     r"(env|envFrom|lifecycle|startupProbe|volumeMounts"
     r"|(liveness|readiness)Probe\.(exec|grpc|httpGet|tcpSocket|timeoutSeconds"
     r"|terminationGracePeriodSeconds))$"
 )
-"""Fields that a kubelet or admission reads from what is carried untyped."""
+"""Fields that a kubelet, a proxy or admission reads from what is carried untyped."""
 
 _OF_STORAGE = ("StorageClass", "PersistentVolume", "PersistentVolumeClaim")
 """The controllers of volumes act on these in a world that begins with one of the first two."""
@@ -101,7 +90,8 @@ class Manifests:
     @property
     def may_make_more_pods(self) -> bool:
         """Whether there is something of which an operator may make pods that nobody sees here."""
-        return bool(self.skipped) or any(isinstance(obj, CustomResource) for obj in self.objects)
+        custom = (obj.kind for obj in self.objects if isinstance(obj, CustomResource))
+        return any(map(may_bring_pods, (*self.skipped, *custom)))
 
     @property
     def not_acted_on(self) -> dict[str, int]:
@@ -128,7 +118,7 @@ def read_manifests(
     passed_over: list[str] = []
     taken = False
     for path in paths:
-        for name, text in _texts(path):
+        for name, text in texts_of(path):
             if is_read is not None and is_read(name, text):
                 taken = True
                 continue
@@ -137,11 +127,18 @@ def read_manifests(
                 texts.append((name, text))
             else:
                 passed_over.append(f"{name}: {why}")
-    manifests = evolve(read_manifests_text(texts, excused), passed_over=tuple(passed_over))
+    advice = how_to_render(paths)
+    try:
+        manifests = read_manifests_text(texts, excused)
+    except BadInput as error:
+        if advice:
+            raise BadInput(f"{error}; {advice}") from None
+        raise
     if not manifests.objects and not manifests.skipped and not taken:
         names = ", ".join("standard input" if path == "-" else path for path in paths)
-        raise BadInput(f"{names}: no manifests: there is nothing in it but comments or blanks")
-    return manifests
+        why = advice or next(iter(passed_over), "there is nothing in it but comments or blanks")
+        raise BadInput(f"{names}: no manifests: {why}")
+    return evolve(manifests, passed_over=(*passed_over, *filter(None, (advice,))))
 
 
 def read_manifests_text(
@@ -161,6 +158,7 @@ def read_manifests_text(
     sized: list[str] = []
     defined = _definitions(found)
     stood_in = 0
+    first: dict[tuple[str, str], Any] = {}
     for written, place in found:
         item = as_replica_set(written)
         stood_in += item is not written
@@ -170,11 +168,14 @@ def read_manifests_text(
             skipped[kind] = skipped.get(kind, 0) + 1
             continue
         obj, place = _read(row, item, place, defined, excused)
+        known = first.setdefault((obj.kind, key_of(obj)), obj)
+        if known is not obj and obj.metadata.name and (known == obj or obj.kind == "Event"):
+            continue  # files repeat their Namespace; events are listed in two groups
         objects.append(obj)
         places.append(place)
         if _says(item, ("spec", "replicas")) and not obj.metadata.uid:
             sized.append(f"{obj.kind} {key_of(obj)}")
-        for path in () if isinstance(obj, _LOOKED_INTO) else unread(obj):
+        for path in unread(obj) if row.acted_on and not isinstance(obj, _LOOKED_INTO) else ():
             if _OF_PODS.search(path) or path.startswith("status."):
                 continue
             if _says(item, path.split(".")):
@@ -206,34 +207,6 @@ def _says(item: Located, path: Sequence[str]) -> bool:
         for end in range(1, len(path) + 1)
         if (key := ".".join(path[:end])) in item.value
     )
-
-
-def _standard_input() -> str:
-    binary = getattr(sys.stdin, "buffer", None)
-    if binary is None:
-        return sys.stdin.read()
-    try:
-        text: str = binary.read().decode()
-    except UnicodeDecodeError:
-        raise BadInput("standard input: not UTF-8 text; expected YAML or JSON") from None
-    return text
-
-
-def _texts(path: str) -> Iterator[tuple[str, str]]:
-    if path == "-":
-        yield "standard input", _standard_input()
-        return
-    found = shipped(Path(path))
-    if found.is_dir():
-        files = sorted(p for p in found.rglob("*") if p.suffix in SUFFIXES and p.is_file())
-        if not files:
-            raise BadInput(f"{path}: no manifests in this directory ({', '.join(SUFFIXES)})")
-        for file in files:
-            yield str(file), read_text(file)
-        return
-    if not found.exists():
-        raise BadInput(f"{path}: no such file or directory")
-    yield path, read_text(found)
 
 
 def _no_manifest(text: str, name: str) -> str | None:
@@ -322,7 +295,7 @@ def _row_of(item: Located, place: Place, defined: Defined) -> Kind | None:
             raise at.error(f"no server has {name} in {api_version} any more; use {row.api_version}")
         return row
     versions = {v for each in KINDS.values() for v in (each.api_version, *each.served)}
-    if api_version in versions and name not in _OTHER_KINDS:
+    if api_version in versions and name not in BUILT_IN:
         at = evolve(place, line=kind.line, path="kind")
         known = KINDS.get(name)
         if known is not None:
@@ -345,8 +318,11 @@ def _read(
         raise _complaint(Cause(path, INVALID, what), item, place)
     data = item.plain()
     struct = openapi.struct_of(_text(item.value["apiVersion"]), row.kind)
+    is_dumped = _says(item, ("metadata", "uid")) and _says(item, ("metadata", "resourceVersion"))
     if struct is not None:
         for cause in openapi.check(data, struct):
+            if is_dumped and cause.reason == UNKNOWN and "did you mean" not in cause.message:
+                continue  # a server of another release has written it
             if excused is None or not excused(cause):
                 raise _complaint(cause, item, place)
     if metadata is None or metadata.value is None:
@@ -357,6 +333,8 @@ def _read(
         raise _complaint(Cause(error.path, error.reason, error.message), item, place) from None
     namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
+    if is_dumped and row.kind == "Event":
+        return obj, place  # it may have been written in the other group, by the rules of that
     for cause in causes_of(obj) if obj.metadata.uid else causes_of_sent(obj, data["apiVersion"]):
         if excused is None or not excused(cause):
             raise _complaint(cause, item, place)

@@ -1,0 +1,118 @@
+"""What of manifests and dumps is put up, and as what.
+
+Rules of this file: a world gives every object a new uid, so nothing in it may name an old one. What
+a controller makes anew is left to that controller.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.checks.causes import about
+from wavetank.checks.workloads import pod_of, with_pod_spec
+from wavetank.manifests import Manifests
+from wavetank.model.api.batch import Job
+from wavetank.model.api.config import Secret
+from wavetank.model.api.meta import controller_of
+from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.storage import PersistentVolume
+from wavetank.model.frozen_map import FrozenMap
+
+MADE_BY_THE_CLUSTER = ("Node", "ControllerRevision", "EndpointSlice", "Lease", "Event", "IPAddress")
+MAKE_WORKLOADS = ("Deployment", "CronJob")
+HOOK = "helm.sh/hook"
+JOB_UID = ("controller-uid", "batch.kubernetes.io/controller-uid")
+
+
+def as_installed(manifests: Manifests) -> Manifests:
+    """Without the hooks that Helm keeps for tests and for the end, and Jobs that are over.
+
+    The workloads of operators stand by themselves, for no operator runs here.
+    """
+    there = set(map(about, manifests.objects))
+    objects, places, passed_over = [], [], list(manifests.passed_over)
+    for obj, place in zip(manifests.objects, manifests.places, strict=True):
+        hook = obj.metadata.annotations.get(HOOK)
+        if hook and "install" not in hook and "upgrade" not in hook:
+            passed_over.append(f"{about(obj)}: Helm makes it only for {hook}")
+        elif not _is_over(obj):
+            owner = controller_of(obj)
+            is_made = isinstance(obj, Pod) or (
+                owner is not None
+                and owner.kind in MAKE_WORKLOADS
+                and f"{owner.kind} {obj.metadata.namespace}/{owner.name}" in there
+            )
+            objects.append(obj if is_made or pod_of(obj) is None else _ownerless(obj))
+            places.append(place)
+    return evolve(
+        manifests, objects=tuple(objects), places=tuple(places), passed_over=tuple(passed_over)
+    )
+
+
+def _is_over(obj: Any) -> bool:
+    if isinstance(obj, Job):
+        said = obj.status.conditions
+        return any(each.type in ("Complete", "Failed") and each.status == "True" for each in said)
+    return isinstance(obj, Pod) and is_terminal(obj)
+
+
+def _ownerless(obj: Any) -> Any:
+    if not obj.metadata.owner_references:
+        return obj
+    return evolve(obj, metadata=evolve(obj.metadata, owner_references=()))
+
+
+def is_created(obj: Any) -> bool:
+    """Whether a world begins with it, and not makes it by itself."""
+    if obj.kind in MADE_BY_THE_CLUSTER or (obj.kind, obj.metadata.name) == (
+        "ServiceAccount",
+        "default",
+    ):
+        return False
+    if obj.kind == "Endpoints":
+        return not obj.metadata.uid
+    return obj.kind not in ("ReplicaSet", "Pod", "Job") or controller_of(obj) is None
+
+
+BLANK = "e30="
+"""``{}`` in base64, which every type of Secret takes."""
+
+
+def as_created(obj: Any) -> Any:
+    """The object as it is put into a world, and so into traces: of a Secret only the keys."""
+    if obj.metadata.uid:
+        obj = _without_uids(obj)
+    if isinstance(obj, Secret):
+        keys = (*obj.data, *(obj.rest.get("stringData") or ()))
+        notes = obj.metadata.annotations.discard("kubectl.kubernetes.io/last-applied-configuration")
+        return evolve(
+            obj,
+            metadata=evolve(obj.metadata, annotations=notes),
+            data=FrozenMap(dict.fromkeys(keys, BLANK)),
+            rest=obj.rest.discard("stringData"),
+        )
+    if isinstance(obj, Pod):
+        obj = evolve(obj, spec=evolve(obj.spec, node_name=""))
+    pod = pod_of(obj)
+    if pod is None or GATES not in pod.spec.rest:
+        return obj
+    return with_pod_spec(obj, evolve(pod.spec, rest=pod.spec.rest.discard(GATES)))
+
+
+GATES = "schedulingGates"
+"""Whoever would lift them does not run here."""
+
+
+def _without_uids(obj: Any) -> Any:
+    """An object of a dump that names no owner, no claim and not itself by a uid."""
+    if isinstance(obj, Job) and obj.metadata.uid in obj.spec.template.labels.values():
+        template = obj.spec.template
+        labels = FrozenMap({k: v for k, v in template.labels.items() if k not in JOB_UID})
+        template = evolve(template, metadata=evolve(template.metadata, labels=labels))
+        obj = evolve(obj, spec=evolve(obj.spec, selector=None, template=template))
+    if isinstance(obj, PersistentVolume) and (claim := obj.spec.rest.get("claimRef")):
+        rest = obj.spec.rest.set("claimRef", claim.discard("uid"))
+        obj = evolve(obj, spec=evolve(obj.spec, rest=rest))
+    return _ownerless(obj)

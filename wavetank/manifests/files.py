@@ -1,0 +1,59 @@
+"""Where manifests come from: files, directories, a pipe."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from wavetank.bad_input import BadInput
+from wavetank.manifests.source import read_text
+from wavetank.shipped import shipped
+
+SUFFIXES = (".yaml", ".yml", ".json")
+
+RENDERED_BY = {
+    "Chart.yaml": "helm template",
+    "kustomization.yaml": "kubectl kustomize",
+    "kustomization.yml": "kubectl kustomize",
+}
+"""Files that mark a directory of which another program makes the manifests."""
+
+
+def _standard_input() -> str:
+    binary = getattr(sys.stdin, "buffer", None)
+    if binary is None:
+        return sys.stdin.read()
+    try:
+        text: str = binary.read().decode()
+    except UnicodeDecodeError:
+        raise BadInput("standard input: not UTF-8 text; expected YAML or JSON") from None
+    return text
+
+
+def texts_of(path: str) -> Iterator[tuple[str, str]]:
+    """(name, text) of a file, of those in a directory, or of ``-``. Raises ``BadInput``."""
+    if path == "-":
+        yield "standard input", _standard_input()
+        return
+    found = shipped(Path(path))
+    if found.is_dir():
+        files = sorted(p for p in found.rglob("*") if p.suffix in SUFFIXES and p.is_file())
+        if not files:
+            raise BadInput(f"{path}: no manifests in this directory ({', '.join(SUFFIXES)})")
+        for file in files:
+            yield str(file), read_text(file)
+        return
+    if not found.exists():
+        raise BadInput(f"{path}: no such file or directory")
+    yield path, read_text(found)
+
+
+def how_to_render(paths: Sequence[str]) -> str:
+    """What to do with a chart or a kustomization among the directories, "" where there is none."""
+    for folder in filter(Path.is_dir, map(Path, paths)):
+        for name, command in RENDERED_BY.items():
+            found = min(folder.rglob(name), key=lambda each: (len(each.parts), each), default=None)
+            if found is not None:
+                return f"{found} is not followed: pipe in what `{command} {found.parent}` prints"
+    return ""
