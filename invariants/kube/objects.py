@@ -13,12 +13,12 @@ from typing import Any
 from wavetank.invariants.counted import counted
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, sometimes, transition
+from wavetank.invariants.kube.letting_in import is_let_in
 from wavetank.invariants.kube.patience import is_waited_for, rounds_to_rest
 from wavetank.invariants.kube.pods import counts, has_ended, in_all
 from wavetank.invariants.kube.rollouts import is_of_its_template, owned_by
 from wavetank.invariants.kube.room import can_be_ready
 from wavetank.invariants.kube.views import stored, stored_keys
-from wavetank.invariants.kube.wellness import has_its_priority
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -144,10 +144,11 @@ def replicas_converge(plane: ControlPlane) -> Iterator[str]:
     """Every ReplicaSet has as many active pods as its spec says."""
     pods = plane.objects("Pod")
     for rs in plane.objects("ReplicaSet"):
-        if is_deleting(rs) or not has_its_priority(plane, rs.spec.template.spec):
+        if is_deleting(rs):
             continue
         owned = [pod for pod in pods if counts(pod) and _is_owned(pod, rs.metadata.uid)]
-        if len(owned) != rs.spec.replicas:
+        may_grow = is_let_in(plane, rs.spec.template.spec, rs.metadata.namespace)
+        if len(owned) > rs.spec.replicas or (len(owned) < rs.spec.replicas and may_grow):
             yield f"ReplicaSet {key_of(rs)} has {len(owned)} of {rs.spec.replicas} pods"
 
 

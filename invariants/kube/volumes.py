@@ -82,10 +82,19 @@ def a_claim_gets_a_volume_that_fits(nothing: None, seen: Asked) -> Generator[str
     if claim is None or _claimant(volume) != claim.metadata.uid:
         yield f"{said}: it is not for the claim {seen.key}"
         return
+    was = view.get(PersistentVolume, volume.metadata.name)
+    if was is not None and (kept := was.spec.rest.get("claimRef")):
+        if f"{kept.get('namespace')}/{kept.get('name')}" != seen.key:
+            yield f"{said}: it is kept for another claim"
+        return
     classes = {each.metadata.name: each for each in view.list(StorageClass)}
     if not _fits(volume, claim, classes):
         yield f"{said}: it does not fit the claim {seen.key}"
-    free = [v for v in view.list(PersistentVolume) if not _claimant(v) and not is_deleting(v)]
+    free = [
+        v
+        for v in view.list(PersistentVolume)
+        if not (v.spec.rest.get("claimRef") or is_deleting(v))
+    ]
     better = [v for v in free if _fits(v, claim, classes) and _size(v) < _size(volume)]
     if isinstance(request, Create):
         better = [v for v in free if _fits(v, claim, classes)]

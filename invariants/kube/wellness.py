@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from wavetank.invariants.kube.letting_in import is_let_in
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.cluster.cluster import ControlPlane
@@ -24,7 +25,7 @@ def stay_well(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     All of them where nothing is said of their images, and they need nothing.
     """
     config = plane.config
-    if not has_its_priority(plane, spec):
+    if not is_let_in(plane, spec, namespace):
         return False
     if any(each.image in config.bad_images for each in spec.containers):
         return False
@@ -39,14 +40,6 @@ def stay_well(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
         f"{kind} {namespace}/{name}" in config.granted or _has(plane, kind, namespace, name, key)
         for kind, name, key in needs_of(spec)
     )
-
-
-def has_its_priority(plane: ControlPlane, spec: PodSpec) -> bool:
-    """Whether the PriorityClass that pods name is there: else none of them is let in."""
-    name = spec.rest.get("priorityClassName") if spec.rest else None
-    if not name or name.startswith("system-"):
-        return True
-    return plane.object("PriorityClass", name) is not None
 
 
 def _stays_well(config: KubeConfig, container: Container) -> bool:

@@ -14,7 +14,7 @@ from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.patience import ROUNDS, SECONDS_A_ROUND, rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended, is_ready
-from wavetank.invariants.operations.reasons import why_missing
+from wavetank.invariants.operations.reasons import Refusals, refusals, why_missing
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -143,15 +143,16 @@ def _guards(budget: PodDisruptionBudget, pod: Pod) -> bool:
     "operations",
     source="Kubernetes documentation: Deployments, complete Deployment; StatefulSets; DaemonSets",
     within=_rounds,
+    ghosts=(refusals,),
 )
-def a_workload_has_its_pods(plane: ControlPlane) -> Iterator[str]:
+def a_workload_has_its_pods(plane: ControlPlane, refused: Refusals) -> Iterator[str]:
     """What is rolled out comes to as many ready pods of its current template as it asks for.
 
-    Of a DaemonSet: all pods that it has. One that is updated by hand, or in part, is not asked.
+    Of a DaemonSet: as its status says. One that is updated by hand, or in part, is not asked.
     """
     for owner in keeping_pods(plane):
         if not _is_held_back(owner):
-            yield from missing_pods(plane, owner)
+            yield from missing_pods(plane, owner, refused.get(owner.metadata.uid))
 
 
 def keeping_pods(plane: ControlPlane) -> Iterator[Any]:
@@ -172,8 +173,8 @@ def _is_held_back(owner: Any) -> bool:
     return strategy.type == "OnDelete" or bool(getattr(strategy.rolling_update, "partition", 0))
 
 
-def missing_pods(plane: ControlPlane, owner: Any) -> Iterator[str]:
-    """That a workload lacks ready pods of its current template, and why."""
+def missing_pods(plane: ControlPlane, owner: Any, refused: str | None = None) -> Iterator[str]:
+    """That a workload lacks ready pods of its current template, and why: ``refused``, say."""
     images = [container.image for container in owner.spec.template.spec.containers]
     nodes = {node.metadata.name for node in plane.objects(Node.kind)}
     its = [
@@ -184,10 +185,14 @@ def missing_pods(plane: ControlPlane, owner: Any) -> Iterator[str]:
         and not has_ended(pod)
         and (not pod.spec.node_name or pod.spec.node_name in nodes)
     ]
-    wanted = owner.spec.replicas if hasattr(owner.spec, "replicas") else len(its)
+    wanted = (
+        owner.status.desired_number_scheduled
+        if isinstance(owner, DaemonSet)
+        else owner.spec.replicas
+    )
     new = [pod for pod in its if [c.image for c in pod.spec.containers] == images]
     ready = sum(map(_answers, new))
     if ready < wanted:
         yield f"{owner.kind} {key_of(owner)} {LACKS_PODS}"
         yield f"{ready} of {wanted:,} pods are ready with its current template"
-        yield from why_missing(plane, its, len(new), wanted)
+        yield from (refused,) if refused else why_missing(plane, its)

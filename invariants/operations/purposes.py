@@ -45,7 +45,7 @@ def what_is_asked_for_runs(plane: ControlPlane) -> Iterator[str]:
         made_by = controller_of(pod)
         if pod.status.phase == "Pending" and (made_by is None or made_by.kind == Job.kind):
             yield f"Pod {key_of(pod)} is not started"
-            yield from why_missing(plane, (pod,), 1, 1)
+            yield from why_missing(plane, (pod,))
 
 
 @transition("operations", source="Kubernetes documentation: Admission Control", sees=(Answered,))
@@ -71,7 +71,9 @@ def containers_keep_running(
     for seen in observed:
         for told in containers_of(seen.obj) if seen.kind == Pod.kind else ():
             if told.restart_count > 1:
-                yield f"container {told.name} of pod {seen.key} is killed again and again"
+                last = told.last_state.terminated
+                why = " (OOMKilled)" if last is not None and last.reason == "OOMKilled" else ""
+                yield f"container {told.name} of pod {seen.key} is killed again and again{why}"
 
 
 @eventually(
@@ -86,7 +88,7 @@ def a_container_that_hangs_is_restarted(plane: ControlPlane) -> Iterator[str]:
         for each in (*pod.spec.init_containers, *pod.spec.containers):
             does = plane.config.behaviours.get(each.image)
             hangs = does is not None and does.hangs_after is not None
-            if hangs and each.liveness_probe is not None and restarts.get(each.name) == 0:
+            if hangs and restarts.get(each.name) == 0:
                 yield f"container {each.name} of pod {key_of(pod)} hangs, and is left running"
 
 
@@ -150,6 +152,29 @@ def a_deletion_ends(plane: ControlPlane) -> Iterator[str]:
         if is_deleting(obj) and obj.metadata.finalizers:
             held_by = " and ".join(obj.metadata.finalizers)
             yield f"{obj.kind} {key_of(obj)} is still there, held by {held_by}"
+
+
+@eventually("operations", source="Kubernetes documentation: DaemonSet", within=MINUTE)
+def a_daemon_runs_somewhere(plane: ControlPlane) -> Iterator[str]:
+    """A DaemonSet finds a node that is for it."""
+    for owner in plane.objects("DaemonSet"):
+        if not owner.status.desired_number_scheduled:
+            yield f"DaemonSet {key_of(owner)} wants 0 pods"
+
+
+@transition(
+    "operations",
+    source="Kubernetes documentation: Deployments, failed Deployment",
+    sees=(ApiEvent,),
+)
+def a_rollout_keeps_its_deadline(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A Deployment is not declared failed while its pods only take their time."""
+    for seen in observed:
+        for told in seen.obj.status.conditions if seen.kind == Deployment.kind else ():
+            if told.reason == "ProgressDeadlineExceeded":
+                yield f"Deployment {seen.key} says {told.reason}"
 
 
 @transition("traffic", source="Kubernetes documentation: Service; Ingress", sees=(Requested,))

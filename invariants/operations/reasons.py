@@ -6,33 +6,56 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from wavetank.invariants.counted import counted
-from wavetank.invariants.kube.pods import has_ended, in_all, is_ready, why_not_on
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.kube.pods import has_ended, is_ready, why_not_on
 from wavetank.model.api.attachment import claims_of
+from wavetank.model.api.claims import class_name, class_of, waits_for_a_pod
 from wavetank.model.api.container_status import ContainerStatus
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quantity import parse_amount
-from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.storage import PersistentVolumeClaim
+from wavetank.model.apiserver.requests import Create
+from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.start import binds_claims
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import Uid
 
 PAIRS_MAX = 50_000
 """Nodes times pods, beyond which nobody looks for what is against each node."""
 
 
-def why_missing(plane: ControlPlane, pods: Sequence[Pod], new: int, wanted: int) -> Iterator[str]:
+IS_REFUSED = "the API server refuses"
+"""How the sentence begins that tells why something is not created."""
+
+Refusals = FrozenMap[Uid, str]
+
+
+@ghost("operations", start=lambda plane: FrozenMap(), sees=(Answered,))
+def refusals(
+    known: Refusals, before: ControlPlane, seen: Answered, after: ControlPlane
+) -> Refusals:
+    """By the uid of a workload: why the last thing that was to be created for it was not."""
+    request, answer = seen.request, seen.response
+    if not isinstance(request, Create) or (owner := controller_of(request.obj)) is None:
+        return known
+    made_by = after.object(owner.kind, f"{request.obj.metadata.namespace}/{owner.name}")
+    uid = ((made_by and controller_of(made_by)) or owner).uid
+    if answer.code not in (403, 422):
+        return known.discard(uid)
+    return known.set(uid, f"{IS_REFUSED} a {request.obj.kind}: {answer.message}")
+
+
+def why_missing(plane: ControlPlane, pods: Sequence[Pod]) -> Iterator[str]:
     """Why there are not so many ready pods of a workload, a sentence for each reason.
 
-    ``pods``: those that it has; ``new``: how many of them are of its current template.
+    ``pods``: those that it has.
     """
     waiting = [pod for pod in pods if not pod.spec.node_name and not is_deleting(pod)]
     if waiting:
         yield from _no_node_for(plane, waiting)
         return
-    if new < wanted:
-        yield from _refused(plane, pods)
     running = (pod for pod in pods if pod.spec.node_name and not is_deleting(pod))
     unready = next((pod for pod in running if not is_ready(pod)), None)
     if unready is not None:
@@ -52,24 +75,25 @@ def _why_unready(pod: Pod) -> str:
     return "was started and is not ready"
 
 
-def _refused(plane: ControlPlane, pods: Sequence[Pod]) -> Iterator[str]:
-    """The quotas that have no room for one more such pod."""
-    for quota in plane.objects(ResourceQuota.kind) if pods else ():
-        space = quota.metadata.namespace
-        there = [p for p in plane.objects(Pod.kind) if p.metadata.namespace == space]
-        asked = in_all((*(pod for pod in there if not has_ended(pod)), pods[0]))
-        for name, hard in (quota.spec.rest.get("hard") or {}).items():
-            resource = name.removeprefix("requests.")
-            full = resource in asked and asked[resource] > parse_amount(resource, str(hard))
-            if full and pods[0].metadata.namespace == space:
-                yield f"ResourceQuota {key_of(quota)} lets no pod more be created: {name} {hard}"
+def _why_unbound(plane: ControlPlane, claim: PersistentVolumeClaim) -> str:
+    """Nothing of a claim that has its volume, or waits for a node."""
+    of = class_of(claim, plane.objects("StorageClass"))
+    if claim.status.phase == "Bound" or waits_for_a_pod(of):
+        return ""
+    name = class_name(claim)
+    lacking = f"there is no StorageClass {name}" if name else "it has no StorageClass"
+    return f"none that is free suits it, and {lacking if of is None else 'none is made'}"
 
 
 def _no_node_for(plane: ControlPlane, waiting: Sequence[Pod]) -> Iterator[str]:
     """What is against each node, of the first pod that waits for one."""
     pod, number = waiting[0], counted(len(waiting), "pod")
     for key in claims_of(pod) if binds_claims(plane.config) else ():
-        if plane.object(PersistentVolumeClaim.kind, key) is None:
+        claim = plane.object(PersistentVolumeClaim.kind, key)
+        if claim is not None and (why := _why_unbound(plane, claim)):
+            yield f"PersistentVolumeClaim {key} gets no volume: {why}"
+            return
+        if claim is None:
             yield f"{number} without a node: there is no PersistentVolumeClaim {key}"
             return
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
@@ -81,7 +105,8 @@ def _no_node_for(plane: ControlPlane, waiting: Sequence[Pod]) -> Iterator[str]:
     against = Counter(
         "it is cordoned"
         if node.spec.unschedulable
-        else why_not_on(pod, node, nodes, placed) or "it fits"
+        else why_not_on(pod, node, nodes, placed)
+        or ("its volume cannot be there" if any(claims_of(pod)) else "it fits")
         for node in nodes.values()
     )
     reasons = "; ".join(f"{counted(many, 'node')}: {why}" for why, many in against.most_common())

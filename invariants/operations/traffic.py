@@ -16,6 +16,7 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.services.outcome import ANSWERED, Requested
 from wavetank.model.world import Action
 
@@ -45,7 +46,7 @@ def no_request_fails(
 )
 def what_was_asked_for_is_over(plane: ControlPlane) -> Iterator[str]:
     """A rollout, a drain or a scaling comes to its end, and whoever had to go is gone."""
-    yield from a_workload_has_its_pods(plane)
+    yield from a_workload_has_its_pods(plane, FrozenMap())
     for pod in plane.objects(Pod.kind):
         if is_deleting(pod):
             yield f"pod {pod.metadata.name} is still on its way out"

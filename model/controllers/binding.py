@@ -58,18 +58,19 @@ def reconcile(view: View, key: str) -> Reconciling:
         return None
     of = class_of(claim, view.list(StorageClass))
     selected = claim.metadata.annotations.get(SELECTED_NODE) or _node_of_its_pod(view, claim)
-    if waits_for_a_pod(of) and not selected:
+    is_promised = claim.spec.rest.get("volumeName") or _kept_for(view, claim)
+    if waits_for_a_pod(of) and not selected and not is_promised:
         return Reconciled(note="it waits for its first pod")
     node = view.get(Node, selected) if waits_for_a_pod(of) else None
     volume = volume_for(view, claim, of, node)
     if volume is None:
-        if of is None or of.provisioner == BY_HAND:
+        if of is None or of.provisioner == BY_HAND or is_promised:
             return Reconciled(note="there is no volume for it")
         volume = provisioned(claim, of, node)
         made: Response = yield Create(volume)
         if not made.ok:
             return try_again(made.reason)
-    elif not volume.spec.rest.get("claimRef"):
+    elif not (volume.spec.rest.get("claimRef") or {}).get("uid"):
         taken = evolve(volume, spec=with_claim(volume.spec, claim))
         answer: Response = yield view.update(taken)
         if not answer.ok:
@@ -93,7 +94,7 @@ def _release(view: View, name: str) -> Reconciling:
     if volume is None or is_deleting(volume):
         return None
     said = volume.spec.rest.get("claimRef")
-    if not said:
+    if not said or not said.get("uid"):
         return None
     claim = view.get(PersistentVolumeClaim, f"{said.get('namespace')}/{said.get('name')}")
     phase = BOUND if claim is not None and claim.metadata.uid == said.get("uid") else RELEASED
@@ -118,12 +119,24 @@ def volume_for(
     for each in volumes:
         if (each.spec.rest.get("claimRef") or {}).get("uid") == uid:
             return each
-    free = [
+    free = _kept_for(view, claim) or [
         each
         for each in volumes
         if suffices(each, claim, of) and (node is None or can_be_on(each, node))
     ]
     return min(free, key=lambda each: (size_of(each), each.metadata.name), default=None)
+
+
+def _kept_for(view: View, claim: PersistentVolumeClaim) -> list[PersistentVolume]:
+    """The volumes that name the claim before they are bound; their class does not matter."""
+    return [
+        each
+        for each in view.list(PersistentVolume)
+        if (said := each.spec.rest.get("claimRef"))
+        and f"{said.get('namespace')}/{said.get('name')}" == key_of(claim)
+        and not (said.get("uid") or is_deleting(each))
+        and size_of(each) >= claim.spec.resources.requests.get("storage", 0)
+    ]
 
 
 def _node_of_its_pod(view: View, claim: PersistentVolumeClaim) -> str:

@@ -107,4 +107,5 @@ RESOURCE_QUOTA = Controller(
     watches=(ResourceQuota.kind, *(cls.kind for cls in COUNTED)),
     reconcile=reconcile,
     keys=_keys,
+    for_kinds=(ResourceQuota.kind,),
 )

@@ -13,7 +13,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.client.asks import Ask, Reconciled
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
-from wavetank.model.kubelet.probes import probe_named, verdict
+from wavetank.model.kubelet.probes import probe_named, startup_probe, verdict
 from wavetank.model.kubelet.references import SYNC_SECONDS, follows
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.commands import Inspect, Note, StopContainer
@@ -42,6 +42,19 @@ def probe(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, Sandbox]:
         seconds = hook_seconds(container, PRE_STOP, run.behaviour)
         yield StopContainer(uid, name, seconds, grace_after(pod, name, why), now, why)
     return sandbox
+
+
+def is_before_its_probes(pod: Pod | None, sandbox: Sandbox, now: int) -> bool:
+    """Whether a container is within the initial delay of a probe that has to find it ready."""
+    if pod is None or pod.metadata.uid != sandbox.uid:
+        return False
+    return any(
+        asked is not None and now < (run.started_at or 0) + asked.initial_delay_seconds
+        for run in sandbox.containers
+        if run.state == "running" and not run.ready
+        for container in (container_named(pod, run.name),)
+        for asked in (container.readiness_probe, startup_probe(container))
+    )
 
 
 def _is_asked(run: ContainerRun) -> bool:

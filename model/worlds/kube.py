@@ -42,6 +42,7 @@ from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.reader import READER
 from wavetank.model.controllers.replica_set import REPLICA_SET
+from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
 from wavetank.model.controllers.volumes import VOLUMES
@@ -81,6 +82,7 @@ ON_REQUEST: tuple[Controller, ...] = (
     ATTACH_DETACH,
     DESCHEDULER,
     SERVICE_ACCOUNTS,
+    RESOURCE_QUOTA,
     CORDON_TAINT,
 )
 """Those that run only where a world's configuration names them, or has what they are for."""

@@ -15,6 +15,7 @@ from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.containers import FinishContainer
+from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 from wavetank.model.same import once
@@ -41,7 +42,8 @@ def operations_layer(extra: Iterable[Controller] = ()) -> Layer[ControlPlane]:
     to look for a repetition costs more than these. Raises ``ValueError`` when two controllers have
     one name. Containers that hang do not come to their end.
     """
-    layer = kube_layer(extra, SERVED_STOCK)
+    # Quotas are counted first: they were in force before the manifests came.
+    layer = kube_layer(extra, sorted(SERVED_STOCK, key=lambda each: each is not RESOURCE_QUOTA))
 
     @once
     def start(config: KubeConfig) -> ControlPlane:

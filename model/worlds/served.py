@@ -23,6 +23,7 @@ from wavetank.model.controllers.garbage_collector import COLLECTOR_OF_ALL, OTHER
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.replica_set import REPLICATION
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
+from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.scheduler import SCHEDULER
@@ -52,8 +53,9 @@ FOR_CLIENTS = (
     *(SCHEDULER_IN_FULL if each is SCHEDULER else each for each in SERVED_STOCK),
     CORE_ENDPOINTS,
     REPLICATION,
+    SERVICE_ACCOUNTS,
 )
-"""With what only clients from outside look at: the old kinds, and why a pod has no node."""
+"""With what only clients from outside look at: old kinds, accounts, why a pod has no node."""
 
 
 def served_layer(

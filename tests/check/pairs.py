@@ -111,13 +111,15 @@ spec:
 class Pair:
     """``bad``: manifests that have the outcome; ``good``: those that have not.
 
-    ``is_run``: it is only shown by a run; ``is_asked``: by one in which clients ask.
+    ``is_run``: it is only shown by a run; ``is_asked``: by one in which clients ask;
+    ``is_suspected``: by an experiment.
     """
 
     bad: str
     good: str
     is_run: bool = False
     is_asked: bool = False
+    is_suspected: bool = False
 
 
 def run(bad: str, good: str) -> Pair:
@@ -135,6 +137,13 @@ def asked(bad: str, good: str) -> Pair:
     return Pair(THREE + bad, THREE + good, is_asked=True)
 
 
+def doing(words: str, container: str = "") -> str:
+    """The shop, whose container does what these words say."""
+    said = f"annotations: {{behaviour.wavetank.dev/main: '{words}'}}"
+    return shop(container=container).replace("metadata: {labels", f"metadata: {{{said}, labels")
+
+
+ALIVE = "livenessProbe: {tcpSocket: {port: 80}}"
 PORT = "ports: [{containerPort: 80, hostPort: 80}]"
 
 PAIRS = {
@@ -198,6 +207,12 @@ PAIRS = {
     "a probe asks a port that nobody lists": seen(
         shop(container="livenessProbe: {httpGet: {port: 8080}}"),
         shop(container="livenessProbe: {httpGet: {port: 80}}"),
+    ),
+    "a container that hangs stays": Pair(
+        doing("hangs_after=60"), doing("hangs_after=60", ALIVE), is_suspected=True
+    ),
+    "containers do not stay up": Pair(
+        doing("opens_after=45", ALIVE), doing("opens_after=15", ALIVE), is_suspected=True
     ),
     "nothing ends a run that hangs": run(job(), job("activeDeadlineSeconds: 600,")),
 }

@@ -5,10 +5,11 @@ from pathlib import Path
 import pytest
 
 from wavetank.checks.causes import Weight
-from wavetank.checks.checks import config_of, judged, static_causes
+from wavetank.checks.checks import judged, static_causes
 from wavetank.checks.days import Days, ordinary_days
 from wavetank.checks.outcomes import joined
 from wavetank.checks.plans import Kind
+from wavetank.checks.world import config_of
 from wavetank.manifests import read_manifests
 from wavetank.runs.replay import replay
 

@@ -6,9 +6,10 @@ from pathlib import Path
 import pytest
 
 from wavetank.checks.causes import Weight
-from wavetank.checks.checks import check, config_of, static_causes
+from wavetank.checks.checks import check, static_causes
 from wavetank.checks.deadline import TimeIsUp, deadline
 from wavetank.checks.placement import place
+from wavetank.checks.world import config_of
 from wavetank.cli import main
 from wavetank.manifests import read_manifests
 

@@ -7,12 +7,15 @@ import pytest
 from tests.check.pairs import PAIRS, REFUSALS, Pair
 from tests.docs.linters import PAGE, page
 from wavetank.bad_input import BadInput
-from wavetank.checks.checks import config_of, static_causes
+from wavetank.checks.checks import static_causes
 from wavetank.checks.days import ordinary_days
 from wavetank.checks.linters import NO_HARM, NO_OUTCOME, REFUSED, SHOWN, linted_as
 from wavetank.checks.outcomes import joined
 from wavetank.checks.requests import request_causes
+from wavetank.checks.showing import shown
+from wavetank.checks.suspicions import suspicions
 from wavetank.checks.trials import trials
+from wavetank.checks.world import config_of
 from wavetank.manifests import read_manifests
 
 
@@ -22,6 +25,8 @@ def told(tmp_path: Path, pair: Pair, text: str) -> set[str]:
     path.write_text(text)
     manifests = read_manifests([str(path)])
     config, _ = config_of(manifests)
+    if pair.is_suspected:
+        return {cause.name for cause in suspicions(manifests) if shown(cause, config).shown}
     if pair.is_asked:
         return {cause.name for cause in request_causes(manifests, config)}
     if not pair.is_run:

@@ -8,8 +8,8 @@ import pytest
 
 from tests.check.pairs import SERVICE, shop
 from wavetank.checks.causes import Weight
-from wavetank.checks.checks import config_of
 from wavetank.checks.requests import NAME, request_causes
+from wavetank.checks.world import config_of
 from wavetank.manifests import read_manifests
 
 SERVED = """

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.check.pairs import PAIRS, SERVICE, budget, job, nodes, scaler, shop
+from tests.check.pairs import PAIRS, SERVICE, budget, doing, job, nodes, scaler, shop
 from tests.check.test_found import CLAIM, FOUND
-from wavetank.checks.checks import config_of, static_causes
+from wavetank.checks.checks import static_causes
 from wavetank.checks.days import ordinary_days
 from wavetank.checks.linters import verdicts
 from wavetank.checks.outcomes import CHURN, joined
@@ -12,6 +12,7 @@ from wavetank.checks.parts import parts
 from wavetank.checks.requests import request_causes
 from wavetank.checks.showing import shown
 from wavetank.checks.suspicions import suspicions
+from wavetank.checks.world import config_of
 from wavetank.cli import main
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.runs.replay import replay
@@ -41,6 +42,8 @@ OTHER = shop().replace("{name: shop}", "{name: other}").replace("80", "90").repl
 SURGE = (FOUND / "report-autoscaler-and-rolling-update.yaml").read_text()
 ELSEWHERE = """namespaceSelector: {matchExpressions: [
   {key: kubernetes.io/metadata.name, operator: NotIn, values: [default]}]},"""
+LOCAL = SERVICE.replace("spec: {", "spec: {internalTrafficPolicy: Local, ")
+LIMIT = small("LimitRange", "l", "spec: {limits: [{type: Container, max: {cpu: 50m}}]}")
 
 SHOWN = [
     ("a service selects nobody", "", "knows of no pod that could answer"),
@@ -68,6 +71,18 @@ SHOWN = [
     ("a bad version", shop(kind="StatefulSet"), "shop-1 was started and is not ready"),
     ("an autoscaler fights a rollout", SURGE, "the load is the same"),
     ("a webhook keeps", shop() + SERVICE + hook(), "failed calling webhook"),
+    ("two autoscalers", shop() + scaler() + scaler().replace("{name: shop}", "{name: b}"), "HPAs"),
+    ("a budget blocks", shop("replicas: 3") + scaler() + budget("minAvailable: 2"), "still on"),
+    ("a service has no pods", shop("replicas: 0") + SERVICE, "no pod"),
+    ("requests from some", shop() + LOCAL, "a client on n3"),
+    ("no node is for", nodes(4) + shop(" ", "nodeSelector: {a: b}", kind="DaemonSet"), "0 pods"),
+    (
+        "pods are refused",
+        job().replace("main,", "main, resources: {limits: {cpu: 1}},") + LIMIT,
+        "50m",
+    ),
+    ("a rollout is declared", doing("opens_after=700"), "ProgressDeadlineExceeded"),
+    ("containers do", doing("leaks=1Mi", "resources: {limits: {memory: 64Mi}}"), "OOMKilled"),
     ("pods are replaced", LEAKING + shop("replicas: 1", STANDS), "makes pod after pod"),
 ]
 
@@ -102,6 +117,12 @@ HARMLESS = {
     + small("LimitRange", "l", "spec: {limits: [{type: Container, default: {cpu: 100m}}]}"),
     "a webhook that leaves itself out": shop() + SERVICE + hook(ELSEWHERE),
     "an autoscaler that waits": SURGE + "  behavior: {scaleUp: {stabilizationWindowSeconds: 300}}",
+    "a quota of whole cpus": shop() + small("ResourceQuota", "q", "spec: {hard: {cpu: 4}}"),
+    "pools and devices without nodes": shop(pod="nodeSelector: {pool: a}")
+    + shop("", "nodeSelector: {pool: b}", "resources: {limits: {a.org/gpu: 1}}").replace(
+        "shop", "b"
+    ),
+    "many pods without nodes": shop("replicas: 400"),
     "large pods without nodes": shop(container="resources: {requests: {memory: 8Gi}}"),
 }
 
@@ -139,7 +160,8 @@ def test_workloads_that_are_alike_are_one_part() -> None:
 
 
 def test_a_static_check_is_confirmed_or_harmless_only_where_all_was_run() -> None:
-    said = verdicts(["a drain is an outage"], is_whole=True)
+    said = verdicts(static_causes(*read(shop("replicas: 1") + SERVICE)), is_whole=True)
+    assert said["polaris/hpaMinAvailability"] == "no harm in what was explored"
     assert said["kube-score/deployment-replicas"] == "confirmed: a drain is an outage"
     assert said["kube-linter/dangling-service"] == "no harm in what was explored"
     assert set(verdicts([], is_whole=False).values()) == {"not explored"}

@@ -12,7 +12,7 @@ import pytest
 from attrs import evolve
 
 from tests.contract.worlds import random_worlds
-from wavetank.checks.checks import config_of
+from wavetank.checks.world import config_of
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.manifests import read_manifests

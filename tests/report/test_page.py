@@ -14,7 +14,7 @@ from attrs import evolve
 
 from tests.shipped_traces import shipped_traces
 from wavetank.bad_input import BadInput
-from wavetank.checks.checks import config_of
+from wavetank.checks.world import config_of
 from wavetank.hunts.order import Order
 from wavetank.manifests import read_manifests
 from wavetank.report.page import SCRIPTS, page, write_page

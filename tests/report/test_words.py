@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from tests.shipped_traces import shipped_traces
-from wavetank.checks.checks import config_of
+from wavetank.checks.world import config_of
 from wavetank.manifests import read_manifests
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.report.relevance import Relevance, drawn_first

@@ -16,6 +16,7 @@ from wavetank.manifests import Manifests
 from wavetank.model.api.batch import Job
 from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import controller_of
+from wavetank.model.api.objects import encode_object
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.frozen_map import FrozenMap
@@ -29,8 +30,10 @@ JOB_UID = ("controller-uid", "batch.kubernetes.io/controller-uid")
 def as_installed(manifests: Manifests) -> Manifests:
     """Without the hooks that Helm keeps for tests and for the end, and Jobs that are over.
 
-    The workloads of operators stand by themselves, for no operator runs here.
+    The workloads of operators stand by themselves, for no operator runs here. Raises ``BadInput``
+    for Services that cannot both be there.
     """
+    _check_node_ports(manifests)
     there = set(map(about, manifests.objects))
     objects, places, passed_over = [], [], list(manifests.passed_over)
     for obj, place in zip(manifests.objects, manifests.places, strict=True):
@@ -44,11 +47,34 @@ def as_installed(manifests: Manifests) -> Manifests:
                 and owner.kind in MAKE_WORKLOADS
                 and f"{owner.kind} {obj.metadata.namespace}/{owner.name}" in there
             )
+            obj = _for_this_cluster(obj, there, len(objects))
             objects.append(obj if is_made or pod_of(obj) is None else _ownerless(obj))
             places.append(place)
     return evolve(
         manifests, objects=tuple(objects), places=tuple(places), passed_over=tuple(passed_over)
     )
+
+
+def _for_this_cluster(obj: Any, there: set[str], number: int) -> Any:
+    """With a name where one is to be generated; a claim without a volume that is not here."""
+    if not obj.metadata.name:
+        name = f"{obj.metadata.generate_name[:58]}{number}"
+        obj = evolve(obj, metadata=evolve(obj.metadata, name=name, generate_name=""))
+    if obj.kind == "PersistentVolumeClaim" and obj.status.phase == "Bound":
+        said = obj.spec.rest
+        if f"PersistentVolume {said.get('volumeName')}" not in there:
+            return evolve(obj, spec=evolve(obj.spec, rest=said.discard("volumeName")))
+    return obj
+
+
+def _check_node_ports(manifests: Manifests) -> None:
+    taken: dict[int, Any] = {}
+    for obj, place in zip(manifests.objects, manifests.places, strict=True):
+        for port in encode_object(obj)["spec"].get("ports") or () if obj.kind == "Service" else ():
+            number = port.get("nodePort")
+            if number and taken.setdefault(number, obj) is not obj:
+                why = f"nodePort {number} is that of {about(taken[number])}; expected a free one"
+                raise evolve(place, path="spec.ports").error(why)
 
 
 def _is_over(obj: Any) -> bool:

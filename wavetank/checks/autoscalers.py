@@ -17,13 +17,19 @@ from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.controllers.autoscaling.metrics import LOAD
 from wavetank.model.frozen_map import FrozenMap
 
+TWO_SCALERS = "two autoscalers have one target"
+
 
 def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
     """What keeps autoscalers from scaling."""
     scaled = {(each.namespace, each.scaled_by): each for each in workloads(manifests)}
+    firsts: dict[tuple[str, ...], HorizontalPodAutoscaler] = {}
     for scaler in manifests.of_kind("HorizontalPodAutoscaler"):
-        meta, spec = scaler.metadata, scaler.spec
+        meta, spec, to = scaler.metadata, scaler.spec, scaler.spec.scale_target_ref
+        first = firsts.setdefault((meta.namespace, to.kind, to.name), scaler)
         target = scaled.get((meta.namespace, meta.name))
+        if target is not None and first is not scaler:
+            yield _two(first, scaler, target)
         if target is not None:
             limits = manifests.of_kind("LimitRange")
             yield from _unmeasured(scaler, target, _given(limits, meta.namespace))
@@ -39,6 +45,20 @@ def autoscaler_causes(manifests: Manifests) -> Iterator[Cause]:
                 about=about(scaler),
                 experiment=None if target is None else _under_load(scaler, target),
             )
+
+
+def _two(first: HorizontalPodAutoscaler, other: HorizontalPodAutoscaler, target: Workload) -> Cause:
+    alone = _under_load(other, target)
+    return Cause(
+        TWO_SCALERS,
+        (
+            f"{target.title} is scaled by {first.metadata.name} and by {other.metadata.name}: "
+            "neither goes by its metrics then, and each insists on its own bounds",
+        ),
+        "one HorizontalPodAutoscaler with all the metrics",
+        about=about(other),
+        experiment=evolve(alone, objects=(*alone.objects, first)),
+    )
 
 
 def _unmeasured(

@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.checks.causes import Cause, about
 from wavetank.checks.experiment import Experiment, drain
 from wavetank.checks.references import has_labels, nearest_to
-from wavetank.checks.workloads import Workload, behind, workloads
+from wavetank.checks.workloads import Workload, behind, scaler_of, workloads
 from wavetank.counted import counted
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.days import a_drain_ends
@@ -28,10 +30,19 @@ def budget_causes(manifests: Manifests) -> Iterator[Cause]:
         if not guarded:
             yield from _guards_nobody(manifests, budget)
         elif all(each.kind != "DaemonSet" for each in guarded):  # a drain leaves those alone
-            yield from _blocks(budget, [each for each in guarded if each.kind != "CronJob"])
+            yield from _blocks(
+                budget, [_fewest(manifests, w) for w in guarded if w.kind != "CronJob"]
+            )
     for workload in workloads(manifests):
         if len(guards.get(workload.title, ())) > 1:
             yield _two_budgets(workload, guards[workload.title])
+
+
+def _fewest(manifests: Manifests, workload: Workload) -> Workload:
+    """As it is when there is little to do."""
+    if not workload.scaled_by or not workload.replicas:
+        return workload
+    return evolve(workload, replicas=scaler_of(manifests, workload).spec.min_replicas)
 
 
 def _two_budgets(workload: Workload, budgets: Sequence[Any]) -> Cause:
@@ -99,6 +110,11 @@ def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
         (
             f"{named('PodDisruptionBudget', meta.namespace, meta.name)} ({limit}) allows 0 "
             f"disruptions although {pods} of {of} {healthy}: a drain of {where} waits for ever",
+            *(
+                f"HorizontalPodAutoscaler {w.scaled_by} leaves so few while there is little to do"
+                for w in guarded
+                if w.scaled_by
+            ),
         ),
         f"allow one disruption: maxUnavailable 1{more}",
         about=about(budget),

@@ -14,19 +14,16 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from attrs import evolve, frozen
 
-from wavetank.bad_input import BadInput
-from wavetank.checks.applied import as_created, as_installed, is_created
-from wavetank.checks.autoscalers import autoscaler_causes
+from wavetank.checks.applied import as_installed
+from wavetank.checks.autoscalers import TWO_SCALERS, autoscaler_causes
 from wavetank.checks.budgets import budget_causes
 from wavetank.checks.causes import Cause, Weight, about
-from wavetank.checks.claims import claim_causes, made_up_classes
+from wavetank.checks.claims import NO_VOLUME, claim_causes
 from wavetank.checks.conditions import USUAL, Conditions
 from wavetank.checks.days import Days, ordinary_days
 from wavetank.checks.deadline import at_most
-from wavetank.checks.experiment import next_of
-from wavetank.checks.needs import granted, made_up_pod_classes, need_causes
-from wavetank.checks.nodes import nodes_of, nodes_remark, schedulers_for
-from wavetank.checks.outcomes import CHURN, joined
+from wavetank.checks.needs import need_causes
+from wavetank.checks.outcomes import ALL_AT_ONCE, CHURN, NOT_LET_IN, joined
 from wavetank.checks.parts import is_large, parts
 from wavetank.checks.placement import (
     RUN,
@@ -45,16 +42,14 @@ from wavetank.checks.showing import shown
 from wavetank.checks.small import pods_in
 from wavetank.checks.suspicions import suspicions
 from wavetank.checks.trials import trials
-from wavetank.checks.troubles import failing_images, trouble_causes
-from wavetank.checks.workloads import workloads
-from wavetank.counted import counted
+from wavetank.checks.troubles import trouble_causes
+from wavetank.checks.world import config_of, too_many_pods
 from wavetank.extensions import invariants_for
 from wavetank.hunts.budget import Budget as HuntBudget
 from wavetank.hunts.hunt import HuntResult, Progress, hunt
 from wavetank.invariants.feasibility import Infeasible, Undecided
 from wavetank.invariants.invariant import Kind
 from wavetank.manifests import Manifests, read_manifests
-from wavetank.manifests.changes import other_versions
 from wavetank.manifests.other_kinds import may_bring_pods
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.failure import watched
@@ -76,6 +71,9 @@ CHECKS: tuple[Callable[[Manifests], Iterator[Cause]], ...] = (
 )
 """What is looked at without a node: each says what is wrong, and what is worth a warning."""
 
+NOT_HUNTED = (CHURN, NOT_LET_IN, NO_VOLUME, TWO_SCALERS)
+"""What these findings are about is left out of the hunt, which would only find it again."""
+
 FINDINGS_MAX = 5
 
 PLACING_S = 20.0
@@ -95,79 +93,6 @@ SECONDS_A_POD = 0.5
 
 GRACE_S = 0.3
 """Seconds that a run may go on when the budget is spent, before it is broken off."""
-
-PODS_MAX = 3_000
-"""So many pods are run at most: a step of a world costs with what is in it."""
-
-
-def config_of(manifests: Manifests) -> tuple[KubeConfig, bool]:
-    """A ``kube`` world of what was read, and whether its nodes had to be made up."""
-    nodes = nodes_of(manifests)
-    scaled = {about(each.template_of): each.as_scaled for each in workloads(manifests)}
-    objects = [as_created(scaled.get(about(o), o)) for o in filter(is_created, manifests.objects)]
-    objects.sort(key=lambda obj: (obj.kind == "Pod", obj.kind == "ReplicaSet"))
-    images = sorted(
-        {
-            container.image
-            for kind in ("Deployment", "StatefulSet", "DaemonSet")
-            for workload in manifests.of_kind(kind)
-            for container in workload.spec.template.spec.containers
-        }
-    )
-    new = tuple(map(next_of, images))
-    bad = tuple(f"{image}-bad" for image in images)
-    config = KubeConfig(
-        schedulers=schedulers_for(manifests),
-        nodes=nodes,
-        objects=(*made_up_pod_classes(manifests), *objects, *made_up_classes(manifests)),
-        edits=tuple(other_versions(manifests.objects)),
-        images=(*new, *bad, *images),
-        bad_images=(*bad, *sorted(failing_images(manifests))),
-        granted=granted(manifests.objects),
-    )
-    return config, not manifests.of_kind("Node")
-
-
-@frozen
-class ManifestWorld:
-    """A ``kube`` world of manifests. ``made_up``, ``left_out``: sentences about what it is not."""
-
-    config: KubeConfig
-    made_up: tuple[str, ...] = ()
-    left_out: tuple[str, ...] = ()
-
-
-def world_of(paths: Sequence[str]) -> ManifestWorld:
-    """A ``kube`` world of these manifests, with what had to be made up or left out for it.
-
-    Raises ``BadInput``, also for more pods than can be run.
-    """
-    manifests = as_installed(read_manifests(paths))
-    config, made_up = config_of(manifests)
-    why = too_many_pods(manifests)
-    if why:
-        raise BadInput(f"{', '.join(paths)}: {why}")
-    unseen = unseen_workloads(manifests, RUN)
-    unknown = sorted(f"{kind} ({number})" for kind, number in manifests.skipped.items())
-    only = unlooked(manifests)
-    return ManifestWorld(
-        config,
-        made_up=(nodes_remark(config.nodes),) if made_up else (),
-        left_out=(
-            *((not_run_remark(unseen),) if unseen else ()),
-            *((_unknown_remark(unknown),) if unknown else ()),
-            *((f"nothing in it is run: {only}",) if only else ()),
-        ),
-    )
-
-
-def not_run_remark(unseen: Sequence[str]) -> str:
-    """Which kinds with pods are left out of a run."""
-    return f"not run, the model has no controller for these kinds: {', '.join(unseen)}"
-
-
-def _unknown_remark(unknown: Sequence[str]) -> str:
-    return f"not run, the model does not know these kinds: {', '.join(unknown)}"
 
 
 def static_causes(
@@ -278,7 +203,7 @@ def check(
     not_hunted = why_not_run(manifests)
     days, result = Days(), HuntResult(MANIFESTS, seed, limit, None, 0, 0, 0.0, ())
     with at_most(share(SHOWING_SHARE)) as suspecting, watched():
-        causes += _confirmed(suspicions(manifests), config)
+        causes += judged(_confirmed(suspicions(manifests), config), manifests)
     with at_most(share(SHOWING_SHARE)), watched():
         _show(causes, config)
     if not not_hunted:
@@ -290,14 +215,13 @@ def check(
         )
         causes = list(judged(joined(causes, days.outcomes), manifests))
         with at_most(share(REQUESTS_SHARE)) as asking, watched():
-            causes += request_causes(manifests, config) if days.is_at_rest else ()
+            down = {cause.about for cause in causes if cause.name == ALL_AT_ONCE}
+            causes += request_causes(manifests, config, down) if days.is_at_rest else ()
         if suspecting.passed or asking.passed or not days.is_whole:
             causes.append(_out_of_time(limit))
         left = evolve(limit, seconds=share(1))
-        churning = {cause.about for cause in causes if cause.name.startswith(CHURN)}
-        config = evolve(
-            config, objects=tuple(o for o in config.objects if about(o) not in churning)
-        )
+        told = {cause.about for cause in causes if cause.name.startswith(NOT_HUNTED)}
+        config = evolve(config, objects=tuple(o for o in config.objects if about(o) not in told))
         result = _hunted(config, left, seed, on_progress) or result
         if not result.episodes and not result.interrupted:
             not_hunted = f"the time was up before a single run of this cluster was over: {limit}"
@@ -378,14 +302,3 @@ def why_not_run(manifests: Manifests) -> str:
     if only:
         return f"nothing in it is run, or looked at by a check: {only}; nothing was hunted"
     return too_many_pods(manifests)
-
-
-def too_many_pods(manifests: Manifests) -> str:
-    """That more pods are asked for than are run, "" where they are not."""
-    pods = sum(each.replicas for each in workloads(manifests) if each.kind in RUN)
-    if pods > PODS_MAX:
-        return (
-            f"{counted(pods, 'pod')} are asked for, and at most {PODS_MAX:,} are run: nothing was "
-            "hunted; lower the replicas to see how the controllers get on"
-        )
-    return ""

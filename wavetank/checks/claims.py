@@ -7,10 +7,11 @@ from collections.abc import Iterator, Sequence
 from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.experiment import Experiment, doing, rollout_of
 from wavetank.checks.workloads import Workload, with_at_most, workloads
+from wavetank.invariants.feasibility.problem import HOSTNAME, affinity_of
 from wavetank.invariants.operations.purposes import a_claim_gets_a_volume, what_is_asked_for_runs
 from wavetank.manifests import Manifests
 from wavetank.model.api.claims import CLASS, DEFAULT_CLASS, class_name
-from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import (
     PersistentVolumeClaim,
@@ -18,10 +19,14 @@ from wavetank.model.api.storage import (
     StorageClass,
 )
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.users import Cordon
+from wavetank.model.cluster.users import Cordon, Scale
 from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
+
+NO_VOLUME = "a claim never gets a volume"
+A_CLASS_OR_A_VOLUME = "name a StorageClass that makes volumes, or add a PersistentVolume that fits"
+SHARED_VOLUME = "pods share a volume of one node"
 
 ON_ONE_NODE = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
 """Access modes that tie all pods of a claim to one node."""
@@ -69,9 +74,9 @@ def claim_causes(manifests: Manifests) -> Iterator[Cause]:
         why = _why_unbound(manifests, claim)
         if why:
             yield Cause(
-                "a claim never gets a volume",
+                NO_VOLUME,
                 (f"{about(claim)}: {why}; pods that use it do not start",),
-                "name a StorageClass that makes volumes, or add a PersistentVolume that fits",
+                A_CLASS_OR_A_VOLUME,
                 about=about(claim),
                 experiment=Experiment(
                     a_claim_gets_a_volume,
@@ -88,7 +93,7 @@ def claim_causes(manifests: Manifests) -> Iterator[Cause]:
 def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     """Why no volume is for this claim, "" where one may be, or where that cannot be known here."""
     wanted = class_name(claim)
-    if wanted is None or claim.status.phase == "Bound":
+    if wanted is None or claim.status.phase == "Bound" or claim.spec.rest.get("volumeName"):
         return ""
     classes = {each.metadata.name: each for each in manifests.of_kind("StorageClass")}
     of_class = classes.get(wanted)
@@ -120,6 +125,12 @@ def _rollouts(manifests: Manifests) -> Iterator[Cause]:
         names = [name for name in _claims(workload) if (workload.namespace, name) in single]
         if workload.kind != "Deployment" or not names or not workload.replicas:
             continue
+        claims = [single[workload.namespace, each] for each in names]
+        spec = workload.spec
+        if spec.node_name or HOSTNAME in spec.node_selector or affinity_of(spec):
+            continue  # they are kept together
+        if workload.replicas > 1:
+            yield _shared(workload, claims)
         strategy = workload.template_of.spec.strategy
         if strategy.type != "RollingUpdate":
             continue
@@ -136,13 +147,27 @@ def _rollouts(manifests: Manifests) -> Iterator[Cause]:
                 "strategy Recreate, or a StatefulSet with a claim for each pod",
                 Weight.WARNING,
                 about=about(workload.template_of),
-                experiment=_rolled_out_with(
-                    workload, [single[workload.namespace, each] for each in names]
-                ),
+                experiment=_next_pod(workload, claims, rollout_of(workload.template_of)),
             )
 
 
-def _rolled_out_with(workload: Workload, claims: Sequence[PersistentVolumeClaim]) -> Experiment:
+def _shared(workload: Workload, claims: Sequence[PersistentVolumeClaim]) -> Cause:
+    return Cause(
+        SHARED_VOLUME,
+        (
+            f"the {workload.replicas:,} pods of {workload.title} share the claim "
+            f"{claims[0].metadata.name}: those on another node than the first never start",
+        ),
+        "ReadWriteMany, or a StatefulSet with a claim for each pod",
+        Weight.WARNING,
+        about=about(workload.template_of),
+        experiment=_next_pod(workload, claims, Scale(key_of(workload.template_of), 2)),
+    )
+
+
+def _next_pod(
+    workload: Workload, claims: Sequence[PersistentVolumeClaim], wish: Action
+) -> Experiment:
     """One pod has its volumes, and the next one comes to another node."""
 
     def elsewhere(plane: ControlPlane) -> list[Action]:
@@ -158,7 +183,7 @@ def _rolled_out_with(workload: Workload, claims: Sequence[PersistentVolumeClaim]
         for each in claims
     ]
     owner = with_at_most(workload.template_of, 1)
-    steps = (elsewhere, doing(rollout_of(owner)))
+    steps = (elsewhere, doing(wish))
     return Experiment(what_is_asked_for_runs, (ANY_CLASS, *fresh, owner), steps, "not attached")
 
 

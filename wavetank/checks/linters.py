@@ -71,6 +71,7 @@ SHOWN: Mapping[str, Checks] = {
     "a pod needs what is not there": _of("non-existent-service-account env-value-from"),
     "pods cannot be found by name": _of("", "statefulset-has-servicename"),
     "a probe asks a port that nobody lists": _of("liveness-port readiness-port startup-port"),
+    "a container that hangs stays": _of("no-liveness-probe", "", "livenessProbeMissing"),
     REFUSED: _of(
         "mismatching-selector invalid-target-ports no-extensions-v1beta restart-policy",
         "deployment-pod-selector-labels-match-template-metadata-labels "
@@ -109,7 +110,7 @@ ABOUT: Mapping[str, str] = {
 """What an outcome has to be blamed on to confirm a check: most have other reasons too."""
 
 NO_HARM: Checks = _of(
-    "no-liveness-probe latest-tag job-ttl-seconds-after-finished "
+    "latest-tag job-ttl-seconds-after-finished "
     "duplicate-env-var priority-class-name no-node-affinity dnsconfig-options "
     "dangling-networkpolicy dangling-networkpolicypeer-podselector dangling-servicemonitor",
     "pod-probes-identical container-image-tag container-image-pull-policy "
@@ -117,7 +118,7 @@ NO_HARM: Checks = _of(
     "container-resource-requests-equal-limits container-cpu-requests-equal-limits "
     "container-memory-requests-equal-limits container-ephemeral-storage-request-and-limit "
     "container-ephemeral-storage-request-equals-limit",
-    "livenessProbeMissing tagNotSpecified pullPolicyNotAlways priorityClassNotSet",
+    "tagNotSpecified pullPolicyNotAlways priorityClassNotSet",
 )
 """They speak of what may go wrong, and in what is explored here nothing does."""
 

@@ -91,12 +91,13 @@ def need_causes(manifests: Manifests) -> Iterator[Cause]:
     there = {about(obj): obj for obj in manifests.objects}
     made = _told_to_make(manifests)
     for workload in with_pods(manifests):
-        if getattr(workload.template_of.status, "ready_replicas", 0):
+        status, is_dumped = workload.template_of.status, bool(workload.template_of.metadata.uid)
+        if any(getattr(status, name, 0) for name in ("ready_replicas", "number_ready", "ready")):
             continue  # of a dump, which seldom has everything: they have started
         told = set()
         for each in dict.fromkeys(_needed(workload)):
             is_made = each.kind in ("Secret", "ConfigMap") and each.key.partition("/")[2] in made
-            if is_made or each.name in told:
+            if is_made or each.name in told or (is_dumped and not manifests.of_kind(each.kind)):
                 continue
             if each.name not in there:
                 told.add(each.name)

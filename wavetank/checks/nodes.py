@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from attrs import evolve
 
 from wavetank.checks.workloads import Workload, with_pods
-from wavetank.invariants.feasibility.problem import HOSTNAME, node_terms_of, requests_of
+from wavetank.invariants.feasibility.problem import HOSTNAME, node_terms_of, requests_of, spreads_of
 from wavetank.manifests import Manifests
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec
@@ -51,8 +51,10 @@ def nodes_of(manifests: Manifests) -> tuple[Node, ...]:
     if nodes:
         return nodes
     number, room = _room_for(with_pods(manifests))
+    keys = {each.topology_key for w in with_pods(manifests) for each in spreads_of(w.spec)}
+    domains: Labels = dict.fromkeys(keys - {*_made_up(0, {}, {}).metadata.labels}, ("a", "b", "c"))
     for labels in _pools(with_pods(manifests)):
-        nodes += tuple(_made_up(len(nodes) + nth, labels, room) for nth in range(number))
+        nodes += tuple(_made_up(len(nodes) + nth, domains | labels, room) for nth in range(number))
     return nodes
 
 

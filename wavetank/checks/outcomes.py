@@ -12,11 +12,13 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.checks.causes import Cause, Weight, about, the_same_of
+from wavetank.checks.claims import A_CLASS_OR_A_VOLUME, NO_VOLUME, SHARED_VOLUME
 from wavetank.checks.days import Outcome
 from wavetank.checks.needs import NO_KEY
 from wavetank.checks.plans import Kind
 from wavetank.checks.troubles import DO_NOT_RUN
 from wavetank.checks.workloads import behind
+from wavetank.invariants.operations.reasons import IS_REFUSED
 from wavetank.manifests import Manifests
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.stateful_set import StatefulSet
@@ -24,6 +26,8 @@ from wavetank.model.api.workloads import Deployment
 
 NO_ROOM = "not everything can be placed"
 REFUSED = "a quota refuses pods"
+NOT_LET_IN = "pods are refused"
+WITHIN_LIMITS = "set requests and limits that the LimitRange and the quota of the namespace allow"
 
 
 @frozen
@@ -137,6 +141,12 @@ WAITS_FOR_OTHERS = _Words(
 """Of a budget that would let a pod go if all others were ready: looking finds all that do not."""
 
 
+COUNTS_NOBODY = _Words(
+    BLOCKED,
+    "a number for minAvailable, below that of its pods: all else needs an owner with replicas",
+)
+
+
 def joined(causes: Sequence[Cause], outcomes: Sequence[Outcome]) -> Iterator[Cause]:
     """All causes, each with the run that shows it, if any; then what only a run has shown."""
     left = {(_words(outcome).name, outcome.about): outcome for outcome in outcomes}
@@ -174,8 +184,16 @@ def _explains(cause: Cause, outcome: Outcome) -> bool:
         return True
     if kind is Kind.ROLLOUT and is_same and cause.name == "a rollout waits for a volume":
         return True
-    has_no_node = any("without a node" in line for line in outcome.evidence)
-    return kind is Kind.REST and cause.name.startswith(NO_ROOM if has_no_node else REFUSED)
+    said, space = " ".join(outcome.evidence), outcome.about.split()[1].partition("/")[0]
+    if IS_REFUSED in said:
+        return cause.name == REFUSED and (
+            is_same or cause.about.startswith(f"ResourceQuota {space}/")
+        )
+    if cause.name == NO_VOLUME:
+        return f"{cause.about} gets no volume" in said
+    if cause.name == SHARED_VOLUME:
+        return is_same
+    return kind is Kind.REST and cause.name.startswith(NO_ROOM) and "without a node" in said
 
 
 def _words(outcome: Outcome) -> _Words:
@@ -211,9 +229,24 @@ def _as_it_is_rolled_out(owner: Any, words: _Words) -> _Words:
     return words
 
 
+def _by_its_reason(outcome: Outcome, words: _Words) -> _Words:
+    """What helps depends on what the pods wait for; often other nodes would change nothing."""
+    said = "\n".join(outcome.evidence)
+    if words.name == BLOCKED:
+        return WAITS_FOR_OTHERS if "it waits for" in said else COUNTS_NOBODY
+    is_at_rest = outcome.plan.kind is Kind.REST
+    if IS_REFUSED in said and "quota" in said:
+        more = ", or let maxUnavailable be 1" if outcome.plan.kind is Kind.ROLLOUT else ""
+        return _Words(REFUSED if is_at_rest else words.name, f"raise the quota{more}", words.weight)
+    if IS_REFUSED in said:
+        return _Words(NOT_LET_IN, WITHIN_LIMITS)
+    if "gets no volume" in said:
+        return _Words(NO_VOLUME, A_CLASS_OR_A_VOLUME)
+    return words
+
+
 def _cause_of(outcome: Outcome) -> Cause:
-    waits = outcome.plan.kind is Kind.DRAIN and outcome.invariant == "a_drain_ends"
-    words = WAITS_FOR_OTHERS if waits else _words(outcome)
+    words = _by_its_reason(outcome, _words(outcome))
     first = outcome.evidence[0]
     said = outcome.plan.sentence()
     when = f" when {said}" if said else ""
@@ -222,8 +255,7 @@ def _cause_of(outcome: Outcome) -> Cause:
         (f"{first}{when}", *outcome.evidence[1:], *the_same_of(outcome.others)),
         words.suggestion,
         words.weight,
-        about_nodes=words.about_nodes
-        and not any(line.startswith("ResourceQuota") for line in outcome.evidence),
+        about_nodes=words.about_nodes,
         about=outcome.about,
         shown=outcome.trace,
         happened=outcome.happened,

@@ -83,10 +83,10 @@ def _is_told_of(manifests: Manifests, workload: Workload, port: int) -> bool:
     return re.search(rf"\b{port}\b", repr(said)) is not None
 
 
-def as_listed(*some: Workload, hangs_after: int | None = None) -> dict[str, Any]:
+def as_listed(*some: Workload) -> dict[str, Any]:
     """The settings of a world in which these pods open the ports that they list, and no other."""
     does = {
-        each.image: Behaviour(ports=_listed(workload) or (0,), hangs_after=hangs_after)
+        each.image: Behaviour(ports=_listed(workload) or (0,))
         for workload in some
         for each in _running(workload)
     }
@@ -122,7 +122,7 @@ def _probe(workload: Workload, container: Container, names: Sequence[str]) -> Ca
         experiment = Experiment(what_is_asked_for_runs, owner, patience, "not ready", opened)
     elif is_name:
         fate = "the probe is never made, and a container that hangs stays"
-        hanging = as_listed(workload, hangs_after=1)
+        hanging = {"behaviours": FrozenMap({container.image: Behaviour(hangs_after=1)})}
         experiment = Experiment(a_container_that_hangs_is_restarted, owner, patience, "", hanging)
     else:
         fate = "it is killed again and again"
@@ -148,7 +148,10 @@ def _service(
     manifests: Manifests, serving: Sequence[Workload], service: Service, port: ServicePort
 ) -> Iterator[Cause]:
     meta, target = service.metadata, port.target_port or port.port
-    if any(lists(workload, target) for workload in serving):
+    ports = [each for workload in serving for c in _running(workload) for each in c.ports]
+    if any(
+        p.container_port == target or (p.name, p.protocol) == (target, port.protocol) for p in ports
+    ):
         return
     if isinstance(target, int):
         containers = [each for workload in serving for each in _running(workload)]
@@ -161,7 +164,8 @@ def _service(
         "a service names a port that nobody has",
         (
             f"{named('Service', meta.namespace, meta.name)} sends its requests to the port "
-            f"{target!r}, which no container of {serving[0].title} lists; they list {listed}",
+            f"{target!r} ({port.protocol}), which no container of {serving[0].title} lists; "
+            f"they list {listed}",
         ),
         "let targetPort be the name or the number of a container's port",
         Weight.WARNING if isinstance(target, int) else Weight.WRONG,

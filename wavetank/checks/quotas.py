@@ -95,8 +95,6 @@ def _asked(workload: Workload, resource: str) -> int:
 
 
 def _amount(resource: str, hard: object) -> int | None:
-    if isinstance(hard, int):
-        return hard
     try:
         return parse_amount(resource, str(hard))
     except NotAQuantity:

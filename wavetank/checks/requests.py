@@ -8,7 +8,7 @@ then a rollout is an outage, which an ordinary day shows.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterator, Sequence
 from typing import Any
 
 from attrs import evolve
@@ -53,16 +53,19 @@ PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
 NAME = "requests fail during a rollout"
 
 
-def request_causes(manifests: Manifests, config: KubeConfig) -> Iterator[Cause]:
+def request_causes(
+    manifests: Manifests, config: KubeConfig, down: Collection[str] = ()
+) -> Iterator[Cause]:
     """The workloads of which a rollout costs requests.
 
     Not those behind a headless Service: its clients choose their pod, and no node has rules for it.
+    Nor those behind a Service that is known to be ``down`` meanwhile, by kind and key.
     """
     alike: dict[Hashable, list[tuple[Workload, tuple[Service, ...]]]] = {}
     for workload in (*workloads(manifests), *daemons(manifests)):
         serving = services_of(manifests, workload)
         reached = tuple(s for s in serving if s.spec.ports and s.spec.cluster_ip != "None")
-        if workload.kind in ROLLED_OUT and reached:
+        if workload.kind in ROLLED_OUT and reached and not any(about(s) in down for s in serving):
             alike.setdefault(_manner(workload), []).append((workload, reached))
     for group in alike.values():
         run = _tried(config, *group[0])

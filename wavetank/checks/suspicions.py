@@ -7,7 +7,9 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
+from wavetank.checks.absences import absences
 from wavetank.checks.causes import Cause, Weight, about, the_same_of
+from wavetank.checks.containers import container_suspicions
 from wavetank.checks.experiment import Experiment, doing, rollout_of, rounds, waiting
 from wavetank.checks.outcomes import CHURN
 from wavetank.checks.trials import sorts
@@ -47,6 +49,8 @@ JUST_BELOW = 89
 
 def suspicions(manifests: Manifests) -> Iterator[Cause]:
     """What may come about, each with its experiment."""
+    yield from container_suspicions(manifests)
+    yield from absences(manifests)
     yield from _deletions(manifests)
     yield from _webhooks(manifests)
     in_order = (

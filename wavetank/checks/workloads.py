@@ -149,7 +149,12 @@ def pod_of(obj: Any) -> Pod | None:
     template = getattr(getattr(getattr(spec, "job_template", None), "spec", spec), "template", None)
     if not isinstance(template, PodTemplate):
         return None
-    meta = ObjectMeta(obj.metadata.name, obj.metadata.namespace, labels=template.labels)
+    meta = ObjectMeta(
+        obj.metadata.name,
+        obj.metadata.namespace,
+        labels=template.labels,
+        annotations=template.annotations,
+    )
     return Pod(meta, template.spec)
 
 

@@ -9,13 +9,14 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.checks.causes import Cause, Weight, about, the_same_of
-from wavetank.checks.checks import SECONDS_A_POD, Checked, check, not_run_remark
+from wavetank.checks.checks import SECONDS_A_POD, Checked, check
 from wavetank.checks.conditions import Conditions, parse_faults
 from wavetank.checks.formats import as_junit, as_sarif
 from wavetank.checks.linters import confirmed_by, verdicts
 from wavetank.checks.nodes import nodes_remark
 from wavetank.checks.placement import unlooked
 from wavetank.checks.small import pods_in
+from wavetank.checks.world import not_run_remark
 from wavetank.cli.shared import add_extensions, add_saving, complain, folder_of, skipped_lines
 from wavetank.cli.terminal import progress, say
 from wavetank.counted import counted

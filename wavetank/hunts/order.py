@@ -38,7 +38,7 @@ from wavetank.worlds import (
 )
 
 if TYPE_CHECKING:
-    from wavetank.checks.checks import ManifestWorld
+    from wavetank.checks.world import ManifestWorld
 
 
 @frozen
@@ -236,6 +236,6 @@ def _looks_like_a_path(world: str) -> bool:
 
 
 def _from_manifests(path: str) -> ManifestWorld:
-    from wavetank.checks.checks import world_of
+    from wavetank.checks.world import world_of
 
     return world_of([path])

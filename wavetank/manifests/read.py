@@ -53,6 +53,12 @@ _OF_PODS = re.compile(
 )
 """Fields that a kubelet, a proxy or admission reads from what is carried untyped."""
 
+_SHARED = (
+    *("Namespace", "ServiceAccount", "ConfigMap", "Secret", "CustomResourceDefinition"),
+    *("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding", "PriorityClass", "StorageClass"),
+)
+"""Kinds of which several files may each bring the very same object."""
+
 _OF_STORAGE = ("StorageClass", "PersistentVolume", "PersistentVolumeClaim")
 """The controllers of volumes act on these in a world that begins with one of the first two."""
 
@@ -169,7 +175,7 @@ def read_manifests_text(
             continue
         obj, place = _read(row, item, place, defined, excused)
         known = first.setdefault((obj.kind, key_of(obj)), obj)
-        if known is not obj and obj.metadata.name and (known == obj or obj.kind == "Event"):
+        if known is not obj and (obj.kind == "Event" or (obj.kind in _SHARED and known == obj)):
             continue  # files repeat their Namespace; events are listed in two groups
         objects.append(obj)
         places.append(place)
@@ -319,7 +325,8 @@ def _read(
     data = item.plain()
     struct = openapi.struct_of(_text(item.value["apiVersion"]), row.kind)
     is_dumped = _says(item, ("metadata", "uid")) and _says(item, ("metadata", "resourceVersion"))
-    if struct is not None:
+    is_event = is_dumped and row.kind == "Event"  # maybe written by the rules of its other group
+    if struct is not None and not is_event:
         for cause in openapi.check(data, struct):
             if is_dumped and cause.reason == UNKNOWN and "did you mean" not in cause.message:
                 continue  # a server of another release has written it
@@ -333,8 +340,8 @@ def _read(
         raise _complaint(Cause(error.path, error.reason, error.message), item, place) from None
     namespace = (obj.metadata.namespace or "default") if row.namespaced else ""
     obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
-    if is_dumped and row.kind == "Event":
-        return obj, place  # it may have been written in the other group, by the rules of that
+    if is_event:
+        return obj, place
     for cause in causes_of(obj) if obj.metadata.uid else causes_of_sent(obj, data["apiVersion"]):
         if excused is None or not excused(cause):
             raise _complaint(cause, item, place)

@@ -44,6 +44,7 @@ from wavetank.model.controllers.node_lifecycle import MONITOR
 from wavetank.model.controllers.pod_garbage import SWEEP
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.kubelet import HEARTBEAT
+from wavetank.model.kubelet.probing import is_before_its_probes
 from wavetank.model.machines.machine import Machine
 from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Transition
@@ -155,6 +156,7 @@ class Session:
         self.broken: list[Broken] = []
         self.seen: tuple[Observation, ...] = ()
         self._machines: FrozenMap[NodeName, Machine] = FrozenMap()
+        self._unprobed: set[NodeName] = set()
         self._folder, self._on_broken = folder, on_broken
         self.alter: Callable[[Call], Call] = lambda call: call
         self.lags = True
@@ -180,7 +182,7 @@ class Session:
 
         Heartbeats and the looks at them come for ever; they do not count.
         """
-        return any(
+        return bool(self._unprobed) or any(
             key not in (HEARTBEAT, MONITOR, SWEEP)
             for process in self.plane.processes.values()
             for _, key in process.later
@@ -260,11 +262,15 @@ class Session:
         """Containers stop and become ready, on the machines where something has happened."""
         before, self._machines = self._machines, self.plane.machines
         for node, machine in self._machines.items():
-            if machine is not before.get(node):
+            if machine is not before.get(node) or node in self._unprobed:
+                self._unprobed.discard(node)
                 for box in machine.pods.values():
                     self.take(StopContainer(box.key))
                     self.take(FinishContainer(box.key))
-                    self.take(BecomeReady(box.key))
+                    if is_before_its_probes(self.plane.object("Pod", box.key), box, self.now):
+                        self._unprobed.add(node)
+                    else:
+                        self.take(BecomeReady(box.key))
 
     def catch_up(self, process: ProcessName) -> None:
         """A process works until it has nothing to do; its API server receives all that there is."""

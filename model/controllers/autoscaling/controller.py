@@ -149,6 +149,13 @@ def _decided(
     if current > most or current < least:
         wanted = max(least, min(most, current))
         return wanted, evolve(status, desired_replicas=wanted), history
+    if not as_of_1_20 and _is_shared(view, hpa):
+        why = "its pods are controlled by multiple HPAs"
+        return (
+            current,
+            _told(status, now, ScalingActive=("False", "AmbiguousSelector", why)),
+            history,
+        )
     asked = [_ask(view, hpa, target, metric, as_of_1_20) for metric in spec.metrics]
     proposals = [each.proposal.replicas for each in asked if each.proposal is not None]
     failed = [each for each in asked if each.proposal is None]
@@ -163,6 +170,13 @@ def _decided(
     status = _told(status, now, ScalingActive=("True", "ValidMetricFound", fine))
     metrics = tuple(each.status for each in asked if each.status is not None)
     return wanted, evolve(status, desired_replicas=wanted, current_metrics=metrics), history
+
+
+def _is_shared(view: View, hpa: HorizontalPodAutoscaler) -> bool:
+    """Whether another one has the same target: since 1.26 neither goes by its metrics then."""
+    there = view.list(HorizontalPodAutoscaler, hpa.metadata.namespace)
+    its, targets = hpa.spec.scale_target_ref, (each.spec.scale_target_ref for each in there)
+    return sum((each.kind, each.name) == (its.kind, its.name) for each in targets) > 1
 
 
 def _told(

@@ -1,0 +1,24 @@
+"""What the tests of the terminal share."""
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from wavetank.cli import main
+
+HERE = Path(__file__).parent
+ROOT = HERE.parents[1]
+MANIFESTS = HERE / "manifests"
+
+Printed = pytest.CaptureFixture[str]
+Wavetank = Callable[..., Any]
+
+
+def saved(folder: Path, capsys: Printed, defect: str = "R3") -> Path:
+    """A counterexample, saved."""
+    assert main(["hunt", "--defect", defect, "--budget", "5000"]) == 1
+    capsys.readouterr()
+    (path,) = (folder / "traces").iterdir()
+    return path

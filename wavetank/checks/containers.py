@@ -1,0 +1,97 @@
+"""Containers that take their time, or too much memory, against probes, limits and deadlines.
+
+Rules of this file: these are suspicions, told only where their experiment shows them. Of a
+container nothing is assumed but what an annotation says.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.checks.causes import Cause, about
+from wavetank.checks.experiment import Experiment, rounds, waiting
+from wavetank.checks.workloads import (
+    Workload,
+    pod_of,
+    with_at_most,
+    with_pods,
+)
+from wavetank.invariants.operations.purposes import (
+    a_container_that_hangs_is_restarted,
+    a_rollout_keeps_its_deadline,
+    containers_keep_running,
+)
+from wavetank.manifests import Manifests
+from wavetank.manifests.behaviours import behaviours_of
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.probes import startup_probe
+from wavetank.model.machines.behaviour import Behaviour
+
+HOURS = (*waiting(30) * 6, *waiting(600) * 3, *waiting(3600) * 6)
+"""For so long containers are watched, closely at first."""
+
+
+def container_suspicions(manifests: Manifests) -> Iterator[Cause]:
+    """What may come about, each with its experiment. Raises ``BadInput`` for a bad annotation."""
+    places = dict(zip(map(about, manifests.objects), manifests.places, strict=True))
+    for workload in with_pods(manifests):
+        pod = pod_of(workload.template_of)
+        try:
+            does = {} if pod is None else behaviours_of(pod)
+        except ValueError as error:
+            raise places[about(workload.template_of)].error(str(error)) from None
+        if does and workload.spec.restart_policy == "Always":
+            yield from _as_declared(workload, does)
+        if workload.kind == "Deployment":
+            yield from _too_late(workload, does)
+
+
+def _as_declared(workload: Workload, does: dict[str, Behaviour]) -> Iterator[Cause]:
+    owner, settings = with_at_most(workload.template_of, 1), {"behaviours": FrozenMap(does)}
+    if any(each.hangs_after is not None for each in does.values()):
+        yield Cause(
+            "a container that hangs stays",
+            (f"a container of {workload.title} ceases to answer, and nothing starts it again",),
+            "a livenessProbe",
+            about=about(owner),
+            experiment=Experiment(
+                a_container_that_hangs_is_restarted, (owner,), HOURS, "", settings
+            ),
+        )
+        return
+    yield Cause(
+        "containers do not stay up",
+        (f"a container of {workload.title} that does what its annotation says is killed",),
+        "a startupProbe that waits long enough, probes of an open port with a longer "
+        "timeoutSeconds, or for OOMKilled a higher memory limit",
+        about=about(owner),
+        experiment=Experiment(containers_keep_running, (owner,), HOURS, "", settings),
+    )
+
+
+def _too_late(workload: Workload, does: dict[str, Behaviour]) -> Iterator[Cause]:
+    """A pod cannot be ready before the deadline of its rollout."""
+    owner, containers = with_at_most(workload.template_of, 1), workload.spec.containers
+    does = {each.image: Behaviour() for each in containers} | does
+    waits = [
+        max(probe.initial_delay_seconds, does[each.image].opens_after)
+        for each in containers
+        for probe in filter(None, (each.readiness_probe, startup_probe(each)))
+    ]
+    deadline = owner.spec.progress_deadline_seconds
+    if deadline and max(waits, default=0) > deadline:
+        yield Cause(
+            "a rollout is declared failed",
+            (
+                f"the pods of {workload.title} need {max(waits):,} seconds to be ready, and its "
+                f"progressDeadlineSeconds are {deadline:,}: kubectl rollout status gives up first",
+            ),
+            "raise progressDeadlineSeconds",
+            about=about(owner),
+            experiment=Experiment(
+                a_rollout_keeps_its_deadline,
+                (owner,),
+                (*rounds(1), *waiting(max(deadline - 9, 1))),
+                settings={"behaviours": FrozenMap(does), "warm_up": 0},
+            ),
+        )

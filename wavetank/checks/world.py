@@ -1,0 +1,110 @@
+"""A ``kube`` world that is made of manifests, and what had to be made up or left out for it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from attrs import frozen
+
+from wavetank.bad_input import BadInput
+from wavetank.checks.applied import as_created, as_installed, is_created
+from wavetank.checks.causes import about
+from wavetank.checks.claims import made_up_classes
+from wavetank.checks.experiment import next_of
+from wavetank.checks.needs import granted, made_up_pod_classes
+from wavetank.checks.nodes import nodes_of, nodes_remark, schedulers_for
+from wavetank.checks.placement import (
+    RUN,
+    unlooked,
+    unseen_workloads,
+)
+from wavetank.checks.troubles import failing_images
+from wavetank.checks.workloads import workloads
+from wavetank.counted import counted
+from wavetank.manifests import Manifests, read_manifests
+from wavetank.manifests.changes import other_versions
+from wavetank.model.cluster.config import KubeConfig
+
+PODS_MAX = 3_000
+"""So many pods are run at most: a step of a world costs with what is in it."""
+
+
+def config_of(manifests: Manifests) -> tuple[KubeConfig, bool]:
+    """A ``kube`` world of what was read, and whether its nodes had to be made up."""
+    nodes = nodes_of(manifests)
+    scaled = {about(each.template_of): each.as_scaled for each in workloads(manifests)}
+    objects = [as_created(scaled.get(about(o), o)) for o in filter(is_created, manifests.objects)]
+    objects.sort(key=lambda obj: (obj.kind == "Pod", obj.kind == "ReplicaSet"))
+    images = sorted(
+        {
+            container.image
+            for kind in ("Deployment", "StatefulSet", "DaemonSet")
+            for workload in manifests.of_kind(kind)
+            for container in workload.spec.template.spec.containers
+        }
+    )
+    new = tuple(map(next_of, images))
+    bad = tuple(f"{image}-bad" for image in images)
+    config = KubeConfig(
+        schedulers=schedulers_for(manifests),
+        nodes=nodes,
+        objects=(*made_up_pod_classes(manifests), *objects, *made_up_classes(manifests)),
+        edits=tuple(other_versions(manifests.objects)),
+        images=(*new, *bad, *images),
+        bad_images=(*bad, *sorted(failing_images(manifests))),
+        granted=granted(manifests.objects),
+    )
+    return config, not manifests.of_kind("Node")
+
+
+@frozen
+class ManifestWorld:
+    """A ``kube`` world of manifests. ``made_up``, ``left_out``: sentences about what it is not."""
+
+    config: KubeConfig
+    made_up: tuple[str, ...] = ()
+    left_out: tuple[str, ...] = ()
+
+
+def world_of(paths: Sequence[str]) -> ManifestWorld:
+    """A ``kube`` world of these manifests, with what had to be made up or left out for it.
+
+    Raises ``BadInput``, also for more pods than can be run.
+    """
+    manifests = as_installed(read_manifests(paths))
+    config, made_up = config_of(manifests)
+    why = too_many_pods(manifests)
+    if why:
+        raise BadInput(f"{', '.join(paths)}: {why}")
+    unseen = unseen_workloads(manifests, RUN)
+    unknown = sorted(f"{kind} ({number})" for kind, number in manifests.skipped.items())
+    only = unlooked(manifests)
+    return ManifestWorld(
+        config,
+        made_up=(nodes_remark(config.nodes),) if made_up else (),
+        left_out=(
+            *((not_run_remark(unseen),) if unseen else ()),
+            *((_unknown_remark(unknown),) if unknown else ()),
+            *((f"nothing in it is run: {only}",) if only else ()),
+        ),
+    )
+
+
+def not_run_remark(unseen: Sequence[str]) -> str:
+    """Which kinds with pods are left out of a run."""
+    return f"not run, the model has no controller for these kinds: {', '.join(unseen)}"
+
+
+def _unknown_remark(unknown: Sequence[str]) -> str:
+    return f"not run, the model does not know these kinds: {', '.join(unknown)}"
+
+
+def too_many_pods(manifests: Manifests) -> str:
+    """That more pods are asked for than are run, "" where they are not."""
+    pods = sum(each.replicas for each in workloads(manifests) if each.kind in RUN)
+    if pods > PODS_MAX:
+        return (
+            f"{counted(pods, 'pod')} are asked for, and at most {PODS_MAX:,} are run: nothing was "
+            "hunted; lower the replicas to see how the controllers get on"
+        )
+    return ""

@@ -1,0 +1,42 @@
+"""What containers do, as the annotations of their pods say it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import fields_dict
+
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.quantity import NotAQuantity, parse_amount
+from wavetank.model.machines.behaviour import Behaviour
+
+BEHAVIOUR = "behaviour.wavetank.dev/"
+"""With the name of a container: ``opens_after=45 ports=8080,9090 memory=300Mi``."""
+
+IN_BYTES = ("memory", "leaks", "disk", "writes")
+
+
+def behaviours_of(pod: Pod) -> dict[str, Behaviour]:
+    """By image. Raises ``ValueError``, which names the annotation and what is expected."""
+    images = {each.name: each.image for each in (*pod.spec.init_containers, *pod.spec.containers)}
+    found = {}
+    for key, text in pod.metadata.annotations.items():
+        if key.startswith(BEHAVIOUR):
+            image = images.get(key.removeprefix(BEHAVIOUR))
+            if image is None:
+                raise ValueError(f"{key}: no such container; expected one of {', '.join(images)}")
+            found[image] = Behaviour(**dict(_field(key, word) for word in text.split()))
+    return found
+
+
+def _field(key: str, word: str) -> tuple[str, Any]:
+    name, _, value = word.partition("=")
+    if name not in fields_dict(Behaviour):
+        raise ValueError(f"{key}: {name!r}: expected one of {', '.join(fields_dict(Behaviour))}")
+    try:
+        if name == "ports":
+            return name, tuple(map(int, value.split(",")))
+        return name, parse_amount("memory", value) if name in IN_BYTES else int(value)
+    except (ValueError, NotAQuantity):
+        expected = "an amount like 300Mi" if name in IN_BYTES else "a whole number"
+        raise ValueError(f"{key}: {word!r}: expected {expected}") from None
