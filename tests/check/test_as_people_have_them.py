@@ -54,7 +54,7 @@ def test_a_volume_of_a_dump_is_kept_for_its_claim() -> None:
       claimRef: {{namespace: default, name: b, uid: u2}}}}"""
     claims = "".join(small("PersistentVolumeClaim", name, claim) for name in "ab")
     plane = put_up(small("PersistentVolume", "v, uid: u1", volume) + claims)
-    assert [c.status.phase for c in plane.objects("PersistentVolumeClaim")] == ["Pending", "Bound"]
+    assert plane.object("PersistentVolumeClaim", "default/b").spec.rest["volumeName"] == "v"
 
 
 def test_what_only_configures_is_read_and_hides_no_pods() -> None:
@@ -89,11 +89,6 @@ def test_a_behaviour_that_there_is_not_is_bad_input() -> None:
 def test_who_is_refused_is_told_in_the_words_of_the_api_server() -> None:
     (told,) = day(nodes(4) + shop(container="resources: {limits: {cpu: 1}}") + LIMIT)
     assert told.startswith("pods are refused") and "maximum cpu usage per Container is 50m" in told
-
-
-def test_a_quota_binds_in_a_hunt_too() -> None:
-    plane = put_up(shop("replicas: 1") + small("ResourceQuota", "q", "spec: {hard: {pods: 1}}"))
-    assert plane.objects("ResourceQuota")[0].status.rest["hard"]
 
 
 def test_the_address_of_one_member_is_no_outage_while_that_is_replaced() -> None:

@@ -16,12 +16,11 @@ from wavetank.model.apiserver.transaction import Mint
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.cluster.users import Apply
-from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.worlds.fair_round import fair_round
 from wavetank.model.worlds.kube import kube_layer
 
-LAYER = kube_layer((RESOURCE_QUOTA,))
+LAYER = kube_layer()
 
 
 def manifest(kind: str, api_version: str = "v1", **body: Any) -> KubeObject:

@@ -164,3 +164,16 @@ def test_a_claim_outlives_its_deletion_while_a_pod_uses_it() -> None:
     session.pass_time(60)
     assert ask("GET", f"{claims}/data").code == 404
     assert thaw(ask("GET", "/api/v1/persistentvolumes").body)["items"] == []
+
+
+def test_a_namespace_has_its_account_and_a_pod_waits_for_its_first_probe() -> None:
+    session = Session(empty_cluster())
+    probe = {"tcpSocket": {"port": 80}, "initialDelaySeconds": 20}
+    slow = {**POD, "spec": {"containers": [{"name": "a", "image": "a", "readinessProbe": probe}]}}
+    session.call(Call("somebody", "POST", PODS, body=json.dumps(slow)))
+    session.settle()
+    assert session.plane.object("ServiceAccount", "default/default") is not None
+    session.pass_time(19)
+    assert session.waits and not session.plane.object("Pod", "default/web").status.ready
+    session.pass_time(1)
+    assert session.plane.object("Pod", "default/web").status.ready

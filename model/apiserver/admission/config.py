@@ -49,7 +49,7 @@ PLUGINS = (
 """All that there are, in the order in which they are asked."""
 
 DEFAULT = tuple(name for name in PLUGINS if name != SERVICE_ACCOUNT)
-"""As in current releases, but for ServiceAccount: nobody here makes the account ``default``."""
+"""As in current releases, but for ServiceAccount: the account ``default`` may not be made yet."""
 
 
 @frozen
