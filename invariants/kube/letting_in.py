@@ -6,7 +6,7 @@ Rules of this file: admission is not asked; it is told anew from the objects tha
 from __future__ import annotations
 
 from wavetank.model.api.pod import PodSpec
-from wavetank.model.api.quantity import parse_amount
+from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.cluster.cluster import ControlPlane
 
@@ -61,7 +61,8 @@ def _has_room(quota: ResourceQuota, spec: PodSpec) -> bool:
         if resource in ("cpu", "memory") and not all(resource in each for each in said):
             return False
         more = 1 if name in OF_A_WORKLOAD else sum(each.get(resource, 0) for each in said)
-        left = parse_amount(resource, str(hard)) - parse_amount(resource, str(used.get(name, 0)))
+        scale = 1000 if resource == "cpu" else 1
+        left = parse_quantity(str(hard), scale) - parse_quantity(str(used.get(name, 0)), scale)
         if more > max(left, 0):
             return False
     return True

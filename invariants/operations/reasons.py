@@ -32,7 +32,7 @@ IS_REFUSED = "the API server refuses"
 Refusals = FrozenMap[Uid, str]
 
 
-@ghost("operations", start=lambda plane: FrozenMap(), sees=(Answered,))
+@ghost("operations", start=lambda plane: Refusals(), sees=(Answered,))
 def refusals(
     known: Refusals, before: ControlPlane, seen: Answered, after: ControlPlane
 ) -> Refusals:

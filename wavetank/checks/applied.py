@@ -35,7 +35,8 @@ def as_installed(manifests: Manifests) -> Manifests:
     """
     _check_node_ports(manifests)
     there = set(map(about, manifests.objects))
-    objects, places, passed_over = [], [], list(manifests.passed_over)
+    objects: list[Any] = []
+    places, passed_over = [], list(manifests.passed_over)
     for obj, place in zip(manifests.objects, manifests.places, strict=True):
         hook = obj.metadata.annotations.get(HOOK)
         if hook and "install" not in hook and "upgrade" not in hook:

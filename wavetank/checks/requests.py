@@ -170,7 +170,7 @@ def _cause(run: Run[Any], alike: Sequence[Workload], service: Service) -> Cause:
         Weight.WARNING,
         about=about(service),
         shown=trace,
-        happened=happened(run, with_evidence=True),
+        happened=happened(run, with_evidence=True)[:-1],
         blames=("readinessProbe",) if is_early else (),
     )
 

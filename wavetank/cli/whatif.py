@@ -19,7 +19,7 @@ from wavetank.cli.terminal import say, status
 from wavetank.counted import counted
 from wavetank.extensions import load_extensions
 from wavetank.manifests.dump import read_dump
-from wavetank.manifests.read import SUFFIXES
+from wavetank.manifests.files import SUFFIXES
 from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.program import NoProgram
 from wavetank.model.scheduler.queue import DEFAULT
