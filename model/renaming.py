@@ -54,6 +54,12 @@ class Symmetry:
     tidy: Callable[[Any], Renaming] = lambda start: {}
     unless: tuple[str, ...] = ()
 
+    def lift(self, get: Change) -> Symmetry:
+        """The same for a larger world, out of which ``get`` takes ours."""
+        return evolve(
+            self, of=lambda start: self.of(get(start)), tidy=lambda start: self.tidy(get(start))
+        )
+
 
 def exchanging(start: Any, exchanges: Iterable[tuple[Symmetry, Mapping[Any, Any]]]) -> Renaming:
     """The renaming by which, of each symmetry, things get the ids of others."""

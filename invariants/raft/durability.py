@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from operator import attrgetter
 
 from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import always, transition
@@ -58,7 +59,7 @@ def committed_is_durable_on_a_quorum(
 def every_quorum_has_what_is_applied(members: Members) -> Iterator[str]:
     """Every quorum has a member whose disk holds all that any running member has applied."""
     nodes = [node for node in nodes_of(members) if node.unstable.snapshot is None]
-    furthest = max(nodes, key=lambda node: node.applied, default=None)
+    furthest = max(nodes, key=attrgetter("applied"), default=None)
     if furthest is None or not furthest.applied:
         return
     term = furthest.log.term_at(furthest.applied)
@@ -80,16 +81,16 @@ def every_quorum_has_what_is_applied(members: Members) -> Iterator[str]:
 def more_up_to_date_is_correct(members: Members) -> Iterator[str]:
     """A member whose log is at least as up to date as a quorum's holds all that is committed."""
     nodes = nodes_of(members)
-    furthest = max(nodes, key=lambda node: node.commit, default=None)
+    furthest = max(nodes, key=attrgetter("commit"), default=None)
     if furthest is None or not furthest.commit:
         return
     term = furthest.log.term_at(furthest.commit)
     if term is None:
         return
-    disks = [(i, m.disk.synced.log) for i, m in members.items()]
     for node in nodes:
         if has(node.log, furthest.commit, term) or not may_stand(node):
             continue
+        disks = [(i, m.disk.synced.log) for i, m in members.items()]
         last = (node.log.last_term, node.log.last_index)
         voters = [i for i, log in disks if i == node.id or (log.last_term, log.last_index) <= last]
         if is_quorum(node.configuration, voters):
@@ -103,11 +104,7 @@ def more_up_to_date_is_correct(members: Members) -> Iterator[str]:
 @always("raft", source="etcd-io/raft tracker/progress.go", reads=members_of)
 def match_is_on_the_followers_disk(members: Members) -> Iterator[str]:
     """A leader never believes that an entry is on a follower's disk that is not; match < next."""
-    for member in members.values():
-        memory = member.memory
-        if memory is None or not leads_within(memory.node):
-            continue
-        node = memory.node
+    for node in filter(leads_within, nodes_of(members)):
         for peer, progress in node.progress.items():
             if progress.next <= progress.match:
                 yield f"leader {node.id}: match {progress.match}, next {progress.next}"

@@ -61,6 +61,8 @@ def disagreements(members: Members) -> tuple[tuple[MemberId, MemberId], ...]:
 
 
 def _differ(one: Log, two: Log) -> bool:
+    if one.compacted == two.compacted:
+        return one.entries[: len(two.entries)] != two.entries[: len(one.entries)]
     ours, theirs = shared_by(one, two)
     return ours != theirs
 
@@ -97,8 +99,8 @@ def is_quorum(configuration: Configuration, among: Collection[int]) -> bool:
 
 def every_quorum_meets(configuration: Configuration, holders: Collection[int]) -> bool:
     """Whether no quorum can be found that has none of ``holders``."""
-    others = [i for i in voters_in(configuration) if i not in holders]
-    return not is_quorum(configuration, others)
+    others = voters_in(configuration).difference(holders)
+    return not others or not is_quorum(configuration, others)
 
 
 def has(log: Log, index: Index, term: Term) -> bool:

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.status import pod_ip
@@ -41,7 +42,7 @@ def _tidy(start: ControlPlane) -> Renaming:
         """Of these lists only random drivers ask the order."""
         lists = ("streams", "names", "nodes", "pods", "cut")
         ordered = {name: tuple(sorted(getattr(plane, name))) for name in lists}
-        return evolve(plane, config=start.config, **ordered)
+        return evolve(plane, **ordered)
 
     def of_process(process: Process) -> Process:
         """Any key of a work queue may be the next, but of the scheduler's."""
@@ -52,6 +53,7 @@ def _tidy(start: ControlPlane) -> Renaming:
 
     return {
         Revision: lambda revision: max(revision, begun) if revision > 0 else revision,
+        KubeConfig: lambda config: start.config,
         Store: of_store,
         ControlPlane: of_plane,
         Process: of_process,

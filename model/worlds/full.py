@@ -20,6 +20,7 @@ from wavetank.model.cluster.over_etcd import WATCH, connect, hang_up, time_out
 from wavetank.model.cluster.programs import OfProgram, Programs, name_of, request_of
 from wavetank.model.cluster.rules import plane_rules
 from wavetank.model.cluster.servers import RestartServer
+from wavetank.model.cluster.symmetry import SYMMETRIES
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.etcd.actions import SERVER_RULES, chores
 from wavetank.model.etcd.cluster import EtcdWorld
@@ -32,6 +33,7 @@ from wavetank.model.raft.group.chores import COMPACT
 from wavetank.model.raft.group.clocks import TIME_OUT
 from wavetank.model.raft.group.crashes import CRASH
 from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.group.symmetry import of_members
 from wavetank.model.raft.group.transport import REPORT_SNAPSHOT
 from wavetank.model.sorts import MemberId, Moment, ProcessName
 from wavetank.model.world import Action, Component, Layer, Row, Rule, Schedule, Steps, Transition
@@ -370,6 +372,7 @@ def full_layer(
         calm=calm_full,
         shape=form_of,
         alike=lambda one, two: go_on_alike(one.plane, two.plane),
+        symmetries=(of_members(_group), *(each.lift(_plane) for each in SYMMETRIES)),
     )
     return layer
 

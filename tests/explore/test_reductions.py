@@ -49,6 +49,7 @@ ORBITS = {
     "etcd clients=2 members=2 requests=0 watches=1": ("members clients", 2),
     "kube nodes=2 replicas=0": ("nodes", 9),
     "kube pods=2": ("pods", 2),
+    "full nodes=2 replicas=0 raft.members=3": ("members nodes", 1),
 }
 
 

@@ -104,8 +104,9 @@ def _model_modules() -> list[ModuleType]:
 
 
 def _clear_caches() -> None:
+    rooms = ("wavetank.model", "wavetank.invariants", "wavetank.drivers")
     for name, module in sorted(sys.modules.items()):
-        if module is not None and name.startswith(("wavetank.model", "wavetank.invariants")):
+        if module is not None and name.startswith(rooms):
             for value in list(vars(module).values()):
                 clear = getattr(value, "cache_clear", None)
                 if callable(clear) and not isinstance(value, type):

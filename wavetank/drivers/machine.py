@@ -15,7 +15,7 @@ import json
 import zlib
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from itertools import chain
+from itertools import chain, islice
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -32,6 +32,7 @@ from wavetank.drivers.pool import Pool
 from wavetank.drivers.random_walk import FRESH, RARE
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, InvariantViolation
+from wavetank.model.same import once
 from wavetank.model.world import Action, Layer, Row
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
@@ -66,6 +67,12 @@ def _reduced(run: Run[Any]) -> Run[Any]:
     return after
 
 
+@once
+def _start(layer: Layer[Any], config: Any, checker: Checker[Any]) -> Run[Any]:
+    """Where every case begins."""
+    return Run(layer, config, checker)
+
+
 class LayerMachine(RuleBasedStateMachine):
     """Base of the machines; ``machine_for`` adds a layer and its rules."""
 
@@ -78,7 +85,7 @@ class LayerMachine(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
-        self.tank: Run[Any] = Run(self.layer, self.layer_config, self.checker)
+        self.tank: Run[Any] = Run.resume(_start(self.layer, self.layer_config, self.checker))
         if "places" in vars(type(self)):  # a subclass may have rules of its own
             self._rules_strategy = _NextStep(self)  # type: ignore[assignment]
         self._possible = self.tank.readings.unreached
@@ -192,7 +199,11 @@ class _NextStep(st.SearchStrategy[Any]):
                 < (128 if rows[number].fault or rows[number].weight <= RARE else 243)
             ] or list(machine.places)
         at = data.draw_integer(0, len(self._on) - 1)
-        for number, name in dict.fromkeys(chain(self._on[at:], self._on[:at], machine.places)):
+        asked = set()
+        for number, name in chain(islice(self._on, at, None), self._on, machine.places):
+            if number in asked:
+                continue
+            asked.add(number)
             if enabled := list(rows[number].enabled(machine.tank.world)):
                 return self._rules[name], {"action": data.choice(enabled)}
         return data.draw(self._usual)  # it says that nothing is enabled
