@@ -96,21 +96,27 @@ def _model_modules() -> list[ModuleType]:
     """Ours, and those of the packages in which a user's defects replace something."""
     theirs = {r.module.partition(".")[0] for d, _ in _own.values() for r in d.replaces}
     rooms = ("wavetank.model.", *(f"{package}." for package in theirs - {"wavetank"}))
-    return [
-        module
-        for name, module in sorted(sys.modules.items())
-        if module is not None and f"{name}.".startswith(rooms)
-    ]
+    return _modules_in(rooms)
+
+
+def _modules_in(rooms: tuple[str, ...]) -> list[ModuleType]:
+    return [m for name, m in sys.modules.copy().items() if m and f"{name}.".startswith(rooms)]
 
 
 def _clear_caches() -> None:
-    rooms = ("wavetank.model", "wavetank.invariants", "wavetank.drivers")
-    for name, module in sorted(sys.modules.items()):
-        if module is not None and name.startswith(rooms):
-            for value in list(vars(module).values()):
-                clear = getattr(value, "cache_clear", None)
-                if callable(clear) and not isinstance(value, type):
-                    clear()
+    for module in _modules_in(("wavetank.model.", "wavetank.invariants.", "wavetank.drivers.")):
+        there = vars(module)
+        for name in _caches_in(module, len(there)):
+            clear = getattr(there.get(name), "cache_clear", None)
+            if clear is not None:
+                clear()
+
+
+@cache
+def _caches_in(module: ModuleType, _size: int) -> tuple[str, ...]:
+    """The names of what keeps answers, while the module has so many."""
+    things = vars(module).items()
+    return tuple(n for n, it in things if not isinstance(it, type) and hasattr(it, "cache_clear"))
 
 
 def _original(replacement: Replacement) -> Any:
@@ -145,14 +151,17 @@ def put_back(defect: Defect | None) -> Iterator[None]:
     if defect is not None:
         pairs = [(_original(r), r.by) for r in defect.replaces]
         early = set(_model_modules())
+        _clear_caches()  # first: of what is replaced it could not be seen that it has one
+        wanted = {id(original) for original, _ in pairs}
         for module in early:
+            if wanted.isdisjoint(map(id, vars(module).values())):
+                continue
             for name, value in list(vars(module).items()):
                 for original, by in pairs:
                     wraps_it = module.__name__ == getattr(by, "__module__", "")
                     if value is original and (not wraps_it or by.__module__ == value.__module__):
                         swapped.append((module, name, original))
                         setattr(module, name, by)
-        _clear_caches()
     try:
         yield
     finally:
