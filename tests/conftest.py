@@ -19,6 +19,11 @@ collect_ignore = ["found/project_with_a_model_package"]
 """A project of somebody else's, whose tests run elsewhere."""
 
 
+def pytest_collection_finish() -> None:
+    """Modules and tests stay to the end: the garbage collector need not look at them again."""
+    gc.freeze()
+
+
 @pytest.fixture(scope="session", autouse=True)
 def brief_hunts() -> Iterator[None]:
     """A hunt that has found something tries one more run for a shorter case, not 20,000 steps.

@@ -70,8 +70,9 @@ def explore(small: Small) -> Reachable:
             for rule, action in _enabled(rules, world):
                 after = rule.step(world, action).world
                 transitions += 1
-                if after not in known:
-                    known.add(after)
+                had = len(known)
+                known.add(after)
+                if len(known) > had:
                     found.append(after)
         level = found
         depth += bool(found)

@@ -37,7 +37,16 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     if find_spec("pip") is None:  # an environment made by uv has none; a wheel is a zip
         zipfile.ZipFile(wheel).extractall(place)
         return place
-    install = ["pip", "install", "-q", "--no-deps", "--no-index", "--target", str(place)]
+    install = [
+        "pip",
+        "install",
+        "-q",
+        "--no-deps",
+        "--no-index",
+        "--no-compile",
+        "--target",
+        str(place),
+    ]
     subprocess.run([sys.executable, "-m", *install, str(wheel)], check=True)
     return place
 

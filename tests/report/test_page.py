@@ -1,10 +1,9 @@
 """The page of a counterexample: self-contained, safe, and true to the trace."""
 
-import base64
 import json
 import re
 import shutil
-import subprocess
+from collections.abc import Callable, Iterator
 from importlib.resources import files
 from pathlib import Path
 from typing import Any
@@ -25,6 +24,38 @@ from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named
 
 CHROMIUM = shutil.which("chromium") or shutil.which("chromium-browser")
+BARS = 140
+"""Pixels of a window's height that the browser takes for itself."""
+
+Opened = Callable[..., Any]
+
+
+@pytest.fixture(scope="module")
+def tab() -> Iterator[Any]:
+    """Of one browser for all: to start it takes longer than any test."""
+    if CHROMIUM is None:
+        pytest.skip("chromium is not installed")
+    with pytest.importorskip("playwright.sync_api").sync_playwright() as driver:
+        browser = driver.chromium.launch(executable_path=CHROMIUM, args=["--disable-gpu"])
+        yield browser.new_page()
+        browser.close()
+
+
+@pytest.fixture
+def opened(tab: Any, tmp_path: Path) -> Iterator[Opened]:
+    """``opened(trace, place, size)``: its page in a window, with nothing said on the console."""
+    complaints: list[object] = []
+    for event in ("console", "pageerror"):
+        tab.once(event, lambda said: complaints.append(said))
+
+    def open_page(trace: Trace, place: str = "", size: tuple[int, int] = (800, 600)) -> Any:
+        write_page(trace, tmp_path / "page.html")
+        tab.set_viewport_size({"width": size[0], "height": size[1] - BARS})
+        tab.goto((tmp_path / "page.html").as_uri() + place)
+        return tab
+
+    yield open_page
+    assert not complaints
 
 
 @pytest.fixture(scope="module")
@@ -111,14 +142,11 @@ def test_where_it_cannot_be_written_is_bad_input(trace: Trace, tmp_path: Path) -
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
 @pytest.mark.parametrize("place, current", [("#step=2", "2"), ("#step=99", "last"), ("", "last")])
 def test_a_browser_draws_every_row_and_goes_to_the_step_in_the_address(
-    trace: Trace, tmp_path: Path, place: str, current: str
+    trace: Trace, opened: Opened, place: str, current: str
 ) -> None:
-    target = tmp_path / "page.html"
-    write_page(trace, target)
-    dom = _dom(target, place, tmp_path)
+    dom = opened(trace, place).content()
     steps = len(trace.actions)
     assert dom.count('class="row') == steps + 1
     wanted = str(steps) if current == "last" else current
@@ -128,7 +156,6 @@ def test_a_browser_draws_every_row_and_goes_to_the_step_in_the_address(
     assert 'marker-end="url(#tip)"' in dom
 
 
-@pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
 @pytest.mark.parametrize(
     "keys, step",
     [
@@ -139,35 +166,31 @@ def test_a_browser_draws_every_row_and_goes_to_the_step_in_the_address(
     ],
 )
 def test_keys_step_through_the_page(
-    trace: Trace, tmp_path: Path, keys: list[str], step: int
+    trace: Trace, opened: Opened, keys: list[str], step: int
 ) -> None:
-    pressed = "".join(
-        f"document.dispatchEvent(new KeyboardEvent('keydown', {{key: '{key}'}}));" for key in keys
-    )
-    target = tmp_path / "page.html"
-    target.write_text(page(trace).replace("</body>", f"<script>{pressed}</script></body>"))
-    dom = _dom(target, "", tmp_path)
+    tab = opened(trace)
+    for key in keys:
+        tab.keyboard.press(key)
+    dom = tab.content()
     wanted = range(len(trace.actions) + 1)[step]
     assert _current(dom) == [str(wanted)]
 
 
-@pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
 @pytest.mark.parametrize(
     ("name", "size"),
     [
-        ("kube-B1", "1280,800"),
-        ("kube-B5", "1280,800"),
-        ("kube-B7", "1280,800"),
-        ("kube-G3", "1920,1080"),
-        ("raft-R3-leader", "1280,800"),
+        ("kube-B1", (1280, 800)),
+        ("kube-B5", (1280, 800)),
+        ("kube-B7", (1280, 800)),
+        ("kube-G3", (1920, 1080)),
+        ("raft-R3-leader", (1280, 800)),
     ],
 )
 def test_the_chart_has_the_room_and_the_lane_that_matters_is_in_sight(
-    tmp_path: Path, name: str, size: str
+    opened: Opened, name: str, size: tuple[int, int]
 ) -> None:
     saved = read_trace(shipped_traces(name)[0])
-    seen = _asked(
-        page(saved),
+    seen = opened(saved, size=size).evaluate(
         """(() => {
             const chart = document.getElementById("chart");
             const heads = [...document.querySelectorAll(".lanes-head .lane")].map((head) => [
@@ -179,8 +202,6 @@ def test_the_chart_has_the_room_and_the_lane_that_matters_is_in_sight(
             const whole = header.scrollHeight <= header.clientHeight + 1;
             return {chart: chart.clientHeight / innerHeight, heads, evidence, whole};
         })()""",
-        tmp_path,
-        f"--window-size={size}",
     )
     assert seen["chart"] >= 0.6
     assert all(fits for _, fits, _ in seen["heads"]), "a lane's name stays in its head"
@@ -190,17 +211,15 @@ def test_the_chart_has_the_room_and_the_lane_that_matters_is_in_sight(
     assert seen["whole"], "nothing is cut off in the header"
 
 
-@pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
 def test_the_configuration_of_a_trace_from_manifests_is_folded_and_takes_no_room(
-    tmp_path: Path,
+    opened: Opened,
 ) -> None:
     port = Path(__file__).parents[2] / "examples" / "port"
     config, _ = config_of(read_manifests([str(port)]))
     layer = layer_named("kube")
     action = next(a for a in layer.enabled(layer.start(config)) if a.kind() == "catch_up")
     made = Trace("kube", config, (action,), "uids_are_unique", ("made up",))
-    seen = _asked(
-        page(made),
+    seen = opened(made, size=(1280, 800)).evaluate(
         """(() => {
             const share = () => document.getElementById("chart").clientHeight / innerHeight;
             const settings = document.getElementById("settings");
@@ -208,8 +227,6 @@ def test_the_configuration_of_a_trace_from_manifests_is_folded_and_takes_no_room
             settings.open = true;
             return [folded, share(), document.getElementById("facts").textContent];
         })()""",
-        tmp_path,
-        "--window-size=1280,800",
     )
     (is_open, folded), unfolded, said = seen
     assert not is_open
@@ -217,13 +234,11 @@ def test_the_configuration_of_a_trace_from_manifests_is_folded_and_takes_no_room
     assert "Deployment harbour (3 replicas, harbour/office:v1)" in said
 
 
-@pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
 def test_a_search_leaves_the_steps_that_match_and_escape_brings_all_back(
-    tmp_path: Path,
+    opened: Opened,
 ) -> None:
     trace = read_trace(shipped_traces("raft-R3-leader")[0])
-    seen = _asked(
-        page(trace),
+    seen = opened(trace).evaluate(
         """(() => {
             const rows = () => [...document.querySelectorAll(".row")]
               .map((row) => Number(row.dataset.step)).sort((a, b) => a - b);
@@ -237,19 +252,16 @@ def test_a_search_leaves_the_steps_that_match_and_escape_brings_all_back(
             document.querySelector(".lanes-head .lane").click();
             return {found, lane, all: rows().length};
         })()""",
-        tmp_path,
     )
     restarts = [n for n, a in enumerate(trace.actions, 1) if "restarts" in a.sentence()]
     assert seen["found"] == [0, *restarts]
     assert 1 < len(seen["lane"]) < seen["all"] == len(trace.actions) + 1
 
 
-@pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
 def test_one_row_can_be_reached_by_tab_and_it_is_the_current_one(
-    trace: Trace, tmp_path: Path
+    trace: Trace, opened: Opened
 ) -> None:
-    seen = _asked(
-        page(trace),
+    seen = opened(trace).evaluate(
         """(() => {
             const row = document.querySelector(".row[tabindex='0']");
             row.focus();
@@ -257,7 +269,6 @@ def test_one_row_can_be_reached_by_tab_and_it_is_the_current_one(
             const reached = document.querySelectorAll(".row[tabindex='0']").length;
             return [reached, document.activeElement.dataset.step];
         })()""",
-        tmp_path,
     )
     assert seen == [1, "0"]
 
@@ -271,42 +282,3 @@ def _current(dom: str) -> list[str]:
         if 'aria-current="step"' in row
         for step in re.findall(r'data-step="(\d+)"', row)
     ]
-
-
-def _asked(text: str, question: str, folder: Path, *options: str) -> Any:
-    """What an expression is worth on the page, once it is drawn."""
-    ask = (
-        f"<script>const answer = JSON.stringify({question});"
-        "document.body.append(Object.assign(document.createElement('pre'),"
-        "{textContent: btoa(unescape(encodeURIComponent(answer)))}));</script></body>"
-    )
-    target = folder / "page.html"
-    target.write_text(text.replace("</body>", ask))
-    found = re.search(r"<pre>([\w+/=]+)</pre>", _dom(target, "", folder, *options))
-    assert found is not None
-    return json.loads(base64.b64decode(found.group(1)))
-
-
-def _dom(target: Path, place: str, folder: Path, *more: str) -> str:
-    """What the browser makes of the page, as HTML."""
-    assert CHROMIUM is not None
-    options = (
-        "--headless --no-sandbox --disable-gpu --disable-quic --no-first-run "
-        "--disable-background-networking --disable-component-update --disable-sync --dump-dom "
-        "--enable-logging=stderr --log-level=0"
-    )
-    done = subprocess.run(
-        [
-            CHROMIUM,
-            *options.split(),
-            *more,
-            f"--user-data-dir={folder / 'profile'}",
-            f"{target.as_uri()}{place}",
-        ],
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=True,
-    )
-    assert "CONSOLE" not in done.stderr, "the page complains on the console"
-    return done.stdout

@@ -6,6 +6,7 @@ What is tested besides the outcome is which event is named.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import cache
 from itertools import islice
 from typing import Any
 
@@ -31,7 +32,14 @@ from wavetank.model.sorts import Index, MemberId, Term
 
 def trace(plan: Plan) -> list[Event]:
     """A trace of the model as it would be read from a file: only what etcd's library writes."""
-    return list(parse_trace(as_lines(record(plan)).splitlines(), "t"))
+    return list(_of_the_clean_model(plan))
+
+
+def recorded(plan: Plan) -> tuple[Event, ...]:
+    return tuple(parse_trace(as_lines(record(plan)).splitlines(), "t"))
+
+
+_of_the_clean_model = cache(recorded)
 
 
 ONE, TWO, THREE, FOUR = map(MemberId, range(1, 5))
@@ -336,7 +344,7 @@ DEFECTS = {
 def refused(found: Defect, plan: Plan) -> Verdict | None:
     """The verdict on a trace of the model with the defect, by the model without it."""
     with put_back(found):
-        events = trace(plan)
+        events = recorded(plan)
     verdict = validate(events, "t")
     assert verdict.outcome is not Outcome.UNDECIDED
     return verdict if verdict.outcome is Outcome.NOT_EXPLAINED else None
