@@ -41,14 +41,16 @@ COUNTED = ("an action", "a small step")
 SMALL = SmallSteps()
 
 
-def milliseconds_a_step(deployments: int) -> tuple[float, float]:
+def milliseconds_a_step(deployments: int, least_nodes: int = 3) -> tuple[float, float]:
     """The CPU time of a random action, and of a small step of it, with that many Deployments."""
     layer = layer_named("kube")
     web = web_deployment()
     objects = tuple(
         evolve(web, metadata=evolve(web.metadata, name=f"web-{i}")) for i in range(deployments)
     )
-    nodes = tuple(example_node(f"n{i}", f"zone-{i % 3}") for i in range(max(3, deployments)))
+    nodes = tuple(
+        example_node(f"n{i}", f"zone-{i % 3}") for i in range(max(least_nodes, deployments))
+    )
     config = layer.config(nodes=nodes, objects=objects)
     run = Run(layer, config, Checker.of(layer, invariants_for(layer)))
     for _ in range(ROUNDS):

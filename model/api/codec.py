@@ -13,6 +13,7 @@ import types
 import typing
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from functools import cache
+from operator import is_
 from typing import Any, TypeVar
 
 import attrs
@@ -213,16 +214,14 @@ def filled(value: Any) -> Any:
     How a field was once spelled that has changed since is forgotten.
     """
     if isinstance(value, tuple):
-        items = tuple(filled(item) for item in value)
-        same = all(now is was for now, was in zip(items, value, strict=True))
-        return value if same else items
+        items = tuple(map(filled, value))
+        return value if all(map(is_, items, value)) else items
     if value is None:
         return value
     changes: dict[str, Any] = {}
     for name in _inside(value.__class__):
         was = getattr(value, name)
-        now = filled(was)
-        if now is not was:
+        if was and (now := filled(was)) is not was:
             changes[name] = now
     if value.rest:
         kept = _still_said(value)

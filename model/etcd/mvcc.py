@@ -137,7 +137,7 @@ class Store:
         writer = _Writer(self)
         reply = writer.do(request)
         if isinstance(reply, TxnReply):
-            reply = evolve(reply, revision=writer.now)
+            reply = TxnReply(writer.now, reply.succeeded, reply.replies)
         return writer.store(), reply
 
     def _do_other(self, request: Request) -> tuple[Store, Reply]:
@@ -216,7 +216,7 @@ class Store:
 
     def succeeds(self, txn: Txn) -> bool:
         """Whether all compares of a transaction hold now."""
-        return all(self.holds(compare) for compare in txn.compares)
+        return all(map(self.holds, txn.compares))
 
     def holds(self, compare: Compare) -> bool:
         """Whether one compare holds now, of every key that it is about."""
