@@ -130,7 +130,7 @@ def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: 
     if stream in OF_SPREADING:
         return bool(config.schedulers)
     if stream == "Namespace":
-        return bool(config.schedulers) and cast.may_meet((stream,), kinds)
+        return cast.brought is None or any(map(_is_labelled, (*config.objects, *config.edits)))
     if stream == "CSINode":
         return binds_claims(config) and cast.may_meet((stream,), kinds)
     if stream == Node.kind:
@@ -144,6 +144,13 @@ OF_VOLUMES = (PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.ki
 def _stays_near(obj: KubeObject) -> bool:
     """Whether it is a Service that wants its requests answered near by."""
     return isinstance(obj, Service) and bool(obj.spec.rest.get("trafficDistribution"))
+
+
+def _is_labelled(obj: KubeObject) -> bool:
+    """Whether it is a Namespace that can be selected by more than its name."""
+    return obj.kind == "Namespace" and bool(
+        obj.metadata.labels.discard("kubernetes.io/metadata.name")
+    )
 
 
 def binds_claims(config: KubeConfig) -> bool:

@@ -67,12 +67,14 @@ class Running(Cluster):
         self._vacant = FrozenMap[str, tuple[str, ...]]()  # by workload, whom it has to replace
         self._forbidden = FrozenMap[str, str]()  # by workload, why it may not
         self._touched: dict[tuple[str, str], None] = {}  # (node, pod) for kubelets to look at
+        self._unfit: tuple[Hashable, set[Hashable]] = None, set()  # since when, and which shapes
         self._preemptor = ""
         self._round()
 
     def fork(self) -> Self:
         other = super().fork()
         other.driver, other._touched = self.driver.fork(other._see), dict(self._touched)
+        other._unfit = None, set()
         return other
 
     def plan(self) -> Cluster:
@@ -137,7 +139,7 @@ class Running(Cluster):
         for name, key in sorted(turns, key=lambda turn: self._place(turn[1])):
             if name == STATEFUL_SET.name or not any(map(self.waits_for, self._missed(key))):
                 driver.work(name, [key])
-        driver.work(SCHEDULER.name, sorted(driver.queue(SCHEDULER.name), key=self._rank))
+        self._scheduler()
         driver.work(BINDER.name)
         self._kubelets()
         driver.work(DISRUPTION.name)
@@ -149,6 +151,21 @@ class Running(Cluster):
     def _place(self, workload: str) -> Any:
         """Workloads make their pods in the order that was planned."""
         return [ORDERS[self.order](pod) for pod in self._missed(workload)], workload
+
+    def _scheduler(self) -> None:
+        """By priority. Where one has just fitted nowhere, its equals stay in the queue."""
+        driver, name = self.driver, SCHEDULER.name
+        now = driver.plane.store.revision
+        if self._unfit[0] != now:
+            self._unfit = now, set()
+        for key in map(str, sorted(driver.queue(name), key=self._rank)):
+            pod, before = driver.plane.object(Pod.kind, key), driver.plane.processes[name].memory
+            shape = pod and (pod.metadata.namespace, pod.metadata.labels, pod.spec)
+            if shape not in self._unfit[1] or key in before.nominated or key in before.assumed:
+                driver.work(name, [key])
+                failed = driver.plane.processes[name].memory.failed.get(key)
+                if failed and failed != before.failed.get(key) and not failed.is_error:
+                    self._unfit[1].add(shape)
 
     def _rank(self, key: Hashable) -> int:
         pod = self.driver.plane.object(Pod.kind, str(key))
