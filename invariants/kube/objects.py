@@ -73,12 +73,31 @@ def placed_by_hand(
     return uids | {seen.uid} if by_hand else uids
 
 
+_SCHEDULER = ProcessName("scheduler")
+
+
+def _scheduler_is_up(plane: ControlPlane) -> bool:
+    return _SCHEDULER in plane.processes and plane.processes[_SCHEDULER].up
+
+
+@ghost("kube", start=lambda plane: frozenset(), when=_scheduler_is_up)
+def missed_at_a_restart(
+    uids: frozenset[str], before: ControlPlane, seen: None, after: ControlPlane
+) -> frozenset[str]:
+    """The uids of bound pods that the first list of a scheduler which starts again has not so."""
+    if not _scheduler_is_up(after):
+        return uids
+    listed = (each.obj for _, each in after.informers[Pod.kind][_SCHEDULER].objects.items())
+    shown = {pod.metadata.uid for pod in listed if pod.spec.node_name}
+    return uids | {p.metadata.uid for p in after.objects(Pod.kind) if p.spec.node_name} - shown
+
+
 @transition(
     "kube",
     source="Kubernetes documentation: Kubernetes Scheduler, PodFitsResources; Assigning Pods to "
     "Nodes, nodeName [NODE-1]",
     sees=(Bound,),
-    ghosts=(placed_by_hand,),
+    ghosts=(placed_by_hand, missed_at_a_restart),
 )
 def node_is_not_overcommitted(
     before: ControlPlane,
@@ -86,12 +105,14 @@ def node_is_not_overcommitted(
     after: ControlPlane,
     observed: tuple[Bound, ...],
     by_hand: frozenset[str],
+    missed: frozenset[str],
 ) -> Iterator[str]:
     """With one scheduler, the pods that it has bound to a node never request more than it has.
 
     Pods that were created with a node (static pods, a nodeName set by hand) never met it: they are
     not counted. Where they leave no room the kubelet turns pods away. Schedulers of which one
-    leads after the other do not know at first what the one before has bound.
+    leads after the other do not know at first what the one before has bound; nor does one that
+    starts again at an API server that lags (kubernetes/kubernetes issue 59848).
     """
     if after.config.controller_replicas > 1 or len(after.config.schedulers) > 1:
         return
@@ -101,7 +122,7 @@ def node_is_not_overcommitted(
             continue
         there = [pod for pod in after.objects("Pod") if pod.spec.node_name == name]
         total = in_all(
-            pod for pod in there if not has_ended(pod) and pod.metadata.uid not in by_hand
+            pod for pod in there if not has_ended(pod) and pod.metadata.uid not in by_hand | missed
         )
         for resource, amount in sorted(total.items()):
             has = node.status.allocatable.get(resource, 0)
@@ -159,17 +180,18 @@ def _is_owned(obj: Any, uid: str) -> bool:
 
 @eventually("kube", source="Deployment documentation: rollouts [DEP-LIVE]", within=rounds_to_rest)
 def rollout_completes(plane: ControlPlane) -> Iterator[str]:
-    """A Deployment whose pods can run and become ready comes to its new version alone."""
+    """A Deployment whose pods can run and become ready comes to its new version alone.
+
+    A rolling update gets its ReplicaSet also where they cannot.
+    """
     for deployment in plane.objects("Deployment"):
-        if (
-            is_deleting(deployment)
-            or deployment.spec.paused
-            or not is_waited_for(deployment)
-            or not can_be_ready(plane, deployment)
-        ):
+        if is_deleting(deployment) or deployment.spec.paused or not is_waited_for(deployment):
             continue
         owned = owned_by(deployment, plane.objects("ReplicaSet"))
         new = [rs for rs in owned if is_of_its_template(rs, deployment)]
+        is_begun = new or deployment.spec.strategy.type == "Recreate"
+        if is_begun and not can_be_ready(plane, deployment):
+            continue
         count = sum(rs.spec.replicas for rs in new)
         if not new:
             yield f"Deployment {key_of(deployment)} has no ReplicaSet for its template"

@@ -3,12 +3,13 @@
 Sources: Kubernetes documentation (Nodes; Taints and Tolerations), and ``kubernetes_invariants``
 names in brackets. Rules of this file: each look of the node lifecycle controller is held against
 what its caches showed when it began, and against what they had shown before. From that a book is
-kept here (:class:`Book`); nothing is taken from the controller's own.
+kept here (:class:`Book`); of the controller's own only what it knew before the run began is taken.
 """
 
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
+from typing import Any
 
 from attrs import frozen
 
@@ -80,7 +81,7 @@ def _condition(node: Node) -> str:
 def _zone(node: Node) -> str:
     labels = node.metadata.labels
     names = ("topology.kubernetes.io/region", "topology.kubernetes.io/zone")
-    return " ".join(labels.get(name, "") for name in names)
+    return "/".join(labels.get(name, "") for name in names)
 
 
 def _against_pods(node: Node) -> list[Taint]:
@@ -101,6 +102,16 @@ def _stays(pod: Pod, taints: Iterable[Taint]) -> int | None:
         elif first.toleration_seconds is not None:
             found.append(max(0, first.toleration_seconds))
     return min(found, default=None)
+
+
+def _taken_over(memory: Any) -> Book:
+    """The book of a controller that has worked while the world warmed up."""
+    return Book(
+        FrozenMap({name: (each.renew_time, each.at) for name, each in memory.heard.items()}),
+        memory.emptied,
+        FrozenMap({key: Leaving(e.uid, e.since, e.after) for key, e in memory.evictions.items()}),
+        is_cut_off=memory.cut_off,
+    )
 
 
 def _begun(book: Book, view: View) -> Book:
@@ -215,15 +226,14 @@ def silent_nodes_are_emptied_in_time(
     """Nodes are given up after their grace, and their pods after their toleration: not before.
 
     Not many at once, none while no node at all is heard of; and a node that is heard of again, and
-    tells that it is ready, is open again. Of a controller that has worked before the run began
-    nothing is said.
+    tells that it is ready, is open again.
     """
     name = seen.process
     if not name.startswith(CONTROLLER):
         return books
     if isinstance(seen, ReconcileBegan):
-        book = books.get(name) if seen.memory.heard else Book()
-        return books if book is None else books.set(name, _begun(book, seen.view))
+        known = books.get(name) or _taken_over(seen.memory) if seen.memory.heard else Book()
+        return books.set(name, _begun(known, seen.view))
     book = books.get(name)
     if book is None:
         return books

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from random import Random
 from typing import Generic, TypeVar
 
+from wavetank.drivers.moments import Moments
 from wavetank.invariants.checker import Checker, Readings
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.evolve import evolve
@@ -38,6 +39,7 @@ class Pool(Generic[W]):
 
     def __init__(self, random: Random) -> None:
         self.runs: dict[Invariant, list[Run[W]]] = {}
+        self.moments: Moments[W] = Moments(random)
         self._random = random
         self._visits: dict[Invariant, float] = {}
         self._drawn: Counter[tuple[Invariant, ...]] = Counter()

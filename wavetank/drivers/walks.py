@@ -12,9 +12,11 @@ from random import Random
 from typing import Any, Generic, TypeVar
 
 from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of, ways_in
+from wavetank.drivers.paced_walk import PacedWalk
 from wavetank.drivers.pool import Pool
 from wavetank.drivers.random_walk import episodes
 from wavetank.invariants.checker import Checker
+from wavetank.model.world import Layer
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
@@ -25,11 +27,38 @@ DRAWN_RUNS = 12
 BETWEEN_WAYS = 2
 """Random runs between two ways of the corpus."""
 
+PACED = 2
+"""Actions of the paced walk for each of the plain one."""
+
+PLAIN_FIRST = 100
+"""Actions of the plain walk before the first of the paced: what is shallow it finds sooner."""
+
+
+def is_paced(layer: Layer[Any]) -> bool:
+    """Whether hunts make paced runs too: where a wish sets off hundreds of steps of controllers."""
+    return any(component.name == "kube" for component in layer.components)
+
+
+def walk(checker: Checker[W], config: Any, random: Random, pool: Pool[W]) -> Iterator[Run[W]]:
+    """Runs without end in one configuration, plain ones and paced ones, which share ``pool``."""
+    layer = checker.layer
+    share = PACED if is_paced(layer) else 0
+    paced: Iterator[Run[W]] | None = None
+    owed = -share * PLAIN_FIRST
+    for run in episodes(layer, config, checker, random, pool):
+        owed += share * (len(run.actions) - run.inherited)
+        yield run
+        while owed > 0:
+            paced = paced or iter(PacedWalk(Run(layer, config, checker), pool, random))
+            other = next(paced)
+            owed -= 1 + len(other.actions) - other.inherited
+            yield other
+
 
 class Walks(Generic[W]):
     """Runs without end, by turns in ``configs``; as many again in those that ``swarm`` draws.
 
-    The ways that ``corpus`` knows are run among the first. ``turns``: runs of one round.
+    The ways that ``corpus`` knows are run among the first.
     """
 
     def __init__(
@@ -49,7 +78,6 @@ class Walks(Generic[W]):
         ]
         if swarm is not None:
             self._walks += [self._drawn(swarm, Random(random.getrandbits(32)))] * len(configs)
-        self.turns = len(self._walks)
 
     def __iter__(self) -> Iterator[Run[W]]:
         while True:
@@ -74,7 +102,7 @@ class Walks(Generic[W]):
     def _walk(self, config: Any, random: Random) -> Iterator[Run[W]]:
         pool: Pool[W] = Pool(random)
         self._pools.append((config, pool))
-        runs = episodes(self._layer, config, self._checker, random, pool)
+        runs = walk(self._checker, config, random, pool)
         start = None
         for way in ways_in(self._corpus, self._layer, config):
             start = start or Run(self._layer, config, self._checker)
@@ -87,5 +115,5 @@ class Walks(Generic[W]):
 
     def _drawn(self, swarm: Callable[[Random], Any], random: Random) -> Iterator[Run[W]]:
         while True:
-            runs = episodes(self._layer, swarm(random), self._checker, random)
+            runs = walk(self._checker, swarm(random), random, Pool(random))
             yield from islice(runs, DRAWN_RUNS)

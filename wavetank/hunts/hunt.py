@@ -22,7 +22,7 @@ from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect
 from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of
 from wavetank.drivers.random_walk import episodes
-from wavetank.drivers.walks import Walks
+from wavetank.drivers.walks import Walks, is_paced
 from wavetank.hunts import WALK
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.causes import Cause, grouped
@@ -36,11 +36,11 @@ from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 from wavetank.traces.trace import Trace
 
-CALM_EVERY = 3
-CALM_EVERY_LATER = 11
-EARLY = 120
-"""Every so many episodes end with a calm phase, which costs as much as several of them: among the
-first so many of each configuration, and later."""
+CALM_SHARE = 0.5
+CALM_SHARE_PACED = 0.04
+EARLY = 4000
+"""A calm phase costs as much as many runs. So many of its actions are made for each step of the
+hunt; fewer where paced runs have a calm when they are in doubt. The first so many count double."""
 
 POLISH_STEPS = 10_000
 POLISH_STEPS_EACH = 500
@@ -251,18 +251,13 @@ class _Hunt:
             drive = DRIVERS[self.ground.driver]
             yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
             return
+        calmed, share = 0, CALM_SHARE_PACED if is_paced(self.layer) else CALM_SHARE
         for run in chain(self.ground.first(checker), walks):
             self.count(run)
-            is_early = self.episodes < EARLY * (1 + len(self.ground.variants))
-            every = CALM_EVERY if is_early else CALM_EVERY_LATER
-            # Each round begins one further, or some configurations would never have a calm.
-            turn = (
-                sum(divmod(self.episodes, walks.turns))
-                if walks.turns % every == 0
-                else self.episodes
-            )
-            if not run.findings and run.calm is None and turn % every == 0:
+            is_due = calmed <= share * (self.steps + min(self.steps, EARLY))
+            if is_due and not run.findings and run.calm is None:
                 run.settle()
+                calmed += len(run.calm.actions) if run.calm else 0
             self._tick_off(run)
             yield run
 

@@ -16,7 +16,7 @@ from wavetank.invariants.checker import Checker, Readings
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.digest import digester
 from wavetank.model.evolve import evolve
-from wavetank.model.world import Action, Layer, NotEnabled, Row, Rule, Transition
+from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Rule, Transition
 from wavetank.runs.calm import CalmVerdict
 from wavetank.runs.failure import (
     BROKEN_OFF,
@@ -52,7 +52,8 @@ class Run(Generic[W]):
 
     ``world``, ``readings`` and ``actions`` are where it stands; ``findings`` what the last step
     broke (empty while everything holds); ``calm`` the verdict of the calm phase once it was had;
-    ``inherited`` how many of the actions were taken over from the run that this one goes on from.
+    ``inherited`` how many of the actions were taken over from the run that this one goes on from;
+    ``observed`` what its last small step has shown.
     """
 
     __slots__ = (
@@ -63,6 +64,7 @@ class Run(Generic[W]):
         "findings",
         "inherited",
         "layer",
+        "observed",
         "readings",
         "world",
     )
@@ -87,6 +89,7 @@ class Run(Generic[W]):
         self.readings, self.findings = first_readings(checker, self.world)
         self.calm: CalmVerdict[W] | None = None
         self.inherited = 0
+        self.observed: tuple[Observation, ...] = ()
         while rounds and not self.findings:
             self.follow(layer.calm(self.world))
             rounds -= 1
@@ -98,7 +101,7 @@ class Run(Generic[W]):
         run.layer, run.config, run.checker = other.layer, other.config, other.checker
         run.world, run.readings, run.findings = other.world, other.readings, other.findings
         run.actions = list(other.actions)
-        run.calm = None
+        run.calm, run.observed = None, ()
         run.inherited = len(run.actions)
         return run
 
@@ -142,7 +145,7 @@ class Run(Generic[W]):
             self.readings, self.findings = self.checker.read(
                 self.readings, before, action, transition
             )
-            self.world = transition.world
+            self.world, self.observed = transition.world, transition.observed
             if self.readings.unreached:
                 self.readings = self.checker.reach(self.readings, self.world, before, had)
         except BROKEN_OFF as error:

@@ -2,7 +2,6 @@
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.cluster.config import KubeConfig
 
 
 def is_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
@@ -17,7 +16,6 @@ DEFECT = Defect(
     source="kubernetes/kubernetes issues 29735 and 43449, fixed by 44774",
     layer="kube",
     breaks=("rollout_completes",),
-    config=KubeConfig(images=("web:2", "web:3", "web:1")),  # three templates, and two hashes
     replaces=(
         Replacement("wavetank.model.controllers.new_replica_set", "is_collision", is_collision),
     ),

@@ -4,7 +4,6 @@ from wavetank.defects.defect import Anomaly
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.cluster.config import KubeConfig, web_deployment
-from wavetank.model.frozen_map import FrozenMap
 
 _WEB = web_deployment().spec
 
@@ -18,9 +17,5 @@ DEFECT = Anomaly(
     holds=("stateful_sets_converge", "stateful_pods_come_and_go_in_order"),
     config=KubeConfig(
         objects=(StatefulSet(ObjectMeta("web"), StatefulSetSpec(1, _WEB.selector, _WEB.template)),),
-        faults=FrozenMap(),
-        images=("web:bad", "web:2"),
-        scales=(1,),
-        wishes=8,
     ),
 )

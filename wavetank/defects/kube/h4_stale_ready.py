@@ -1,10 +1,9 @@
 """H4: a container is started anew, the kubelet as well, and the new one counts as ready."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.defects.kube.f11_cascade import crowded
+from wavetank.hunts.small_worlds import ROLLING, quiet
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.cluster.config import web_deployment
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import ContainerRun
 
 
@@ -21,10 +20,11 @@ DEFECT = Defect(
     layer="kube",
     breaks=("containers_are_ready_once_they_answer",),
     faults="a container and its kubelet crash, and a status is not written",
-    config=crowded(
-        {"n1": 500},
-        (web_deployment(1),),
-        faults=FrozenMap({"unwell pod": 3, "crash process": 4, "refuse write": 4}),
+    config=quiet(
+        web_deployment(1),
+        nodes=1,
+        faults={"unwell pod": 3, "crash process": 4, "refuse write": 4},
+        controllers=ROLLING,
     ),
     replaces=(Replacement("wavetank.model.kubelet.admission", "is_of", is_of),),
 )

@@ -1,0 +1,64 @@
+"""Runs in which a world does its work, and is disturbed and held back at few points."""
+
+from itertools import islice
+from random import Random
+
+from wavetank.defects.bank import put_back
+from wavetank.defects.defect import Defect, Replacement
+from wavetank.drivers.fair_work import FairWork, Roles
+from wavetank.drivers.moments import Moment
+from wavetank.drivers.paced_walk import PacedWalk
+from wavetank.drivers.pool import Pool
+from wavetank.hunts.small_worlds import ROLLING, quiet
+from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.cluster.config import DEFAULT_FAULTS, web_deployment
+from wavetank.model.cluster.work import CatchUp, Receive
+from wavetank.model.worlds.kube import KUBE
+from wavetank.runs.run import Run
+
+COLD = quiet(web_deployment(1), nodes=1, faults=DEFAULT_FAULTS, warm_up=0, controllers=ROLLING)
+
+
+def start() -> Run:
+    return Run(KUBE, COLD, Checker.of(KUBE, ()))
+
+
+def work_from(run: Run) -> FairWork:
+    return FairWork(Moment(run), Roles(run), Pool(Random(0)), Random(0))
+
+
+def test_a_world_comes_to_rest_while_no_time_passes() -> None:
+    work = work_from(start())
+    assert Roles(start()).clocks == {PassTime}
+    assert work.go_on()
+    (pod,) = work.run.world.objects("Pod")
+    assert (pod.status.ready, work.run.world.clock) == (True, 0)
+
+
+def test_all_else_goes_on_while_one_watch_is_held_back() -> None:
+    work = work_from(start())
+    work.hold(Receive("kubelet-n1/Pod@n1"))
+    assert not work.go_on(patience=0.0)
+    (pod,) = work.run.world.objects("Pod")
+    assert (pod.spec.node_name, pod.status.phase) == ("n1", "Pending")
+    assert work.go_on()
+    assert work.run.world.objects("Pod")[0].status.ready
+
+
+def test_the_actions_of_every_run_lead_to_its_world() -> None:
+    for run in islice(PacedWalk(start(), Pool(Random(0)), Random(0)), 20):
+        again = start()
+        for action in run.actions:
+            again.step(action)
+        assert again.world == run.world
+
+
+def test_a_schedule_that_throws_is_a_finding() -> None:
+    broken = Replacement("wavetank.model.cluster.servers", "follow_etcd", lambda *_: 1 / 0)
+    bug = Defect(id="X", name="x", title="", source="", layer="kube", breaks=(), replaces=(broken,))
+    work = work_from(start())
+    with put_back(bug):
+        assert not work.go_on()
+    assert work.run.findings
+    assert work.run.actions == [CatchUp("deployment-controller")]

@@ -1,0 +1,275 @@
+"""A world does its own work, in the steps of its calm, while a few of them are held back.
+
+To hold one step back (the next event of one watch, the request of one controller, one restart) and
+let all else come to rest is what most races need: Burckhardt et al., "A randomized scheduler with
+probabilistic guarantees of finding bugs", ASPLOS 2010; Emmi et al., "Delay-bounded scheduling",
+POPL 2011. What is work and what is time is read off the layer's calm, so it needs no declaration.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from functools import lru_cache
+from random import Random
+from typing import Any, Generic, TypeVar
+
+import attrs
+
+from wavetank.drivers.moments import Moment, gist_of
+from wavetank.drivers.pool import Pool
+from wavetank.drivers.random_walk import RARE
+from wavetank.invariants.checker import Readings
+from wavetank.model.world import Action, Row, Rule, Schedule
+from wavetank.runs.failure import BROKEN_OFF, began, ended
+from wavetank.runs.run import Run
+
+W = TypeVar("W")
+
+SMALL_STEPS_MOST = 400
+"""Small steps after which a world that has not come to rest is left as it is."""
+
+DETOURS_MOST = 4
+"""How often work goes around what is held back: who has a stale cache may retry without end."""
+
+OUT_OF_ORDER = 0.4
+"""How often a run has an order of its own for who works when, and so has what was held back."""
+
+REPAIR_WAITS = 0.6
+"""How often a step of a rare kind (a restart, a link that heals) is held back."""
+
+
+@lru_cache(maxsize=4096)
+def lane_of(action: Any) -> Action:
+    """What is held back as one: the action with the defaults of its fields (who, not which key)."""
+    kind = type(action)
+    needed = (f for f in attrs.fields(kind) if f.default is attrs.NOTHING)
+    lane: Action = kind(**{f.alias: getattr(action, f.name) for f in needed})
+    return lane
+
+
+@lru_cache(maxsize=4096)
+def who_of(action: Any) -> tuple[Any, ...]:
+    """Whom an action is about: its first field, if it has any."""
+    return attrs.astuple(action, recurse=False)[:1]
+
+
+class Roles(Generic[W]):
+    """What the kinds of action are in the world of ``start``, as far as it was seen.
+
+    ``rare``: those of little weight. Of these the calm's are ``clocks`` if enabled from the
+    start, else among the ``repairs``. ``work``: what the calm does but for the clocks. ``parts``:
+    the kinds of which its schedules consist; ``workers``: whom those schedules are about.
+    """
+
+    def __init__(self, start: Run[W]) -> None:
+        layer, world = start.layer, start.world
+        calm = {type(action) for action in layer.calm(world)}
+        ready = {type(each) for each in layer.calm(world) if layer.why_not(world, each) is None}
+        self.rare = {row.action for row in layer.rules if 0 < row.weight <= RARE}
+        self.clocks, self.repairs = self.rare & ready, self.rare - ready
+        self.work = calm - self.clocks
+        self.workers: set[tuple[Any, ...]] = set()
+        self.parts: dict[type[Action], Row[W]] = {}
+
+
+class FairWork(Generic[W]):
+    """The work of one ``run``; situations on its way are kept in ``pool``.
+
+    It goes on from ``moment``. ``holds``: the chance of a lane to be held back when it first has a
+    step. ``held``: those that are, each with the one step that waits, None if all do.
+    ``disturbances``: since the start. ``last``: the last small step; ``made``: how many there were.
+    ``alone``: who alone works, and so hears of nothing, not even of what it has done itself.
+    """
+
+    def __init__(
+        self, moment: Moment[W], roles: Roles[W], pool: Pool[W], random: Random, holds: float = 0.0
+    ) -> None:
+        self.run, self.holds = Run.resume(moment.run), holds
+        self.held, self.disturbances = dict(moment.held), moment.disturbances
+        self._cause = ""
+        self.last: Action | None = None
+        self.alone: tuple[Any, ...] | None = None
+        self.made = 0
+        self._roles, self._pool, self._random = roles, pool, random
+        self._met: Counter[Action] = Counter()
+        self._priorities: dict[Action, float] | None = (
+            {} if random.random() < OUT_OF_ORDER else None
+        )
+        self._until: Callable[[], bool] = bool
+        self._is_over = False
+        self._blocked: set[Action] = set()
+
+    def take(self, row: Row[W], action: Action) -> None:
+        """One action that is enabled, whatever is held back."""
+        run = self.run
+        world, readings = run.world, run.readings
+        self.last = action
+        self.made += 1
+        if not run.take(row, action) and run.readings.unreached is not readings.unreached:
+            self._pool.keep_last(run, world, readings)
+
+    def tick(self) -> None:
+        """The time of one round of the calm passes."""
+        run = self.run
+        for action in run.layer.calm(run.world):
+            row = run.layer.rule_of(action) if type(action) in self._roles.clocks else None
+            if row and not run.findings and row.why_not(run.world, action) is None:
+                self.take(row, action)
+
+    def disturb(self, row: Row[W], action: Action) -> None:
+        """An action that is no work; each lane has its chance to be held back anew."""
+        self.disturbances, self._cause = (*self.disturbances, action), gist_of(action)
+        self._met.clear()
+        self.take(row, action)
+
+    def go_on(
+        self, patience: float = 1.0, most: int = SMALL_STEPS_MOST, until: Callable[[], bool] = bool
+    ) -> bool:
+        """Work while no time passes; True when it has come to rest, and nothing is held back.
+
+        Whenever all else rests, one lane is let go with the chance ``patience``, or it ends. It
+        also ends when something breaks, after ``most`` small steps, or one after which ``until()``.
+        """
+        most += self.made
+        self._until = lambda: self.made >= most or until()
+        self._is_over = bool(self.run.findings) or self.made == most
+        while True:
+            self._come_to_rest()
+            if self._is_over or not self.held or self._random.random() >= patience:
+                return not self._is_over and not self.held
+            self._let_go(self._random.choice(list(self.held)))
+
+    def _let_go(self, lane: Action) -> None:
+        """What has piled up behind a lane comes in its order, or in any."""
+        del self.held[lane]
+        if self._random.random() < OUT_OF_ORDER:
+            self._go_around()
+
+    def moment(self) -> Moment[W]:
+        """Where it stands."""
+        return Moment(Run.resume(self.run), self.disturbances, tuple(self.held.items()))
+
+    def _come_to_rest(self) -> None:
+        self._blocked, detours = set(), 0
+        while not self._is_over:
+            usual, rare = self._round()
+            made = self.made
+            self._try_all(rare)
+            while self._try_all(usual):
+                pass
+            if self._blocked and detours < DETOURS_MOST and not self._is_over:
+                detours += self._go_around()
+            if self.made == made:
+                return
+
+    def _round(self) -> tuple[list[Action], list[Action]]:
+        """The work of one round of the calm, each action once: of usual kinds, and of rare ones."""
+        roles, priorities = self._roles, self._priorities
+        calm = {id(each): each for each in self.run.layer.calm(self.run.world)}.values()
+        usual = list(dict.fromkeys([each for each in calm if type(each) not in roles.rare]))
+        if priorities is not None:
+            usual.sort(key=lambda action: priorities.setdefault(action, self._random.random()))
+        return usual, [each for each in calm if type(each) in roles.repairs]
+
+    def _try_all(self, actions: list[Action]) -> bool:
+        made = self.made
+        for action in actions:
+            self._try(action)
+        return self.made > made
+
+    def _go_around(self) -> bool:
+        """What a schedule would do after a step that is held back is done step by step."""
+        made = self.made
+        for row in list(self._roles.parts.values()):
+            actions = list(row.enabled(self.run.world))
+            self._random.shuffle(actions)
+            for action in actions:
+                for _ in range(DETOURS_MOST):
+                    if not self._try(action):
+                        break
+        return self.made > made
+
+    def _try(self, action: Action) -> bool:
+        row = self.run.layer.rule_of(action)
+        if self.alone and who_of(action) != self.alone:
+            return False
+        if self._is_over or row is None or row.why_not(self.run.world, action) is not None:
+            return False
+        return self._make(row, action)
+
+    def _make(self, row: Row[W], action: Action) -> bool:
+        """Whether the whole of an enabled action was made."""
+        self._roles.work.add(row.action)
+        if isinstance(row, Schedule):
+            return action not in self._blocked and self._make_all(row, action)
+        if self._is_held(row, action):
+            return False
+        world, readings = self.run.world, self.run.readings
+        self.take(row, action)
+        if not self.run.findings:
+            self._note(action, world, readings)
+        self._is_over = bool(self.run.findings) or self._until()
+        return True
+
+    def _note(self, step: Action, world: W, readings: Readings) -> None:
+        """Perhaps keep the moment before the step that was just made."""
+        moments, observed = self._pool.moments, self.run.observed
+        said = [self._cause + repr(lane_of(step))] if self._met[lane_of(step)] == 1 else []
+        if len(observed) > 1:
+            said.append(observed[-1].sentence())
+        for place in moments.places_for(said, len(self.disturbances) + len(self.held)):
+            before = attrs.evolve(self.moment(), step=step)
+            before.run.actions.pop()
+            before.run.world, before.run.readings = world, readings
+            moments.keep(place, before)
+
+    def hold(self, step: Action) -> None:
+        """Hold back the lane of this step, or the step alone, so that others overtake it."""
+        self.held[lane_of(step)] = self._random.choice((None, step))
+
+    def _is_held(self, row: Rule[W], action: Action) -> bool:
+        if self.alone:
+            return who_of(action) != self.alone
+        lane = lane_of(action)
+        if lane in self.held:
+            only = self.held[lane]
+            return only is None or action in (only, lane)
+        self._met[lane] += 1
+        chance = REPAIR_WAITS if row.action in self._roles.repairs else self.holds
+        if self._random.random() * self._met[lane] >= chance:
+            return False
+        self.hold(action)
+        return True
+
+    def _make_all(self, row: Schedule[W], action: Action) -> bool:
+        """The small steps of a schedule; the run keeps the short word unless they are cut off."""
+        run = self.run
+        length, before = len(run.actions), (run.world, run.readings)
+        self._roles.workers.add(who_of(action))
+        steps, world = row.steps(run.world, action), None
+        while not run.findings:
+            began(action)
+            try:
+                small = steps.send(world)  # type: ignore[arg-type]
+                part = run.layer.rule_of(small)
+                is_sound = row.sure or run.layer.why_not(run.world, small) is None
+            except StopIteration:
+                break
+            except BROKEN_OFF:
+                part, is_sound = None, False
+            finally:
+                ended()
+            if part is None or not is_sound:  # the run makes a finding of it
+                run.world, run.readings = before
+                self._is_over = bool(run.take(row, action))
+                break
+            if isinstance(part, Rule):
+                self._roles.parts[part.action] = part
+            if self._is_over or not self._make(part, small):
+                self._blocked.add(action)
+                return False
+            world = run.world
+        if len(run.actions) > length:
+            run.actions[length:] = [action]
+        return True
