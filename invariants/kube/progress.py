@@ -13,13 +13,14 @@ from typing import Any
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
+from wavetank.invariants.kube.rollouts import is_of_its_template, owned_by
 from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.service import Service
 from wavetank.model.api.times import parse_time
-from wavetank.model.api.workloads import Deployment, DeploymentStatus
+from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
@@ -29,6 +30,7 @@ from wavetank.model.world import Action
 
 DEPLOYMENTS = ProcessName("deployment-controller")
 QUOTAS = ProcessName("resourcequota-controller")
+CREATED = "NewReplicaSetCreated"
 DONE, TOO_LATE, PAUSED = "NewReplicaSetAvailable", "ProgressDeadlineExceeded", "DeploymentPaused"
 
 
@@ -70,8 +72,16 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
         return  # where no client looks it is not told, nor of what is on its way out
     said = f"{seen.sentence()}: Progressing is {told.status}, {told.reason}"
     before = _told(was.status)
+    if now.status.collision_count != was.status.collision_count:
+        return  # nothing else is told with that
+    if told.reason == CREATED:
+        sets = owned_by(was, seen.view.list(ReplicaSet))
+        if not any(is_of_its_template(rs, was) and not is_deleting(rs) for rs in sets):
+            return
+        if before is None or before.reason != CREATED:
+            yield f"{said}, and its ReplicaSet was there before"
     if now.spec.paused:
-        if told.reason != PAUSED:
+        if told.reason != (TOO_LATE if before and before.reason == TOO_LATE else PAUSED):
             yield f"{said}, and it is paused"
         return
     if told.reason == PAUSED:
@@ -93,6 +103,8 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
         yield f"{said}, which do not go together"
     if moves and parse_time(str(told.rest.get("lastUpdateTime", ""))) != seen.view.now:
         yield f"{said}: it moves, and does not tell since when"
+    if not moves and told.reason == before.reason and told != before:
+        yield f"{said}: it does not move, and its deadline begins anew"
 
 
 @eventually(

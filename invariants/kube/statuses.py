@@ -71,8 +71,11 @@ def a_deployment_tells_what_there_is(nothing: None, seen: Asked) -> Generator[st
         return
     sets = owned_by(owner, _own(seen.view, owner, ReplicaSet))
     new = [rs for rs in sets if is_of_its_template(rs, owner)]
+    if not new and any(each.reason == "NewReplicaSetCreated" for each in owner.status.conditions):
+        return  # that is told at once, and nothing else with it
     available = sum(rs.status.available_replicas for rs in sets)
-    enough = available >= bounds_of(owner).least
+    recreates = owner.spec.strategy.type == "Recreate"
+    enough = available >= (owner.spec.replicas if recreates else bounds_of(owner).least)
     told = {each.type: each.status for each in owner.status.conditions}
     if told.get("Available") != str(enough):
         yield f"{seen.sentence()}: {available} pods are available, Available {told}"

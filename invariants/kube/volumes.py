@@ -221,7 +221,7 @@ def volumes_find_their_places(plane: ControlPlane) -> Iterator[str]:
             continue
         if of is None:
             free = (v for v in plane.objects(PersistentVolume.kind) if not _claimant(v))
-            if any(_fits(each, claim, classes) for each in free):
+            if any(_fits(each, claim, classes) and not is_deleting(each) for each in free):
                 yield f"claim {key_of(claim)} is {claim.status.phase}, and a volume would do"
             continue
         waits = of.rest.get("volumeBindingMode") == "WaitForFirstConsumer"

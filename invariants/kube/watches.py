@@ -12,7 +12,6 @@ from operator import attrgetter
 
 from wavetank.invariants.invariant import transition
 from wavetank.model.api.meta import key_of
-from wavetank.model.apiserver.watch_cache import streams_of
 from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
 from wavetank.model.cluster.work import Receive, Relist
 from wavetank.model.world import Action
@@ -40,7 +39,8 @@ def a_watch_leaves_nothing_out(
         return
     for event in before.store.events_after(was, now - 1):
         obj = event.current.value
-        if stream in streams_of(obj):
+        kind, _, node = stream.partition("@")
+        if obj.kind == kind and node in ("", obj.spec.node_name if kind == "Pod" else key_of(obj)):
             verb = "deletion" if event.kind == "delete" else "change"
             yield (
                 f"{process} is told of {now} after {was}, and never of the {verb} of {obj.kind} "

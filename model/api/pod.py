@@ -7,7 +7,7 @@ anything else in its own unit. Carried unread so far: volumes.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar
 
 from attrs import frozen
@@ -288,6 +288,13 @@ def is_available(pod: Pod, min_ready_seconds: int, now: int) -> bool:
     return min_ready_seconds == 0 or (
         status.ready_since is not None and status.ready_since + min_ready_seconds <= now
     )
+
+
+def available_in(pods: Iterable[Pod], min_ready_seconds: int, now: int) -> int | None:
+    """In how many seconds the next of the ready pods will have been so for long enough, if any."""
+    since = (pod.status.ready_since or 0 for pod in pods if pod.status.ready)
+    left = [each + min_ready_seconds - now for each in since] if min_ready_seconds else []
+    return min((each for each in left if each > 0), default=None)
 
 
 def node_of(pod: Pod) -> str:

@@ -112,12 +112,14 @@ def grace_of(obj: Any, request: Delete) -> int | None:
     wanted, before = request.grace_period_seconds, obj.metadata.deletion_grace_period_seconds
     if row.grace is None:
         return 0
+    if wanted is not None and wanted < 0:
+        wanted = 1
     if obj.metadata.deletion_timestamp is not None and before:
         return None if wanted is None or wanted >= before else wanted
     own = row.grace(obj)
     if own is None or obj.metadata.deletion_timestamp is not None:
         return 0
-    return max(own if wanted is None else wanted, 0) if wanted is None or wanted >= 0 else 1
+    return max(own, 0) if wanted is None else wanted
 
 
 def _finalizers(obj: Any, request: Delete) -> tuple[str, ...]:

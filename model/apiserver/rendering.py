@@ -130,7 +130,8 @@ def failure(
     """A refusal. ``reason``: None for the usual one of the code."""
     said = dict(details or {})
     told = [
-        {"reason": cause.reason, "message": cause.message}
+        ({"reason": cause.reason} if cause.reason else {})
+        | {"message": cause.message}
         | ({"field": cause.field} if cause.field else {})
         for cause in causes
     ]

@@ -15,6 +15,9 @@ from attrs import frozen
 from wavetank.model.api.rows import ROWS, Kind
 from wavetank.model.apiserver.release import Release
 
+_WHOLE = ("", "status", "resize", "ephemeralcontainers", "finalize")
+"""Subresources that are read and written as the object itself."""
+
 
 @frozen
 class Route:
@@ -45,7 +48,7 @@ class Route:
     def resource(self) -> str:
         """``pods``, ``pods/binding``; a status counts as the object."""
         plural = self.row.plural
-        return f"{plural}/{self.subresource}" if self.subresource not in ("", "status") else plural
+        return f"{plural}/{self.subresource}" if self.subresource not in _WHOLE else plural
 
 
 @frozen

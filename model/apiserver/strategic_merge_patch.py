@@ -98,7 +98,7 @@ def _retain(current: Object, patch: Object) -> None:
         raise malformed("invalid patch format of retainKeys")
     for key, value in patch.items():
         if value is not None and not key.startswith((DELETE, ORDER)) and key not in retained:
-            raise inapplicable(f"patch content doesn't match retainKeys list: it has no {key}")
+            raise malformed("invalid patch format of retainKeys")
     for key in list(current):
         if key not in retained:
             del current[key]

@@ -56,8 +56,8 @@ def reconcile(view: View, key: str) -> Reconciling:
     missed = memory.get(key, FrozenMap())
     times = {number: missed.get(number, 0) + 1 for number in found.obj.given if number not in used}
     lost = [number for number, count in times.items() if is_leaked(count)]
-    left = tuple(number for number in found.obj.given if number not in lost)
-    if lost:
+    left = tuple(sorted(used.union(found.obj.given).difference(lost)))
+    if set(left) != set(found.obj.given):  # one that a Service has got after all is taken again
         answer: Response = yield Update(evolve(found.obj, given=left), found.resource_version)
         if not answer.ok:
             return try_again(answer.reason)

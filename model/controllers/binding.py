@@ -43,7 +43,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName
 
-BOUND, RELEASED = "Bound", "Released"
+AVAILABLE, BOUND, RELEASED = "Available", "Bound", "Released"
 
 
 @program
@@ -95,6 +95,8 @@ def _release(view: View, name: str) -> Reconciling:
         return None
     said = volume.spec.rest.get("claimRef")
     if not said or not said.get("uid"):
+        if volume.status.phase != AVAILABLE:
+            yield view.update_status(evolve(volume, status=VolumeStatus(AVAILABLE)))
         return None
     claim = view.get(PersistentVolumeClaim, f"{said.get('namespace')}/{said.get('name')}")
     phase = BOUND if claim is not None and claim.metadata.uid == said.get("uid") else RELEASED

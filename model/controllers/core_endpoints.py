@@ -58,7 +58,9 @@ def _subsets(service: Service, pods: Iterable[Pod]) -> Iterator[dict[str, Any]]:
                 address = _said(each, "hostname", "nodeName", "targetRef")
                 subset.setdefault(key, []).append(address | {"ip": each.addresses[0]})
         if subset and ports:
-            yield subset | {"ports": [_said(each, "name", "port", "protocol") for each in ports]}
+            yield subset | {
+                "ports": [_said(each, "name", "port", "protocol", "appProtocol") for each in ports]
+            }
         elif subset and not service.spec.ports:
             yield subset
 

@@ -81,7 +81,8 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
     new = next((rs for rs in owned if same_template(rs, deployment)), None)
     strategy = strategy_of(deployment)
     if in_full and new is not None:
-        revision, notes = str(next_revision(owned, new)), deployment.metadata.annotations
+        revision = str(max(revision_of(new), next_revision(owned, new)))
+        notes = deployment.metadata.annotations
         if notes.get(REVISION) != revision:
             metadata = evolve(deployment.metadata, annotations=notes.set(REVISION, revision))
             yield view.update(evolve(deployment, metadata=metadata))
@@ -98,7 +99,7 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
     else:
         sizes = None if new is None else rolling_step(strategy, rollout)
     if sizes is None:
-        return (yield from create_new(view, deployment, owned, strategy))
+        return (yield from create_new(view, deployment, owned, strategy, in_full=in_full))
     writes = _resize(view, deployment, owned, new, sizes, scaling)
     if deployment.spec.paused or is_over(deployment):
         writes.extend(_old_history(deployment, owned, new))
@@ -241,7 +242,8 @@ def report(
     """Write the Deployment's status, where it has changed."""
     new = [rs for rs in owned if same_template(rs, deployment)]
     available = sum(rs.status.available_replicas for rs in owned)
-    enough = available >= strategy_of(deployment).least_available
+    spec, least = deployment.spec, strategy_of(deployment).least_available
+    enough = available >= (spec.replicas if spec.strategy.type == "Recreate" else least)
     status = evolve(
         deployment.status,
         conditions=_told(deployment, "Available", "True" if enough else "False", view.now),
@@ -253,8 +255,8 @@ def report(
         observed_generation=deployment.metadata.generation,
     )
     after = None
-    if in_full and new:
-        name, now = new[0].metadata.name, view.now
+    if in_full:
+        name, now = new[0].metadata.name if new else "", view.now
         conditions = conditions_in_full(deployment, status, name, enough, now)
         status, after = (
             evolve(status, conditions=conditions),

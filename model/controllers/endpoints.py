@@ -95,10 +95,15 @@ def ports_of(service: Service, pod: Pod) -> Ports:
     """The ports of the pod that the Service leads to."""
     found = ((port, port_of(port, pod)) for port in service.spec.ports)
     return tuple(
-        EndpointPort(port.name, number, port.protocol)
+        EndpointPort(port.name, number, port.protocol, _spoken(port))
         for port, number in found
         if number is not None
     )
+
+
+def _spoken(port: ServicePort) -> Rest:
+    said = port.rest.get("appProtocol")
+    return NOTHING.set("appProtocol", said) if said else NOTHING
 
 
 def endpoints_of(

@@ -19,6 +19,7 @@ from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Create, Get, Response
 from wavetank.model.client.asks import Ask, Reconciled, try_again
 from wavetank.model.client.view import View
+from wavetank.model.controllers.progress import with_created
 from wavetank.model.controllers.scaling import Strategy, new_replica_set_replicas
 from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
@@ -76,7 +77,12 @@ def labelled(template: PodTemplate, labels: FrozenMap[str, str]) -> PodTemplate:
 
 
 def create_new(
-    view: View, deployment: Deployment, owned: list[ReplicaSet], strategy: Strategy
+    view: View,
+    deployment: Deployment,
+    owned: list[ReplicaSet],
+    strategy: Strategy,
+    *,
+    in_full: bool,
 ) -> Program[Ask, Any, Reconciled]:
     """The ReplicaSet of the current template; on a name that is taken, another hash.
 
@@ -86,6 +92,8 @@ def create_new(
     name = wanted.metadata.name
     made: Response = yield Create(wanted)
     if made.ok:
+        if in_full and (told := with_created(deployment, name, view.now)) != deployment:
+            yield view.update_status(told)
         return Reconciled(note=f"create {name} with {wanted.spec.replicas}")
     if made.reason != "AlreadyExists":
         return try_again(f"{made.reason}: {made.message}")

@@ -15,6 +15,8 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 PAUSED = "DeploymentPaused"
+RESUMED = "DeploymentResumed"
+FOUND = "FoundNewReplicaSet"
 CREATED = "NewReplicaSetCreated"
 UPDATED = "ReplicaSetUpdated"
 DONE = "NewReplicaSetAvailable"
@@ -32,18 +34,28 @@ def conditions_in_full(
     """Available and Progressing, each with its reason.
 
     ``status``: as it is to be, but for its conditions; ``new``: the name of the ReplicaSet of the
-    current template; ``enough``: so many pods are available as must be.
+    current template, "" for none; ``enough``: so many pods are available as must be.
     """
     word = "Available" if enough else "Unavailable"
     said = f"Deployment {'has' if enough else 'does not have'} minimum availability."
     is_so = "True" if enough else "False"
     told = [_since(deployment, "Available", is_so, f"MinimumReplicas{word}", said, now)]
     if deployment.spec.progress_deadline_seconds < NO_DEADLINE:
-        status_reason = _progress(deployment, status, new, now)
-        told.append(_since(deployment, "Progressing", *status_reason, now))
+        news = _progress(deployment, status, new, now)
+        told += [_since(deployment, "Progressing", *news, now)] if news else []
     types = [each.type for each in told]
     others = (each for each in deployment.status.conditions if each.type not in types)
     return (*others, *told)
+
+
+def with_created(deployment: Deployment, new: str, now: int) -> Deployment:
+    """The Deployment, whose status tells that the ReplicaSet of this name has been made."""
+    if deployment.spec.progress_deadline_seconds >= NO_DEADLINE:
+        return deployment
+    others = (each for each in deployment.status.conditions if each.type != "Progressing")
+    said = f'Created new replica set "{new}"'
+    told = _since(deployment, "Progressing", "True", CREATED, said, now)
+    return evolve(deployment, status=evolve(deployment.status, conditions=(*others, told)))
 
 
 def seconds_left(deployment: Deployment, conditions: tuple[Condition, ...], now: int) -> int | None:
@@ -72,23 +84,26 @@ def makes_progress(was: DeploymentStatus, now: DeploymentStatus) -> bool:
 
 def _progress(
     deployment: Deployment, status: DeploymentStatus, new: str, now: int
-) -> tuple[str, str, str]:
-    """(status, reason, message) of the condition Progressing."""
+) -> tuple[str, str, str] | None:
+    """Status, reason and message of Progressing; None where it stays as it is."""
     found = condition(deployment.status.conditions, "Progressing")
+    reason = "" if found is None else found.reason
     if deployment.spec.paused:
-        return "Unknown", PAUSED, "Deployment is paused"
+        return None if reason == TOO_LATE else ("Unknown", PAUSED, "Deployment is paused")
+    if reason == DONE and status.replicas == status.updated_replicas:
+        return None  # pods come and go, no rollout does
+    who = f'ReplicaSet "{new}"' if new else f'Deployment "{deployment.metadata.name}"'
     if is_complete(deployment, status):
-        return "True", DONE, f'ReplicaSet "{new}" has successfully progressed.'
-    was_done = found is not None and found.reason == DONE
-    if found is not None and was_done and status.replicas == status.updated_replicas:
-        return found.status, found.reason, found.message  # pods come and go, no rollout does
-    if found is None or was_done or found.reason == PAUSED:
-        return "True", CREATED, f'Created new replica set "{new}"'
+        return "True", DONE, f"{who} has successfully progressed."
     if makes_progress(deployment.status, status):
-        return "True", UPDATED, f'ReplicaSet "{new}" is progressing.'
-    if now > _updated_at(found) + deployment.spec.progress_deadline_seconds:
-        return "False", TOO_LATE, f'ReplicaSet "{new}" has timed out progressing.'
-    return found.status, found.reason, found.message
+        return "True", UPDATED, f"{who} is progressing."
+    if found is None:
+        return ("True", FOUND, f'Found new replica set "{new}"') if new else None
+    if reason == PAUSED:
+        return "Unknown", RESUMED, "Deployment is resumed"
+    if reason != DONE and now > _updated_at(found) + deployment.spec.progress_deadline_seconds:
+        return "False", TOO_LATE, f"{who} has timed out progressing."
+    return None
 
 
 def _updated_at(told: Condition) -> int:
@@ -104,6 +119,6 @@ def _since(
     before = condition(deployment.status.conditions, type)
     if before is None or before.status != status:
         return told
-    if (before.reason, before.message) == (reason, message) and reason != UPDATED:
+    if before.reason == reason and reason != UPDATED:
         return before
     return evolve(told, last_transition_time=before.last_transition_time)

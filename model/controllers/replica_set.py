@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting
-from wavetank.model.api.pod import Pod, is_active, is_available
+from wavetank.model.api.pod import Pod, available_in, is_active, is_available
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetStatus, ReplicationController
 from wavetank.model.apiserver.requests import Response
@@ -84,7 +84,8 @@ def _sync(view: View, rs: Replicated | None, compared_at: int | None) -> Reconci
     if failed is not None:
         return try_again(f"{failed.reason}: {failed.message}")
     memory = yield Recall()
-    wait = rs.spec.min_ready_seconds or (EXPECTATIONS_TTL + 1 if uid in memory else None)
+    wait = available_in(active, rs.spec.min_ready_seconds, view.now)
+    wait = wait or (EXPECTATIONS_TTL + 1 if uid in memory else None)
     return Reconciled(wait, note=f"{len(active)} of {rs.spec.replicas} pods")
 
 

@@ -178,7 +178,7 @@ def test_retain_keys_drops_the_rest_of_a_union() -> None:
     changed = strategic_merge_patch(WEB, patch, "apps/v1/Deployment")
     assert changed["spec"]["strategy"] == {"type": "Recreate"}
     patch = {"spec": {"strategy": {"$retainKeys": ["type"], "rollingUpdate": {}}}}
-    with pytest.raises(Unpatchable, match="doesn't match retainKeys list") as refused:
+    with pytest.raises(Unpatchable, match="invalid patch format of retainKeys") as refused:
         strategic_merge_patch(WEB, patch, "apps/v1/Deployment")
     assert refused.value.code == 422
 

@@ -57,6 +57,7 @@ def told(requests: list[Request]) -> list[str]:
 def pod(name: str, owner: Any, node: str = "n1", phase: str = "Running", ready: bool = True) -> Pod:
     """A pod of an old version."""
     labels = DB.set("controller-revision-hash", "old")
+    labels = labels.set("statefulset.kubernetes.io/pod-name", name)
     metadata = ObjectMeta(
         name, uid=f"uid-{name}", labels=labels, owner_references=(owner_of(owner),)
     )

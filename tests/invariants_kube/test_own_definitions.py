@@ -32,7 +32,6 @@ READS_A_FIELD = {
     "process_and_stream",
     "store_key",
     "store_prefix",
-    "streams_of",
     "thaw",
 }
 """Functions that find, name, copy or remember something, and decide nothing."""

@@ -83,6 +83,7 @@ def told(monitor: Callable[..., Any], seen: Iterable[Any]) -> list[str]:
 
 def pod(name: str, owner: Any, *, ready: bool = True, node: str = "n1", version: str = "") -> Pod:
     labels = WEB.set("controller-revision-hash", version) if version else WEB
+    labels = labels.set("statefulset.kubernetes.io/pod-name", name)
     metadata = ObjectMeta(
         name, uid=f"uid-{name}", labels=labels, owner_references=(owner_of(owner),)
     )

@@ -28,7 +28,6 @@ from wavetank.model.apiserver.admission.hooks import (
     Asking,
     changed_by_hooks,
     refused_by_hooks,
-    reinvocable,
 )
 from wavetank.model.apiserver.admission.lifecycle import namespace_lifecycle
 from wavetank.model.apiserver.admission.limits import with_default_limits, within_limits
@@ -55,13 +54,15 @@ def admitted(about: About, terms: Terms) -> Part:
     asking = Asking(terms.admission, terms.dry_run)
     first = evolve(about, obj=let_in)
     changed = yield from changed_by_hooks(first, asking)
-    if isinstance(changed, Response) or changed == let_in:
+    if isinstance(changed, Response):
         return changed
-    again = yield from _built_in(evolve(about, obj=changed), terms)
+    if changed.obj == let_in:
+        return let_in
+    again = yield from _built_in(evolve(about, obj=changed.obj), terms)
     if isinstance(again, Response):
         return again
-    names = yield from reinvocable(about)
-    return (yield from changed_by_hooks(evolve(about, obj=again), asking, names))
+    last = yield from changed_by_hooks(about, asking, changed.then(again))
+    return last if isinstance(last, Response) else last.obj
 
 
 def _built_in(about: About, terms: Terms) -> Part:

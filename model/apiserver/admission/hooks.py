@@ -14,6 +14,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.causes import Cause
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.objects import as_stored, decode_object, encode_object
@@ -52,13 +53,29 @@ class Asking:
     dry_run: bool = False
 
 
-def changed_by_hooks(about: About, asking: Asking, again: frozenset[str] | None = None) -> Part:
+@frozen
+class Mutated:
+    """The ``obj`` after a round of mutating webhooks. Of those that want to see what others change
+    after them: the names that were ``asked`` since the last change, and those that are ``due``."""
+
+    obj: Any
+    asked: frozenset[str] = frozenset()
+    due: frozenset[str] = frozenset()
+
+    def then(self, obj: Any) -> Mutated:
+        """Somebody has made this of the object."""
+        return self if obj == self.obj else Mutated(obj, due=self.due | self.asked)
+
+
+def changed_by_hooks(about: About, asking: Asking, before: Mutated | None = None) -> Part:
     """What the mutating webhooks make of the object, or why one does not let it in.
 
-    ``again``: the names of those that are asked a second time, None for all for the first time.
+    ``before``: the first round, where this is the second.
     """
+    done = before or Mutated(about.obj)
     for hook in (yield from _hooks(MutatingWebhookConfiguration.kind, about)):
-        if again is not None and text_of(hook, "name") not in again:
+        name, about = text_of(hook, "name"), evolve(about, obj=done.obj)
+        if before is not None and name not in done.due:
             continue
         if not (yield from _is_for(hook, about)):
             continue
@@ -69,8 +86,10 @@ def changed_by_hooks(about: About, asking: Asking, again: frozenset[str] | None 
             changed = _patched(hook, about, verdict)
             if isinstance(changed, Response):
                 return changed
-            about = evolve(about, obj=changed)
-    return about.obj
+            done = done.then(changed)
+        if text_of(hook, "reinvocationPolicy") == "IfNeeded":
+            done = evolve(done, asked=done.asked | {name})
+    return done
 
 
 def refused_by_hooks(about: About, asking: Asking) -> Part:
@@ -81,14 +100,6 @@ def refused_by_hooks(about: About, asking: Asking) -> Part:
             if isinstance(verdict, Response):
                 return verdict
     return None
-
-
-def reinvocable(about: About) -> Part:
-    """The names of the mutating webhooks that want to see what others changed after them."""
-    hooks = yield from _hooks(MutatingWebhookConfiguration.kind, about)
-    return frozenset(
-        text_of(hook, "name") for hook in hooks if text_of(hook, "reinvocationPolicy") == "IfNeeded"
-    )
 
 
 # -- who is asked -------------------------------------------------------------------------------
@@ -143,7 +154,7 @@ def _names(rule: Rest, about: About) -> bool:
         _has(rule, "operations", (about.operation,))
         and _has(rule, "apiGroups", (row.group,))
         and _has(rule, "apiVersions", versions)
-        and _has(rule, "resources", _resources(row.plural, about.subresource))
+        and not {*_resources(row.plural, about.subresource)}.isdisjoint(rule.get("resources") or ())
     )
 
 
@@ -154,7 +165,7 @@ def _has(rule: Rest, field: str, words: tuple[str, ...]) -> bool:
 def _resources(plural: str, subresource: str) -> tuple[str, ...]:
     """The ways in which a rule can name a resource; ``*`` alone means no subresource."""
     if not subresource:
-        return (plural, "*/*")
+        return (plural, "*", f"{plural}/*", "*/*")
     return (f"{plural}/{subresource}", f"*/{subresource}", f"{plural}/*", "*/*")
 
 
@@ -226,7 +237,9 @@ def address_of(hook: Rest) -> str:
 
 def internal_error(why: str) -> Response:
     """Something that the server needs has failed."""
-    return Told(500, "InternalError", f"Internal error occurred: {why}")
+    return Told(
+        500, "InternalError", f"Internal error occurred: {why}", causes=(Cause("", "", why),)
+    )
 
 
 def _denied(name: str, verdict: Verdict) -> Response:

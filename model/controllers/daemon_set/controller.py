@@ -16,7 +16,7 @@ from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, is_available
+from wavetank.model.api.pod import Pod, available_in
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.asks import Ask, Recall, Reconciled, Reconciling, Remember, try_again
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
@@ -90,7 +90,8 @@ def reconcile(view: View, key: str) -> Reconciling:
             failed = yield from _carry_out(owner, plan, hashed, view.now)
     in_use = {pod.metadata.labels.get(HASH) for pod in claimed}
     live = [each.metadata.name for each in versions.every if each.metadata.labels[HASH] in in_use]
-    forgotten = yield from forget_old(view, versions, owner.spec.revision_history_limit, live)
+    kept = owner.spec.revision_history_limit - len({*live} - {versions.wanted.metadata.name})
+    forgotten = yield from forget_old(view, versions, kept, live)  # old ones in use count too
     status = status_of(owner, nodes, pods, hashed, versions.collisions, view.now)
     if status != owner.status:
         answer: Response = yield view.update_status(evolve(owner, status=status))
@@ -98,13 +99,8 @@ def reconcile(view: View, key: str) -> Reconciling:
     failed = failed or forgotten
     if failed is not None:
         return try_again(f"{failed.reason}: {failed.message}")
-    waits = [wait] if wait else []
-    ready_for = owner.spec.min_ready_seconds
-    # Not by the status: of two pods on a node it counts the older one.
-    if ready_for and any(
-        pod.status.ready and not is_available(pod, ready_for, view.now) for pod in claimed
-    ):
-        waits.append(ready_for)
+    ripe = available_in(claimed, owner.spec.min_ready_seconds, view.now)
+    waits = [each for each in (wait, ripe) if each]
     memory: Memory = yield Recall()
     if not memory.get(owner.metadata.uid, Expectations()).fulfilled:
         waits.append(EXPECTATIONS_TTL + 1)  # what never shows, no event tells of

@@ -64,7 +64,8 @@ def _taints(node: Node) -> tuple[Taint, ...]:
 def stood_by(spec: PodSpec) -> tuple[Toleration, ...]:
     """The taints that the pods of this template stand."""
     more = (*STOOD, NO_NETWORK) if spec.rest.get("hostNetwork") is True else STOOD
-    return (*spec.tolerations, *(each for each in more if each not in spec.tolerations))
+    own = (each for each in spec.tolerations if evolve(each, toleration_seconds=None) not in more)
+    return (*own, *more)
 
 
 def node_for(pod: Pod) -> str:
@@ -96,7 +97,6 @@ def new_pod(owner: DaemonSet, hashed: str, node: str) -> Pod:
 def _tied_to(node: str, affinity: Affinity) -> Affinity:
     """The affinity, but to this node alone."""
     fields = (Requirement(_NAME, "In", (node,)),)
-    terms = tuple(evolve(term, match_fields=fields) for term in affinity.node or ())
-    selector = NodeSelector(terms or (NodeSelectorTerm(match_fields=fields),))
+    selector = NodeSelector((NodeSelectorTerm(match_fields=fields),))
     nodes = evolve(affinity.node_affinity or NodeAffinity(), required=selector)
     return evolve(affinity, node_affinity=nodes)

@@ -112,7 +112,7 @@ def _with_indexes(job: Job, of: Tally) -> Tally:
     if job.spec.backoff_limit_per_index is None:
         return of
     failed = set(parse_indexes(job.status.failed_indexes or "", completions))
-    for pod in of.pods:
+    for pod in filter(is_tracked, of.pods):
         index = index_of(pod, completions)
         if index is not None and has_failed(job, pod) and index_has_failed(job, pod):
             failed.add(index)

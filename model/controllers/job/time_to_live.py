@@ -42,7 +42,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     if left is None or left > 0:
         return Reconciled(left)
     uid = live.obj.metadata.uid
-    gone: Response = yield Delete(Job.kind, key, uid=uid)
+    gone: Response = yield Delete(Job.kind, key, uid=uid, propagation="Foreground")
     return None if gone.ok or gone.code == 404 else try_again(f"{gone.reason}: {gone.message}")
 
 

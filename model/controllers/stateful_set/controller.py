@@ -16,7 +16,7 @@ from attrs import frozen
 
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import is_deleting
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, available_in
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Response
@@ -34,6 +34,7 @@ from wavetank.model.controllers.stateful_set.claims import (
     volumes_for,
 )
 from wavetank.model.controllers.stateful_set.members import (
+    POD_NAME,
     Members,
     is_healthy,
     is_member,
@@ -116,8 +117,8 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Reconciling:
     failed = failed or forgotten
     if failed is not None and not failed.ok:
         return try_again(f"{failed.reason}: {failed.message}")
-    wait = owner.spec.min_ready_seconds if status.ready_replicas > status.available_replicas else 0
-    return Reconciled(wait or None, f"{len(pods)} of {owner.spec.replicas} pods")
+    wait = available_in(pods, owner.spec.min_ready_seconds, view.now)
+    return Reconciled(wait, f"{len(pods)} of {owner.spec.replicas} pods")
 
 
 def current_of(owner: StatefulSet, versions: Versions) -> ControllerRevision:
@@ -179,10 +180,17 @@ def _tend(sync: Sync, ordinal: int) -> Working:
         return failed or STOP
     if pod.status.phase == "Pending" and not sync.as_of_1_20:
         lacks = yield from make_claims(sync.view, sync.owner, ordinal)
+        if lacks is None and sync.in_order:
+            lacks = yield from own_claims(sync.view, sync.owner, pod, ordinal, condemned=False)
         if lacks is not None:
             return lacks
     if sync.in_order and not sync.is_healthy(pod):
         return STOP
+    if not sync.as_of_1_20 and pod.metadata.labels.get(POD_NAME) != pod.metadata.name:
+        labels = pod.metadata.labels.set(POD_NAME, str(pod.metadata.name))
+        named = evolve(pod, metadata=evolve(pod.metadata, labels=labels))
+        told: Response = yield sync.view.update(named)
+        return STOP if told.ok else told
     if not has_its_volumes(sync.owner, pod, ordinal):
         refused = yield from _give_volumes(sync, pod, ordinal)
         if refused is not None:

@@ -42,11 +42,11 @@ def status_of(
         observed_generation=owner.metadata.generation,
         collision_count=versions.collisions,
     )
-    if spec.update_strategy.type == "RollingUpdate" and is_complete(status):
+    if spec.update_strategy.type == "RollingUpdate" and is_complete(status, spec.replicas):
         return evolve(status, current_revision=wanted, current_replicas=status.updated_replicas)
     return status
 
 
-def is_complete(status: StatefulSetStatus) -> bool:
-    """Whether all pods are of the wanted version, and ready."""
-    return status.updated_replicas == status.replicas == status.ready_replicas
+def is_complete(status: StatefulSetStatus, replicas: int) -> bool:
+    """Whether all pods are there, of the wanted version, and ready."""
+    return status.updated_replicas == status.replicas == status.ready_replicas == replicas

@@ -3,7 +3,7 @@
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
+from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, StatefulSetStatus
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.controllers.stateful_set import controller
 
@@ -14,6 +14,11 @@ _WEB = web_deployment().spec
 def outdated(sync: controller.Sync) -> list[Pod]:
     """None, once the update counts as done: all pods that there were had the new version."""
     return [] if sync.current is sync.versions.wanted else _RIGHT(sync)
+
+
+def is_complete(status: StatefulSetStatus, replicas: int) -> bool:
+    """Pods that are missing do not count."""
+    return status.updated_replicas == status.replicas == status.ready_replicas
 
 
 DEFECT = Defect(
@@ -31,5 +36,6 @@ DEFECT = Defect(
     ),
     replaces=(
         Replacement("wavetank.model.controllers.stateful_set.controller", "outdated", outdated),
+        Replacement("wavetank.model.controllers.stateful_set.status", "is_complete", is_complete),
     ),
 )
