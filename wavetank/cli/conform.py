@@ -12,6 +12,7 @@ examples:
   wavetank conform apiserver requests.jsonl.gz recorded requests to a kube-apiserver
   wavetank conform controllers controllers/    recorded decisions of Kubernetes' controllers
   wavetank conform scheduler decisions.jsonl   recorded decisions of Kubernetes' scheduler
+  wavetank conform cluster stories.jsonl.gz    what a real control plane made of random stories
   wavetank conform trace node.ndjson           a state trace that etcd's library has written
   wavetank conform etcd                        random requests, to a real etcd and to the model
 
@@ -23,6 +24,7 @@ SUITES = {
     "apiserver": "conform_apiserver",
     "controllers": "conform_controllers",
     "scheduler": "conform_scheduler",
+    "cluster": "conform_cluster",
     "trace": "conform_trace",
     "etcd": "conform_etcd",
 }

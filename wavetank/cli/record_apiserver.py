@@ -20,7 +20,7 @@ def add_record_options(parser: argparse.ArgumentParser) -> None:
         "--theme",
         action="append",
         metavar="T",
-        help="lives, kinds, fields, custom, admission, oddities, rules or watches (default: all)",
+        help="lives, kinds, fields, webhooks, or another of docs/conform.md (default: all)",
     )
     group.add_argument(
         "--etcd", metavar="PROGRAM", help="over this etcd; the theme watches needs 3.5.13 or later"

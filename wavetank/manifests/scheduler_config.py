@@ -55,7 +55,11 @@ def read_scheduler_config(path: Path) -> SchedulerConfig:
     said = [document.plain() for _, document in documents(read_text(path), str(path))]
     if len(said) != 1 or not isinstance(said[0], dict) or said[0].get("kind") != KIND:
         raise BadInput(f"{path}: expected one object of the kind {KIND}")
-    whole: Any = said[0]
+    return scheduler_config_of(said[0], str(path))
+
+
+def scheduler_config_of(whole: Any, path: str) -> SchedulerConfig:
+    """The same of JSON data; ``path``: where that is from, for messages."""
     at = "profiles"
     if whole.get("extenders"):
         raise BadInput(f"{path}: extenders cannot be asked; write a plugin instead (--with)")

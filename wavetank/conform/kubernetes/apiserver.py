@@ -18,7 +18,8 @@ from attrs import frozen
 from wavetank.cel_rules import cel_rules
 from wavetank.conform.kubernetes.api_server import OneApiServer
 from wavetank.conform.kubernetes.names import Names, as_recorded_event
-from wavetank.conform.kubernetes.recording import OTHERS, Sequence, Step
+from wavetank.conform.kubernetes.recording import OTHERS, Sequence, Step, warned_of
+from wavetank.conform.kubernetes.webhooks import WEBHOOKS
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
@@ -79,7 +80,7 @@ def run_sequence(
     sequence: Sequence, release: Release = V1_20, server: Server | None = None
 ) -> tuple[Outcome, ...]:
     """Ask the model all of it, in order; or a ``server`` of this release, which must be new."""
-    model = OneApiServer(release, admission=Admission(rules=cel_rules()))
+    model = OneApiServer(release, admission=Admission(webhooks=WEBHOOKS, rules=cel_rules()))
     outcomes, others = _asked(sequence, model, None), None
     first = next((each for each in outcomes if not each.agrees), None)
     if first is not None and not sequence.release and "resourceVersion" in first.difference():
@@ -150,6 +151,9 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             )
             ours = _answer(response, names)
             expected = {"code": step.code, "body": _comparable(step.answer)}
+            if step.warnings is not None:
+                expected["warnings"] = step.warnings
+                ours["warnings"] = warned_of(response.headers.get("Warning", ""))
             if (
                 not sequence.release
                 and _was_written_over(sequence, number)

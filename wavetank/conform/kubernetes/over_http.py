@@ -16,6 +16,7 @@ from wavetank.model.apiserver.release import CURRENT, Release
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.cluster import CLIENTS
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.serve.cluster import Cluster, serving, with_namespaces
 
 PATIENCE_S = 60
@@ -40,7 +41,8 @@ class ServedApiServer:
     def answer(self, request: HttpRequest) -> HttpResponse:
         """The answer to a request."""
         response = _sent(self._connection, request, request.query)
-        return HttpResponse(response.status, freeze(json.loads(response.read())))
+        headers = FrozenMap({"Warning": response.getheader("Warning", "")})
+        return HttpResponse(response.status, freeze(json.loads(response.read())), headers)
 
     def watch(self, request: HttpRequest) -> HttpResponse | tuple[WatchEvent, ...]:
         """What a watch receives at once; then it is ended."""

@@ -24,7 +24,8 @@ OTHERS = "OTHERS"
 @frozen
 class Step:
     """A request and its answer: ``method``, ``path``, ``params``, ``body`` (None: without one),
-    ``content_type``; then ``code``, ``answer`` and, for a watch, ``events``."""
+    ``content_type``; then ``code``, ``answer`` and, for a watch, ``events``; ``warnings``: what
+    they were about, None where that was not recorded."""
 
     method: str
     path: str
@@ -34,6 +35,12 @@ class Step:
     code: int
     answer: Any
     events: tuple[Any, ...]
+    warnings: list[str] | None = None
+
+
+def warned_of(header: str) -> list[str]:
+    """What the warnings of an answer are about: of each the field, without the words for people."""
+    return sorted(each.partition(":")[0].strip('", ') for each in header.split('299 - "')[1:])
 
 
 @frozen
@@ -85,4 +92,5 @@ def _step(data: Any, at: str) -> Step:
         code,
         response.get("body"),
         tuple(events),
+        response.get("warnings"),
     )

@@ -61,7 +61,7 @@ def release_of(binary: str) -> str:
 
 
 @contextmanager
-def running(binary: str, etcd_binary: str | None = None) -> Iterator[RealApiServer]:
+def running(binary: str, etcd_binary: str | None = None, *options: str) -> Iterator[RealApiServer]:
     """A new server, from the moment at which it is ready to the end of the block."""
     release = release_of(binary)
     if shutil.which("openssl") is None:
@@ -76,7 +76,7 @@ def running(binary: str, etcd_binary: str | None = None) -> Iterator[RealApiServ
         Path(folder, "tokens").write_text(f"{server.token},admin,1,system:masters\n")
         key = ["openssl", "genrsa", "-out", f"{folder}/key", "2048"]
         subprocess.run(key, capture_output=True, check=True)
-        command = [binary, *_options(server, folder, store.address)]
+        command = [binary, *_options(server, folder, store.address), *options]
         process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT)
         try:
             _wait_until_ready(process, server, Path(log.name))

@@ -16,7 +16,7 @@ from urllib.parse import urlencode
 
 from wavetank.conform.kubernetes.names import SOME_TIME, TIME, as_recorded_event
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
-from wavetank.conform.kubernetes.recording import OTHERS
+from wavetank.conform.kubernetes.recording import OTHERS, warned_of
 from wavetank.model.apiserver.patch import MERGE_PATCH
 
 JSON = "application/json"
@@ -34,6 +34,8 @@ class Tape:
         self._connection = server.connect()
         self._steps: list[dict[str, Any]] = []
         self._watches: list[tuple[dict[str, Any], HTTPResponse, int]] = []
+        self.keeps_warnings = False
+        self._warned = ""
         self._made: dict[str, None] = {}
         self._uids: dict[str, str] = {}
         first = self.ask("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
@@ -49,6 +51,8 @@ class Tape:
         request["contentType"] = None if type == JSON else type
         said = {key: value for key, value in request.items() if value is not None}
         step = {"request": said, "response": {"code": code, "body": answer}}
+        if self.keeps_warnings:
+            step["response"]["warnings"] = warned_of(self._warned)
         self._steps.append(json.loads(json.dumps(step)))
         if code == 201 and answer["kind"] not in ("Status", "Namespace"):
             self._made[f"{path}/{answer['metadata']['name']}" if method == "POST" else path] = None
@@ -61,7 +65,7 @@ class Tape:
         text = None if body is None else json.dumps(body)
         self._connection.request(method, target, text, self.server.headers | {"Content-Type": type})
         response = self._connection.getresponse()
-        answer = response.read()
+        answer, self._warned = response.read(), response.getheader("Warning", "")
         return response.status, json.loads(answer) if answer.startswith(b"{") else None
 
     def watch(self, path: str, **params: str) -> None:

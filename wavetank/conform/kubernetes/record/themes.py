@@ -6,15 +6,20 @@ the server's answers.
 
 from __future__ import annotations
 
+import json
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
+from pathlib import Path
 from random import Random
 from typing import Any
 
+from wavetank.choices import chosen, with_choices
 from wavetank.conform.kubernetes.record.client import Client, collection_of, to_send_again
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
-from wavetank.conform.kubernetes.record.tape import JSON, Tape
+from wavetank.conform.kubernetes.record.tape import Tape
 from wavetank.conform.kubernetes.record.variants import samples, varied, ways
+from wavetank.conform.kubernetes.record.webhook_server import webhooks_for
 from wavetank.model.apiserver.patch import MERGE_PATCH
 
 STEPS = 25
@@ -153,24 +158,55 @@ def oddities(tape: Tape, random: Random) -> None:
         obj = objects[0] | {"metadata": {"name": "x", "labels": {"app": "web"}}}
         if obj["kind"] in ("Pod", "ConfigMap", "Deployment"):
             tape.ask("POST", collection_of(obj, tape.namespace), obj)
-    for line, *more in random.sample(samples("odd", tape.namespace), 2 * STEPS):
-        method, target = line.split(" ", 1)
-        path, _, query = target.partition("?")
-        group = "apis/apps" if path.startswith("deployments") else "api"
-        path = path if path[0] == "/" else f"/{group}/v1/namespaces/{tape.namespace}/{path}"
-        params = dict(each.split("=", 1) for each in query.split("&") if each)
-        if method == "WATCH":
-            tape.watch(path, **params)
-        else:
-            type = f"application/{more[1]}" if more[1:] else JSON
-            dry = {} if method == "GET" else {"dryRun": "All"}
-            tape.ask(method, path, more[0] if more else None, type, **dry | params)
+    for request in random.sample(samples("odd", tape.namespace), 2 * STEPS):
+        _send(tape, *request, dryRun="All")
+
+
+def _send(tape: Tape, line: str, body: Any = None, type: str = "json", **of_writes: str) -> Any:
+    """The answer to ``METHOD target``; a target without a slash in front is in the namespace."""
+    method, target = line.split(" ", 1)
+    path, _, query = target.partition("?")
+    group = _GROUPS.get(path.partition("/")[0], "api")
+    path = path if path[0] == "/" else f"/{group}/v1/namespaces/{tape.namespace}/{path}"
+    params = dict(each.split("=", 1) for each in query.split("&") if each)
+    if method == "WATCH":
+        return tape.watch(path, **params)
+    params = params if method == "GET" else of_writes | params
+    return tape.ask(method, path, body, f"application/{type}", **params)
+
+
+_GROUPS = {
+    "daemonsets": "apis/apps",
+    "deployments": "apis/apps",
+    "poddisruptionbudgets": "apis/policy",
+}
+SCRIPTS = with_choices(Path(__file__).with_name("scripts.yaml"))
+"""The themes that are data, by name."""
+
+
+def scripted(name: str, tape: Tape, random: Random) -> None:
+    """What ``scripts.yaml`` says."""
+    script, versions = SCRIPTS[name], ["0"]
+    tape.keeps_warnings = name == "warnings"
+    with webhooks_for(tape.server) as words:
+        for request in (*script["first"], *random.choices(script["then"], k=STEPS)):
+            text = json.dumps(chosen(request, random))
+            words |= {"NAMESPACE": tape.namespace, "VERSION": random.choice(versions[-2:])}
+            for word, meant in words.items():
+                text = text.replace(word, meant)
+            told = (_send(tape, *json.loads(text)) or {}).get("metadata", {}).get("resourceVersion")
+            if told and "dryRun" not in text and not text.startswith('["GET'):
+                versions.append(told)
+                if name == "definitions":
+                    tape.let_others_write()
+                elif script.get("cached"):
+                    tape.let_caches_follow()
 
 
 THEMES: Mapping[str, Callable[[Tape, Random], None]] = {
     theme.__name__: theme
     for theme in (lives, kinds, fields, custom, admission, oddities, rules, watches)
-}
+} | {name: partial(scripted, name) for name in SCRIPTS if name != "parts"}
 
 
 def recorded(server: RealApiServer, themes: Sequence[str], seed: int, count: int) -> Iterator[str]:
@@ -183,7 +219,8 @@ def recorded(server: RealApiServer, themes: Sequence[str], seed: int, count: int
     for number in range(count):
         theme = themes[number % len(themes)]
         name = f"{theme}-{seed}-{number}"
-        tape = Tape(server, name, managed=theme in ("kinds", "custom"))
+        managed = theme in ("kinds", "custom") or "managed" in SCRIPTS.get(theme, ())
+        tape = Tape(server, name, managed=managed)
         THEMES[theme](tape, Random(name))
         tape.clean_up()
         waiting.append(tape)

@@ -1,0 +1,45 @@
+"""YAML in which some values are left to chance: ``!or [a, b, null]``, ``!some [a, b, c]``."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import yaml
+from attrs import frozen
+
+
+@frozen
+class _Choice:
+    tag: str
+    among: list[Any]
+
+
+class _Loader(yaml.SafeLoader):
+    pass
+
+
+def _choice(loader: Any, node: Any) -> _Choice:
+    return _Choice(node.tag, loader.construct_sequence(node, deep=True))
+
+
+_Loader.add_constructor("!or", _choice)
+_Loader.add_constructor("!some", _choice)
+
+
+def with_choices(path: Path) -> Any:
+    """The data of one of our files, to be given to ``chosen``."""
+    return yaml.load(path.read_text(encoding="utf-8"), _Loader)
+
+
+def chosen(data: Any, random: Random) -> Any:
+    """JSON data: one value for each ``!or``, a list of at least one in any order for each
+    ``!some``. A field whose value is ``omit`` is left out."""
+    if isinstance(data, _Choice):
+        some = random.sample(data.among, random.randint(1, len(data.among)))
+        return chosen(some[0] if data.tag == "!or" else some, random)
+    if isinstance(data, dict):
+        fields = {key: chosen(value, random) for key, value in data.items()}
+        return {key: value for key, value in fields.items() if value != "omit"}
+    return [chosen(each, random) for each in data] if isinstance(data, list) else data

@@ -1,0 +1,110 @@
+"""``wavetank conform cluster``: stories of a real control plane, lived through by the model."""
+
+from __future__ import annotations
+
+import argparse
+import gzip
+import json
+from collections import Counter
+from itertools import cycle, islice
+from pathlib import Path
+from typing import Any
+
+from rich.table import Table
+
+from wavetank.bad_input import BadInput, nearest, shortened
+from wavetank.cli.terminal import say, show_table, status
+from wavetank.counted import counted
+
+EPILOG = """\
+examples:
+  wavetank conform cluster stories.jsonl.gz                a table, and the first differences
+  wavetank conform cluster new.jsonl --record k8s/bin      record a real control plane first
+  wavetank conform cluster new.jsonl --record k8s/bin --theme jobs --stories 10
+
+exit codes: 0 equal, 1 differences, 2 bad input
+"""
+
+
+def add_to(suites: Any) -> None:
+    """Add the suite to the command line."""
+    parser = suites.add_parser(
+        "cluster",
+        help="what real controllers and a real scheduler made of random stories, field for field",
+        epilog=EPILOG,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    parser.add_argument("path", type=Path, metavar="FILE", help="JSON lines, plain or gzipped")
+    parser.add_argument(
+        "--differences", type=int, default=5, metavar="N", help="how many are shown (default: 5)"
+    )
+    parser.add_argument("--json", action="store_true", help="print the result as JSON")
+    group = parser.add_argument_group("recording")
+    group.add_argument(
+        "--record",
+        type=Path,
+        metavar="DIR",
+        help="start the kube-apiserver, kube-controller-manager and kube-scheduler of this folder",
+    )
+    group.add_argument("--theme", action="append", metavar="T", help="jobs, say (default: all)")
+    group.add_argument("--stories", type=int, default=60, metavar="N", help="(default: 60)")
+    group.add_argument("--rounds", type=int, default=20, metavar="N", help="of 10 s (default: 20)")
+    group.add_argument("--seed", type=int, default=0, metavar="N", help="(default: 0)")
+    parser.set_defaults(run=run)
+
+
+def run(options: argparse.Namespace) -> int:
+    """Let the model live through each story, up to where it first shows something else."""
+    from wavetank.conform.cluster.modelled import first_difference
+    from wavetank.conform.cluster.stories import in_words, read_stories
+
+    if options.record is not None:
+        _record(options)
+    stories, differences = list(read_stories(options.path)), []
+    by_theme: dict[str, Counter[str]] = {}
+    with status("stories") as tell:
+        for story in stories:
+            tell(story["name"])
+            found = first_difference(story)
+            counts = by_theme.setdefault(story["name"].partition("-")[0], Counter())
+            agree = found.get("round", len(story["rounds"]))
+            counts.update(stories=1, agree=agree, differ=int(bool(found)))
+            differences += [{"story": story["name"], **found}] if found else []
+    if options.json:
+        print(json.dumps({"by_theme": by_theme, "differences": differences}, indent=2))
+        return 1 if differences else 0
+    table = Table("theme", "stories", "rounds that agree", "differ")
+    for theme, counts in sorted(by_theme.items()):
+        table.add_row(theme, *map(str, counts.values()))
+    show_table(table)
+    for each in differences[: max(options.differences, 0)]:
+        say(in_words(each["story"], each))
+    rounds = counted(sum(each["agree"] for each in by_theme.values()), "round")
+    say(f"{rounds} agree; {len(differences)} of {len(stories)} stories come to a difference")
+    return 1 if differences else 0
+
+
+def _record(options: argparse.Namespace) -> None:
+    """Write the file; after an interrupt it has the rounds that were complete."""
+    from wavetank.conform.cluster.real import control_plane, recorded
+    from wavetank.conform.cluster.themes import themes
+
+    path, known = options.path, themes()
+    if path.exists() or not path.parent.is_dir():
+        raise BadInput(f"{path}: --record writes a new file, in a folder that is there")
+    if min(options.stories, options.rounds) < 1 or not 0 <= options.seed < 2**32:
+        raise BadInput("expected --stories and --rounds from 1, and a --seed from 0 to 2^32 - 1")
+    for name in map(shortened, options.theme or ()):
+        if name not in known:
+            raise BadInput(
+                f"unknown theme {name!r}{nearest(name, known)}; known: {', '.join(known)}"
+            )
+    about, stories = list(islice(cycle(options.theme or known), options.stories)), []
+    with status("the control plane starts") as tell, control_plane(options.record) as server:
+        try:
+            for stories in recorded(server, about, options.seed, options.rounds):
+                done = sum(len(each["rounds"]) for each in stories)
+                tell(f"{done} of {len(about) * options.rounds} rounds, seed {options.seed}")
+        finally:
+            with gzip.open(path, "xb") if path.suffix == ".gz" else path.open("xb") as file:
+                file.writelines(f"{json.dumps(each)}\n".encode() for each in stories)

@@ -1,0 +1,122 @@
+"""What is compared of the objects of a story: each as its fields by their paths.
+
+Rules of this file: all counts but what is named here. What chance decides is put into other words:
+a generated name is its prefix, a hash the image that it stands for, a uid whether it is still
+there, a time within the story its round.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from datetime import datetime
+from functools import lru_cache
+from typing import Any
+
+ROUND = 10
+"""Seconds from one move to the next. The timers of stories end between two."""
+
+BY_CHANCE = (
+    r"\w+\.(apiVersion|metadata\.(uid|namespace|managedFields|generation))",
+    r".*\.(resourceVersion|message)",
+    r"EndpointSlice\.metadata\.creationTimestamp",
+    r"Pod\..*(Time|creationTimestamp|At)",
+)
+"""What depends on the order of writes within a round or on which of two like pods is taken, and
+texts for people."""
+
+OF_THE_API_SERVER = (
+    r".*[tT]emplate\.spec\.(?!containers\.0\.image$).*",
+    r"Pod\.spec\.(dnsPolicy|enableServiceLinks|containers\.\d\.(termination|imagePull)\w+)",
+    r"Service\.spec\.(clusterIPs?|ports\.\d\.nodePort)",
+    r"Pod\.spec\.(priority|preemptionPolicy|volumes\.\d\.iscsi)",
+    r"Pod\.status\.conditions\.(ContainersReady|Initialized|PodReadyToStartContainers)",
+    r"StatefulSet\.spec\.updateStrategy",
+    r"Node\.status",
+)
+"""What no controller decides."""
+
+NOT_MODELLED = (
+    r"Pod\.status\.conditions\.(PodScheduled|\w+\.observedGeneration)",
+    r"Pod\.metadata\.(generateName|labels\.pod-template-generation)",
+    r"Pod\.spec\.(hostname|containers\.0\.env)",
+    r".*/revision-history",
+    r"PodDisruptionBudget\.status\.conditions",
+    r"ControllerRevision\.metadata\.labels\.controller.*hash",
+    r".*\.(fullyLabeledReplicas|lastProbeTime|lastPhaseTransitionTime|collisionCount)",
+    r".*/(last-change-trigger-time|bound-by-controller|bind-completed|selected-node)",
+    r"PersistentVolumeClaim\.metadata\.ownerReferences\.\d\.(controller|blockOwnerDeletion)",
+)
+"""What real controllers write, and those of the model do not or otherwise."""
+
+_LEFT_OUT = re.compile(rf"({'|'.join(BY_CHANCE + OF_THE_API_SERVER + NOT_MODELLED)})(\.|$)")
+_TIME = re.compile(r"\d{4}-\d\d-\d\dT")
+_HASHED = {"ReplicaSet": "pod-template-hash", "ControllerRevision": "controller"}
+_UNORDERED = ("endpoints", "subsets", "addresses", "notReadyAddresses", "ports", "tolerations")
+
+
+def picture_of(objects: list[Any], begins: int, hashes: dict[str, str]) -> list[tuple[Any, Any]]:
+    """(what is shown, the object) of each, in an order that follows from what is shown.
+
+    ``hashes``: what each stands for; those that are new are added.
+    """
+    words = {}
+    for obj in objects:
+        about = obj["metadata"]
+        words[about["uid"]] = "there"
+        if about.get("generateName") and "statefulset" not in str(about.get("labels")):
+            words[about["name"]] = about["generateName"] + "*"
+        if obj["kind"] in _HASHED and _HASHED[obj["kind"]] in str(about.get("labels")):
+            template = obj.get("data", obj)["spec"]["template"]
+            image = template["spec"]["containers"][0]["image"]
+            hashes[about["name"]] = f"<{image}>"
+
+    def said(value: Any, key: str) -> Any:
+        if not isinstance(value, str):
+            return value
+        if key.endswith("uid"):
+            return words.get(value, "gone")
+        if _TIME.match(value):
+            since = int(datetime.fromisoformat(value).timestamp()) - begins
+            return since if since < 0 else "yes" if "deletion" in key else f"round {since // ROUND}"
+        if "hash" in key:
+            return next((hashes[name] for name in hashes if name.endswith(value)), value)
+        name = words.get(value, value).removesuffix("-*").removesuffix("-")
+        return hashes.get(name, name)
+
+    def fields(value: Any, path: str, key: str) -> Iterator[tuple[str, Any]]:
+        if _is_left_out(path) or value is None:
+            return
+        if isinstance(value, list):
+            if key == "tolerations":  # the model's own pods have these without saying so
+                value = [each for each in value if each.get("tolerationSeconds") != 300]
+            if key in _UNORDERED:
+                value = sorted(value, key=lambda each: str(sorted(fields(each, f"{path}.0", ""))))
+            by_type = key == "conditions"
+            value = {each["type"] if by_type else str(n): each for n, each in enumerate(value)}
+        if isinstance(value, dict):
+            for name, item in value.items():
+                yield from fields(item, f"{path}.{words.get(name, name)}", name)
+        else:
+            yield path.partition(".")[2], said(value, key)
+
+    def shown(obj: Any) -> dict[str, Any]:
+        now = obj["metadata"].get("generation")
+        if obj.get("spec", {}).get("nodeName"):  # kept until 1.34, and of no meaning any more
+            obj = obj | {"status": obj["status"] | {"nominatedNodeName": None}}
+        return {
+            path: value == now if path.endswith(".observedGeneration") else value
+            for path, value in sorted(fields(obj, obj["kind"], ""), key=lambda each: each[0])
+        }
+
+    return sorted(((shown(obj), obj) for obj in objects), key=lambda each: _place(each[0]))
+
+
+@lru_cache(maxsize=4096)
+def _is_left_out(path: str) -> bool:
+    return _LEFT_OUT.match(path) is not None
+
+
+def _place(shown: Any) -> tuple[str, str, str]:
+    return shown["kind"], shown["metadata.name"], json.dumps(shown)

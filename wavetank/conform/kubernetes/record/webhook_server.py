@@ -1,0 +1,54 @@
+"""Where a real API server finds the webhooks of sequences: on 127.0.0.1, each under its name."""
+
+from __future__ import annotations
+
+import json
+import ssl
+from base64 import b64encode
+from collections.abc import Iterator
+from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+from wavetank.conform.kubernetes.record.real_server import RealApiServer
+from wavetank.conform.kubernetes.webhooks import WEBHOOKS
+from wavetank.model.api.wire import freeze, thaw
+
+
+class _Handler(BaseHTTPRequestHandler):
+    def do_POST(self) -> None:
+        review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        asked = review.pop("request")
+        verdict: Any = WEBHOOKS[self.path[1:].partition("?")[0]].answer(freeze(asked))
+        status = {"message": verdict.message, "reason": verdict.reason, "code": verdict.code}
+        answer = {"uid": asked["uid"], "allowed": verdict.allowed, "status": status}
+        if verdict.patch:
+            patch = b64encode(json.dumps(thaw(verdict.patch)).encode()).decode()
+            answer |= {"patch": patch, "patchType": "JSONPatch"}
+        body = json.dumps(review | {"response": answer}).encode()
+        self.send_response(200)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Nothing is told."""
+
+
+@contextmanager
+def webhooks_for(server: RealApiServer) -> Iterator[dict[str, str]]:
+    """While they listen, with the server's own certificate: what ``HOOKS`` and ``BUNDLE`` are."""
+    certificate = Path(server.certificate)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate, certificate.with_suffix(".key"))
+    with HTTPServer(("127.0.0.1", 0), _Handler) as hooks:
+        hooks.socket = context.wrap_socket(hooks.socket, server_side=True)
+        Thread(target=hooks.serve_forever, args=(0.05,), daemon=True).start()
+        try:
+            bundle = b64encode(certificate.read_bytes()).decode()
+            yield {"HOOKS": f"https://127.0.0.1:{hooks.server_port}", "BUNDLE": bundle}
+        finally:
+            hooks.shutdown()

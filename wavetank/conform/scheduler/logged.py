@@ -1,0 +1,53 @@
+"""Pods that a real kube-scheduler of a current release has placed one after the other.
+
+A recording has the scheduler's ``config``, the ``objects`` that were there first, and its
+``decisions``. Scores are from its log (``--vmodule=schedule_one=10``), messages from the condition
+PodScheduled.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.manifests.scheduler_config import scheduler_config_of
+from wavetank.model.api.objects import as_stored, decode_object
+from wavetank.model.evolve import evolve
+from wavetank.model.scheduler.decision import decide
+from wavetank.model.scheduler.profile import profile_of
+from wavetank.model.scheduler.refusal import explain
+from wavetank.model.scheduler.snapshot import snapshot_of_objects
+
+
+def differences(recorded: Any) -> Iterator[str]:
+    """Where the model finds other nodes, scores or messages, a sentence each."""
+    config = scheduler_config_of(recorded["config"], "config")
+    profiles = {each.scheduler_name: profile_of(each) for each in config.profiles}
+    objects = [as_stored(decode_object(each)) for each in recorded["objects"]]
+    running: dict[str, Any] = {}
+    for real in recorded["decisions"]:
+        pod: Any = as_stored(decode_object(real["pod"]))
+        name, profile = pod.metadata.name, profiles[pod.spec.scheduler_name]
+        snapshot = snapshot_of_objects((*objects, *running.values()))
+        refusals = decide(pod, snapshot, (), profile).refusals
+        fitting = [info for info in snapshot.nodes if info.name not in refusals]
+        if {info.name for info in fitting} != {*real["scores"], real["node"]} - {""}:
+            yield f"{name}: {list(real['scores'])} fit; {explain(refusals)}"
+        elif not fitting and not real["message"].startswith(explain(refusals)):
+            yield f"{name}: {real['message']}\n  not {explain(refusals)}"
+        elif not fitting:
+            hopeless = re.findall(r"(\d+) Preemption is not helpful", real["message"])
+            if sum(map(int, hopeless)) != sum(each.unresolvable for each in refusals.values()):
+                yield f"{name}: other status codes: {real['message']}"
+        elif real["scores"]:
+            yield from [
+                f"{name}: {plugin} gives {node} {theirs}, not {ours}"
+                for node, points in profile.weighed(pod, fitting, snapshot).items()
+                for plugin, ours in points.items()
+                if ours != (theirs := real["scores"][node].get(plugin, 0))
+            ]
+        if real["node"]:
+            running[name] = evolve(pod, spec=evolve(pod.spec, node_name=real["node"]))
+        for gone in real["then_deleted"]:
+            del running[gone]
