@@ -1,6 +1,7 @@
 """Mistakes in the model: which can be made, that they are in, and that verdicts are kept."""
 
 import ast
+import json
 from collections.abc import Callable
 from pathlib import Path
 from textwrap import dedent
@@ -15,12 +16,12 @@ from wavetank.mutants.campaign import (
     diff_of,
     drawn,
     files_of_model,
-    files_that_test,
     source_of,
 )
-from wavetank.mutants.looks import Case, Verdict, case_of, put_down
+from wavetank.mutants.judges import files_that_test
+from wavetank.mutants.looks import Case, Verdict
 from wavetank.mutants.mutations import mutations_of
-from wavetank.mutants.put_in import MARK, mark
+from wavetank.mutants.schemata import Probes, switch_on, with_switches
 
 FITS = dedent(
     '''\
@@ -73,15 +74,34 @@ def test_every_mistake_is_python_and_has_a_name_of_its_own(file: str) -> None:
         assert ast.dump(ast.parse(each.applied_to(text))) != ast.dump(ast.parse(text))
 
 
-def test_a_mark_tells_whether_the_mistake_runs() -> None:
-    tree = ast.parse(FITS)
-    assert mark(tree, line=7)
-    runs: list[int] = []
-    names: dict[str, Callable[..., bool]] = {MARK: lambda: runs.append(1) is None}
-    exec(compile(tree, "fits", "exec"), names)  # as the importer does
-    assert names["fits"](1, 0) and not runs
-    assert names["fits"](2, 1) and len(runs) == 1
-    assert not mark(ast.parse("SIZE = 3\n"), line=1)
+QUESTIONS = [(2, 0, ""), (2, 1, ""), (2, 2, ""), (2, 3, ""), (2, 1, "no")]
+
+
+def _answers(source: str | ast.Module, questions=QUESTIONS) -> list[bool]:
+    names: dict[str, Callable[..., bool]] = {}
+    exec(compile(source, "fits", "exec"), names)  # as the importer does
+    return [names["fits"](free, asked, why=why) for free, asked, why in questions]
+
+
+def test_a_mistake_that_is_switched_on_is_the_one_that_is_written() -> None:
+    every = mutations_of("model/fits.py", FITS)
+    for each in every:
+        switch_on(each.id)
+        assert _answers(with_switches(every, FITS)) == _answers(each.applied_to(FITS))
+    switch_on("")
+    assert _answers(with_switches(every, FITS)) == _answers(FITS)
+
+
+@pytest.mark.parametrize("question", QUESTIONS)
+def test_probes_change_nothing_and_tell_which_mistakes_would(question) -> None:
+    every, probes = mutations_of("model/fits.py", FITS), Probes()
+    right = _answers(FITS, [question])
+    assert _answers(probes.put_into(every, FITS), [question]) == right
+    matter = {each.id for each in every if _answers(each.applied_to(FITS), [question]) != right}
+    infected = probes.take()
+    assert matter <= infected
+    (strict,) = (each for each in every if each.instead == "<")
+    assert (strict.id in infected) == (question == (2, 2, ""))
 
 
 def test_a_larger_sample_has_the_smaller_one() -> None:
@@ -106,22 +126,32 @@ def test_the_tests_of_a_file_are_those_that_import_it() -> None:
     )
 
 
-def test_a_case_survives_the_way_to_its_process() -> None:
-    mutation = drawn(files_of_model(["model/scheduler/scores.py"]), 1, seed=0)[0]
-    case = Case("invariants", Path("a.py"), mutation, recordings=(Path("b.jsonl"),))
-    assert case_of(put_down(case)) == case
+def test_a_recording_notices_a_mistake_only_if_the_model_agrees_with_it(tmp_path: Path) -> None:
+    every = drawn(files_of_model(["model/controllers/budget.py"]), None, seed=0)
+    wrong = next(each for each in every if each.kind == "max or min")
+    elsewhere = drawn(files_of_model(["model/controllers/hints.py"]), 1, seed=0)[0]
+    real = Path("tests/conform/controllers/disruption_budget.jsonl")
+    false = json.loads(real.read_text().splitlines()[0]) | {"id": "false"}
+    false["expected"]["currentHealthy"] = 99
+    (tmp_path / "false.jsonl").write_text(f"{json.dumps(false)}\n" * 30)
+    files = (tmp_path / "false.jsonl", real)
+    case = Case("recordings", campaign.MODEL.parent, (wrong, elsewhere), recordings=files)
+    verdicts = dict(each for each in campaign.look(case) if not isinstance(each, str))
+    assert verdicts[wrong.id].noticed not in ("", "disruption_budget false")
+    assert verdicts[elsewhere.id] == Verdict("", ran=False)
 
 
 def test_an_interrupted_table_goes_on_where_it_stood(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    looks: list[Case] = []
+    looks: list[str] = []
 
-    def look(case: Case) -> Verdict:
-        looks.append(case)
-        if len(looks) == 4:
-            raise KeyboardInterrupt
-        return Verdict("" if len(looks) == 1 else "a pod is lost")
+    def look(case: Case):
+        for each in case.mutations:
+            looks.append(each.id)
+            if len(looks) == 3:
+                raise KeyboardInterrupt
+            yield each.id, Verdict("a pod is lost")
 
     monkeypatch.setattr(campaign, "look", look)
     kept = tmp_path / "kept.jsonl"
@@ -131,39 +161,28 @@ def test_an_interrupted_table_goes_on_where_it_stood(
     assert "2 of 2 mistakes noticed" in capsys.readouterr().out
     assert main(command) == 0
     assert "4 of 4 mistakes noticed" in capsys.readouterr().out
-    assert len(looks) == 6  # the model as it is, four mistakes, and the one that was interrupted
-    assert len(Results(kept).known) == 5
+    assert len(looks) == 5  # four mistakes, and the one that was interrupted
+    assert len(Results(kept).known) == 4
 
 
 def test_what_nobody_notices_is_shown_as_a_diff(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(campaign, "look", lambda case: Verdict("", ran=False))
+    monkeypatch.setattr(campaign, "look", lambda case: [(case.mutations[0].id, Verdict("", False))])
     command = ["bench", "mutants", "--files", "model/scheduler/scores.py", "--sample", "1"]
     assert main([*command, "--keep", str(tmp_path / "kept.jsonl")]) == 3
     said = capsys.readouterr().out
-    assert "(it never ran)" in said and "--- model/scheduler/scores.py" in said
+    assert "(it never mattered)" in said and "--- model/scheduler/scores.py" in said
 
 
-def test_a_model_that_is_noticed_without_a_mistake_ends_it(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setattr(campaign, "look", lambda case: Verdict("a pod is lost"))
-    command = ["bench", "mutants", "--files", "model/scheduler/scores.py"]
-    assert main([*command, "--keep", str(tmp_path / "kept.jsonl")]) == 2
-    assert "the model as it is does not pass before invariants" in capsys.readouterr().err
-
-
-def test_a_line_that_was_cut_off_is_looked_at_again(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_line_that_was_cut_off_is_looked_at_again(tmp_path: Path) -> None:
     """And what is written after it can be read."""
-    monkeypatch.setattr(campaign, "look", lambda case: Verdict("", True, 1.0))
-    kept = tmp_path / "kept.jsonl"
-    case = Case(judge="tests", path=tmp_path, seconds=1.0, seed=0)
-    Results(kept).of(case)
+    kept, case = tmp_path / "kept.jsonl", Case("tests", tmp_path)
+    mistake = mutations_of("model/fits.py", FITS)[0]
+    Results(kept).keep(case, mistake, Verdict(""))
     kept.write_text(kept.read_text()[:30])
-    Results(kept).of(case)
+    assert Results(kept).of(case, mistake) is None
+    Results(kept).keep(case, mistake, Verdict(""))
     assert len(Results(kept).known) == 1
 
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
+from attrs import asdict
 from rich.table import Table
 
 from wavetank.bad_input import BadInput
@@ -21,8 +22,9 @@ examples:
   wavetank bench mutants --recordings recorded/ --by invariants recordings
   wavetank bench mutants --files model/controllers/budget.py --by tests
 
-Each mistake is one edit: a comparison, a condition, a constant, a statement. It is looked at in a
-process of its own. Verdicts are kept in a file, and an interrupted table goes on where it stood.
+Each mistake is one edit: a comparison, a condition, a constant, a statement. A survey tells in
+which runs and recorded cases it would matter; only these are made with it. Verdicts are kept in a
+file, and an interrupted table goes on where it stood.
 
 exit codes: 0 nine tenths or more were noticed, 2 bad input, 3 fewer, 130 interrupted
 """
@@ -55,9 +57,10 @@ def add_to(tables: Any) -> None:
     parser.add_argument(
         "--seconds",
         type=float,
-        default=20,
+        default=5,
         metavar="S",
-        help="of computing time for each look (default: %(default)s)",
+        help="of computing time for each mistake, and for the survey of each configuration "
+        "(default: %(default)s)",
     )
     parser.add_argument("--seed", type=int, default=0, help="of the sample and of the hunts")
     parser.add_argument(
@@ -106,7 +109,7 @@ def run(options: argparse.Namespace) -> int:
     from wavetank.mutants.looks import Case
     from wavetank.mutants.recorded import recordings_in
 
-    judges = options.by or ["invariants", *(["recordings"] if options.recordings else [])]
+    judges = options.by or [*(["recordings"] if options.recordings else []), "invariants"]
     if options.sample is not None and options.sample < 1:
         raise BadInput(f"--sample {options.sample}: expected at least 1")
     if not 0 < options.seconds < float("inf"):
@@ -121,23 +124,28 @@ def run(options: argparse.Namespace) -> int:
     mutations = drawn(files_of_model(options.files), options.sample, options.seed)
     case = Case(
         judge="",
-        path=MODEL,
+        root=MODEL.parent,
+        mutations=mutations,
         seconds=options.seconds,
         seed=options.seed,
         recordings=recordings,
         tests=tuple(options.tests),
     )
-    looked: list[Any] = []
+    judged: dict[str, Any] = {}
     interrupted = False
     try:
         with status("the model as it is") as tell:
             results = Results(options.keep)
-            for each in campaign(mutations, judges, case, results, options.until_noticed):
-                looked.append(each)
-                noticed = sum(every.is_noticed for every in looked)
-                tell(f"{len(looked)} of {len(mutations)} mistakes, {noticed} noticed")
+            for each in campaign(case, judges, results, options.until_noticed):
+                if isinstance(each, str):
+                    tell(each)
+                    continue
+                judged[each.mutation.id] = each
+                noticed = sum(every.is_noticed for every in judged.values())
+                tell(f"{noticed} of {len(mutations)} mistakes noticed; at {each.mutation.file}")
     except KeyboardInterrupt:
         interrupted = True
+    looked = [judged[each.id] for each in mutations if each.id in judged]
     whole = [each for each in looked if each.loads]
     noticed = sum(each.is_noticed for each in whole)
     if options.json:
@@ -160,10 +168,10 @@ def _show(looked: Sequence[Any], judges: Sequence[str]) -> None:
 
     for each in looked:
         if not each.is_noticed:
-            never = "" if each.ran else " (it never ran)"
+            never = "" if each.ran else " (it never mattered)"
             say(f"nobody notices {each.mutation.id}, line {each.mutation.line}{never}")
             say(diff_of(each.mutation))
-    table = Table("file", "mistakes", *judges, "never ran", "unnoticed")
+    table = Table("file", "mistakes", *judges, "never mattered", "unnoticed")
     table.columns[0].no_wrap = True
     for column in table.columns[1:]:
         column.justify = "right"
@@ -172,13 +180,17 @@ def _show(looked: Sequence[Any], judges: Sequence[str]) -> None:
         by_file.setdefault(each.mutation.file, []).append(each)
     for file, here in by_file.items():
         table.add_row(file.removeprefix("model/"), *_figures(here, judges))
+    areas = dict.fromkeys(file.split("/")[1] for file in by_file if file.count("/") > 1)
+    for area in areas if len(areas) > 1 else ():
+        here = [each for each in looked if each.mutation.file.startswith(f"model/{area}/")]
+        table.add_row(f"{area}/", *_figures(here, judges), style="bold")
     if len(by_file) > 1:
         table.add_row("all", *_figures(looked, judges), style="bold")
     show_table(table)
 
 
 def _figures(looked: Iterable[Any], judges: Sequence[str]) -> list[str]:
-    """How many mistakes, noticed by each, that never ran, that nobody has noticed."""
+    """How many mistakes, noticed by each, that never mattered, that nobody has noticed."""
     here = list(looked)
     counts = [
         len(here),
@@ -192,7 +204,6 @@ def _figures(looked: Iterable[Any], judges: Sequence[str]) -> list[str]:
 def _as_data(looked: Any) -> dict[str, Any]:
     """A mistake and its verdicts for JSON."""
     from wavetank.mutants.campaign import diff_of
-    from wavetank.mutants.looks import put_down
 
     mutation = looked.mutation
     return {
@@ -201,5 +212,5 @@ def _as_data(looked: Any) -> dict[str, Any]:
         "line": mutation.line,
         "kind": mutation.kind,
         "diff": diff_of(mutation),
-        "verdicts": {judge: put_down(verdict) for judge, verdict in looked.verdicts.items()},
+        "verdicts": {judge: asdict(verdict) for judge, verdict in looked.verdicts.items()},
     }

@@ -8,6 +8,8 @@ JSON, so that an interrupted campaign goes on where it stood.
 from __future__ import annotations
 
 import json
+import os
+import pickle
 import subprocess
 import sys
 from collections.abc import Iterable, Iterator, Sequence
@@ -15,23 +17,43 @@ from difflib import unified_diff
 from hashlib import blake2b
 from pathlib import Path
 
-from attrs import evolve, frozen
+from attrs import asdict, evolve, frozen
 
 import wavetank.model
 from wavetank.bad_input import BadInput, nearest, shortened
-from wavetank.mutants.judges import worlds_for
-from wavetank.mutants.looks import Case, Verdict, put_down
+from wavetank.mutants.forks import received
+from wavetank.mutants.judges import Told
+from wavetank.mutants.looks import Case, Verdict
 from wavetank.mutants.mutations import Mutation, mutations_of
 
 MODEL = Path(wavetank.model.__path__[0])
 """The folder of the model's sources."""
 
+WORLDS = {
+    "model/raft/": ("raft", "etcd"),
+    "model/network/": ("raft",),
+    "model/etcd/": ("etcd",),
+    "model/worlds/full": ("full",),
+    "model/cluster/over_etcd.py": ("full",),
+    "model/controllers/progress": ("served",),
+    "model/controllers/resource_quota": ("served",),
+    "model/controllers/deployment.py": ("kube", "served"),
+    "model/controllers/hints.py": ("network",),
+    "model/apiserver/": ("served", "kube"),
+    "model/services/": ("network",),
+    "model/machines/forwarding.py": ("network",),
+}
+"""Where to hunt for mistakes in which files; the longest beginning counts."""
+
+ELSE = ("kube",)
+"""Where to hunt for those in all other files."""
+
 
 @frozen
 class Looked:
-    """A mistake (None: the model as it is) and what each judge has said, by its name."""
+    """A mistake and what each judge has said, by its name."""
 
-    mutation: Mutation | None
+    mutation: Mutation
     verdicts: dict[str, Verdict]
 
     @property
@@ -50,7 +72,7 @@ class Looked:
 
     @property
     def ran(self) -> bool:
-        """Whether it ever ran before a judge."""
+        """Whether it ever gave another value before a judge."""
         return any(verdict.ran for verdict in self.verdicts.values())
 
 
@@ -99,30 +121,26 @@ def diff_of(mutation: Mutation) -> str:
     return "".join(unified_diff(*sides, mutation.file, mutation.kind, n=1))
 
 
-def files_that_test(file: str, folder: Path = Path("tests")) -> tuple[Path, ...]:
-    """The test files that import this file, else those that import others of its folder."""
-    module = "wavetank." + file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-    texts = {path: path.read_text(encoding="utf-8") for path in sorted(folder.rglob("test_*.py"))}
-    for name in (module, module.rpartition(".")[0] + "."):
-        found = tuple(path for path, text in texts.items() if name in text)
-        if found:
-            return found
-    return ()
+def worlds_for(mutation: Mutation) -> tuple[str, ...]:
+    """Where to hunt for a mistake."""
+    fitting = [each for each in WORLDS if mutation.file.startswith(each)]
+    return WORLDS[max(fitting, key=len)] if fitting else ELSE
 
 
-def look(case: Case) -> Verdict:
-    """Ask a judge, in a process of its own. Raises ``BadInput`` where it fails by itself."""
-    asked = json.dumps(put_down(case))
-    command = [sys.executable, "-m", "wavetank.mutants"]
-    done = subprocess.run(command, input=asked, capture_output=True, text=True, check=False)
-    try:
-        return Verdict(**json.loads(done.stdout.splitlines()[-1]))
-    except (IndexError, ValueError, TypeError):
-        said = (done.stderr.strip().splitlines() or [f"exit code {done.returncode}"])[-1]
-        if case.mutation is None:
-            said = said.removeprefix(f"{BadInput.__module__}.{BadInput.__name__}: ")
-            raise BadInput(f"{case.judge}: {said}") from None
-        return Verdict(f"it does not come to its end: {said}")
+def look(case: Case) -> Told:
+    """Ask a judge, in a process that has not imported the model yet."""
+    reading, writing = os.pipe()
+    command = [sys.executable, "-m", "wavetank.mutants", str(writing)]
+    with subprocess.Popen(
+        command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, pass_fds=[writing]
+    ) as process:
+        os.close(writing)
+        assert process.stdin is not None
+        with process.stdin:
+            pickle.dump(case, process.stdin)
+        yield from received(reading)
+    if process.returncode:
+        raise ChildProcessError(f"{case.judge}: the judge has ended with {process.returncode}")
 
 
 ROW = '{"id": "'
@@ -154,58 +172,53 @@ class Results:
                         f"{path}:{number}: no verdict of `wavetank bench mutants`"
                     ) from None
 
-    def of(self, case: Case) -> Verdict:
-        """What is known, or what the judge says now.
+    def of(self, case: Case, mutation: Mutation) -> Verdict | None:
+        """What the judge has said, None where it has to be asked.
 
         A mistake that was noticed stays noticed; one that was not is looked at again where more
         time is given, or another seed.
         """
-        name = " ".join(("clean", *case.worlds)) if case.mutation is None else case.mutation.id
-        seconds, seed, verdict = self.known.get((name, case.judge), (0.0, case.seed, None))
+        seconds, seed, verdict = self.known.get((mutation.id, case.judge), (0.0, 0, None))
         same = seconds >= case.seconds and seed == case.seed
-        if verdict is not None and (same or (verdict.noticed and case.mutation is not None)):
-            return verdict
-        verdict = look(case)
-        row = {"id": name, "judge": case.judge, "budget": case.seconds, "seed": case.seed}
-        if case.mutation is not None:
-            row |= {"file": case.mutation.file, "line": case.mutation.line}
+        return verdict if verdict is not None and (same or verdict.noticed) else None
+
+    def keep(self, case: Case, mutation: Mutation, verdict: Verdict) -> None:
+        """Write a verdict down."""
+        row = {"id": mutation.id, "judge": case.judge, "budget": case.seconds, "seed": case.seed}
+        row |= {"file": mutation.file, "line": mutation.line, "verdict": asdict(verdict)}
         self.path.parent.mkdir(parents=True, exist_ok=True)
         with self.path.open("a", encoding="utf-8") as file:
-            file.write(
-                "\n" * self.is_cut_off + json.dumps(row | {"verdict": put_down(verdict)}) + "\n"
-            )
+            file.write("\n" * self.is_cut_off + json.dumps(row) + "\n")
         self.is_cut_off = False
-        self.known[name, case.judge] = (case.seconds, case.seed, verdict)
-        return verdict
+        self.known[mutation.id, case.judge] = (case.seconds, case.seed, verdict)
 
 
 def campaign(
-    mutations: Sequence[Mutation],
-    judges: Sequence[str],
-    case: Case,
-    results: Results,
-    until_noticed: bool = False,
-) -> Iterator[Looked]:
-    """Each mistake before each judge; ``case`` has what is the same for all.
+    case: Case, judges: Sequence[str], results: Results, until_noticed: bool = False
+) -> Iterator[Looked | str]:
+    """The mistakes of the case before one judge after the other; in between, what is being done.
 
-    ``until_noticed``: those after the first judge who notices it are not asked. The model as it is
-    comes first. Raises ``BadInput`` where a judge notices something in it.
+    A mistake comes again with each further verdict. ``until_noticed``: those after the first judge
+    who notices it are not asked.
     """
-    worlds = tuple(sorted({name for each in mutations for name in worlds_for(each)}))
+    looked = {each.id: Looked(each, {}) for each in case.mutations}
     for judge in judges:
-        clean = results.of(evolve(case, judge=judge, worlds=worlds))
-        if clean.noticed:
-            raise BadInput(
-                f"the model as it is does not pass before {judge}, mend that first: {clean.noticed}"
-            )
-    for mutation in mutations:
-        verdicts: dict[str, Verdict] = {}
-        path = MODEL.parent / mutation.file
-        for judge in judges:
-            asked = evolve(case, judge=judge, path=path, mutation=mutation)
-            if judge == "tests" and not case.tests:
-                asked = evolve(asked, tests=files_that_test(mutation.file))
-            verdicts[judge] = results.of(asked)
-            if not verdicts[judge].loads or (until_noticed and verdicts[judge].noticed):
-                break
-        yield Looked(mutation, verdicts)
+        asked, new = evolve(case, judge=judge), []
+        for each in looked.values():
+            if not each.loads or (until_noticed and each.is_noticed):
+                continue
+            if known := results.of(asked, each.mutation):
+                each.verdicts[judge] = known
+                yield each
+            else:
+                new.append(each.mutation)
+        worlds = sorted({name for each in new for name in worlds_for(each)})
+        asked = evolve(asked, mutations=tuple(new), worlds=tuple(worlds) * (judge == "invariants"))
+        for told in look(asked) if new else ():
+            if isinstance(told, str):
+                yield told
+                continue
+            each = looked[told[0]]
+            each.verdicts[judge] = told[1]
+            results.keep(asked, each.mutation, told[1])
+            yield each

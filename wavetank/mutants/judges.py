@@ -1,141 +1,147 @@
 """Who may notice a mistake: the invariants alone, what was recorded of the real thing, the tests.
 
-Rules of this file: each judge looks at the model as this process has it, for so many seconds of
-computing time at most, and says what it has noticed, "" when nothing.
+Rules of this file: the process in which it is called never imports the model. A trial has noticed a
+mistake only if it passes without it.
 """
 
 from __future__ import annotations
 
+import gc
+import pickle
 import time
-from collections.abc import Callable, Iterator
-from itertools import count
-from random import Random
-from typing import Any
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from pathlib import Path
 
-from wavetank.drivers.random_walk import episodes
-from wavetank.extensions import invariants_for
-from wavetank.invariants.checker import Checker
-from wavetank.mutants.looks import Case
+from wavetank.bad_input import BadInput
+from wavetank.mutants.forks import forked
+from wavetank.mutants.looks import Case, Verdict
 from wavetank.mutants.mutations import Mutation
-from wavetank.mutants.put_in import Ran
-from wavetank.mutants.recorded import questions
-from wavetank.runs.failure import watched
-from wavetank.worlds import layer_named, variants_of
+from wavetank.mutants.put_in import put_in
+from wavetank.mutants.schemata import switch_on, with_switches
+from wavetank.mutants.survey import Seen, forget, infected_by, load, module_of, survey, witnesses
 
-CALM_EVERY = 3
-"""Every so many runs end with a calm phase, as in a hunt."""
+Told = Iterator[tuple[str, Verdict] | str]
+"""The id of each mistake with its verdict; in between, what is being done."""
 
-IDLE_QUESTIONS = 50
-"""Questions of a file, before it is left because the mistake never runs."""
-
-SELDOM = ("model/api/", "model/apiserver/")
-"""Where a mistake runs in few of the requests, so that all of them are asked."""
-
-LOOKS = 1
-"""Runs in each configuration, before those are preferred in which the mistake runs."""
-
-WORLDS = {
-    "model/raft/": ("raft", "etcd"),
-    "model/network/": ("raft",),
-    "model/etcd/": ("etcd",),
-    "model/worlds/full": ("full",),
-    "model/cluster/over_etcd.py": ("full",),
-    "model/controllers/progress": ("served",),
-    "model/controllers/resource_quota": ("served",),
-    "model/controllers/deployment.py": ("kube", "served"),
-    "model/controllers/hints.py": ("network",),
-    "model/apiserver/": ("served", "kube"),
-    "model/services/": ("network",),
-    "model/machines/forwarding.py": ("network",),
-}
-"""Where to hunt for mistakes in which files; the longest beginning counts."""
-
-ELSE = ("kube",)
-"""Where to hunt for those in all other files."""
+PATIENCE = 12
+"""Seconds of computing time beyond the budget, after which a trial is one that never ends."""
 
 
-def by_invariants(case: Case, ran: Ran) -> str:
-    """Hunt in the worlds that have this file, most where the mistake runs.
-
-    Where nothing of its file has run in half the time, it will hardly do so in the other.
-    """
-    with watched():
-        worlds = case.worlds or worlds_for(case.mutation)
-        walks = [walk for name in worlds for walk in _walks(name, case.seed)]
-        began = time.process_time()
-        runs = [0] * len(walks)
-        for place in _turns(len(walks), ran):
-            runs[place] += 1
-            run = next(walks[place])
-            if not run.findings and runs[place] % CALM_EVERY == 0:
-                run.settle()
-            if run.findings:
-                found = run.findings[0]
-                return f"{found.invariant.name}: {found.evidence[0]}"
-            gone = time.process_time() - began
-            if gone > case.seconds or (gone > case.seconds / 2 and ran.never and not ran.near):
-                break
-    return ""
+def judge(case: Case) -> Told:
+    """Look at all mistakes of the case."""
+    if case.judge == "tests":
+        yield from _by_tests(case)
+        return
+    surveyed: list[Seen] = []
+    for seen in forked(partial(survey, case)):
+        if not surveyed or seen.source != surveyed[-1].source:
+            yield f"the model as it is: {seen.source}"
+        surveyed.append(seen)
+    yield from by_trials(case, surveyed)
 
 
-def worlds_for(mutation: Mutation | None) -> tuple[str, ...]:
-    """Where to hunt for a mistake; all of them for none."""
-    if mutation is None:
-        return tuple(dict.fromkeys(name for names in (*WORLDS.values(), ELSE) for name in names))
-    fitting = [each for each in WORLDS if mutation.file.startswith(each)]
-    return WORLDS[max(fitting, key=len)] if fitting else ELSE
+def by_trials(case: Case, surveyed: Sequence[Seen]) -> Told:
+    """Each mistake before the trials that it infects."""
+    at_import = surveyed[0].infected
+
+    def switched() -> Told:
+        later = [each for each in case.mutations if each.id not in at_import]
+        switch_on("")
+        modules = load(case, later, with_switches)
+        for warming in {each.source.partition(" ")[0]: each for each in surveyed[1:]}.values():
+            pickle.loads(warming.trial)()
+        forget(modules)
+        gc.freeze()
+        for each in later:
+            trials = infected_by([each.id], surveyed, case.seed)
+            yield each.id, _verdict(case, partial(switch_on, each.id), trials)
+
+    def imported(mutation: Mutation) -> None:
+        load(case, [mutation], lambda _, text: mutation.applied_to(text))
+
+    yield from forked(switched)
+    for each in case.mutations:
+        if each.id in at_import:
+            near = [one.id for one in (each, *witnesses(each, case.root))]
+            trials = infected_by(near, surveyed, case.seed)
+            if len(near) == 1:
+                trials = infected_by([one.id for one in case.mutations], surveyed, case.seed)
+            yield each.id, _verdict(case, partial(imported, each), trials)
 
 
-def _walks(name: str, seed: int) -> list[Iterator[Any]]:
-    """Random runs of a world, in each of its configurations."""
-    layer = layer_named(name)
-    checker = Checker.of(layer, invariants_for(layer))
-    configs = (layer.config(), *variants_of(name).values())
-    return [episodes(layer, config, checker, Random(seed)) for config in configs]
+def _verdict(case: Case, make: Callable[[], None], trials: list[Seen]) -> Verdict:
+    """``make`` puts the mistake into a process."""
+    spent, ran = 0.0, bool(trials)
+    while trials and spent < case.seconds:
+        passed, said, seconds = _until_one_fails(make, trials, case.seconds - spent)
+        spent += seconds
+        if passed < 0:
+            return Verdict(said, loads=False)
+        if not said:
+            break
+        if not _until_one_fails(lambda: None, [trials[passed]], 0)[1]:
+            return Verdict(said, seconds=round(spent, 2))
+        trials = trials[passed + 1 :]
+    return Verdict("", ran, round(spent, 2))
 
 
-def _turns(walks: int, ran: Ran) -> Iterator[int]:
-    """Which of the walks is next: each at first, then those on which the mistake runs.
+def _until_one_fails(
+    make: Callable[[], None], trials: Sequence[Seen], seconds: float
+) -> tuple[int, str, float]:
+    """How many have passed (-1: ``make`` has failed), what the next has said, seconds so far."""
 
-    While it has run on none, those on which its file does.
-    """
-    times, near = [0] * walks, [0] * walks
-    for number in count():
-        here = list(range(walks))
-        if number >= LOOKS * walks:
-            here = [at for at in here if times[at]] or [at for at in here if near[at]] or here
-        place = here[number % len(here)]
-        before = ran.times, ran.near
-        yield place
-        times[place] += ran.times - before[0]
-        near[place] += ran.near - before[1]
+    def work() -> Iterator[tuple[str, float]]:
+        try:
+            make()
+            yield "", (began := time.process_time())
+            for each in trials:
+                yield (said := pickle.loads(each.trial)()), time.process_time()
+                if said or time.process_time() - began > seconds:
+                    return
+        except Exception as error:
+            yield f"{type(error).__name__}: {error}", time.process_time()
 
-
-def by_recordings(case: Case, ran: Ran) -> str:
-    """Ask the model what was recorded, in a random order, until it answers otherwise.
-
-    Each file has the whole time; one is left where the mistake does not run.
-    """
-    seldom = case.mutation is not None and case.mutation.file.startswith(SELDOM)
-    for path in case.recordings:
-        until, before = time.process_time() + case.seconds, ran.times
-        asks = questions(path)
-        Random(case.seed).shuffle(asks)
-        for number, ask in enumerate(asks):
-            idle = number == IDLE_QUESTIONS and ran.times == before and not ran.always
-            if (idle and not seldom) or time.process_time() > until:
-                break
-            try:
-                differs = ask()
-            except Exception as error:  # whatever it is: the clean model answers
-                differs = f"{path.name}: {type(error).__name__}: {error}"
-            if differs:
-                return differs
-    return ""
+    told: list[tuple[str, float]] = []
+    try:
+        told.extend(forked(work, seconds + PATIENCE))
+    except ChildProcessError as error:
+        told.append((str(error), seconds + PATIENCE))
+    return sum(not said for said, _ in told) - 1, *told[-1]
 
 
-def by_tests(case: Case, _: Ran) -> str:
+def files_that_test(file: str, folder: Path = Path("tests")) -> tuple[Path, ...]:
+    """The test files that import this file, else those that import others of its folder."""
+    module = module_of(file)
+    texts = {path: path.read_text(encoding="utf-8") for path in sorted(folder.rglob("test_*.py"))}
+    for name in (module, module.rpartition(".")[0] + "."):
+        found = tuple(path for path, text in texts.items() if name in text)
+        if found:
+            return found
+    return ()
+
+
+def _by_tests(case: Case) -> Told:
+    """Raises ``BadInput`` where a test fails without any mistake."""
+    clean: dict[tuple[Path, ...], Verdict] = {}
+    for each in case.mutations:
+        files = case.tests or files_that_test(each.file)
+        if files not in clean:
+            (clean[files],) = forked(partial(_tested, case, files, None))
+        if failing := clean[files].noticed:
+            raise BadInput(f"the model as it is does not pass {failing}, mend that first")
+        try:
+            limit = 3 * clean[files].seconds + PATIENCE
+            (verdict,) = forked(partial(_tested, case, files, each), limit)
+        except ChildProcessError as error:
+            verdict = Verdict(str(error))
+        yield each.id, verdict
+
+
+def _tested(case: Case, files: Sequence[Path], mutation: Mutation | None) -> Iterator[Verdict]:
     """Run the test files, until one fails."""
+    if mutation is not None:
+        put_in(mutation, case.root / mutation.file)
     import pytest
 
     class Failures:
@@ -150,15 +156,10 @@ def by_tests(case: Case, _: Ran) -> str:
                 self.first = report.nodeid
 
     failures = Failures()
-    if case.tests:
-        arguments = ["-x", "-q", "-p", "no:cacheprovider", *map(str, case.tests)]
-        pytest.main(arguments, [failures])
-    return failures.first
-
-
-JUDGES: dict[str, Callable[[Case, Ran], str]] = {
-    "invariants": by_invariants,
-    "recordings": by_recordings,
-    "tests": by_tests,
-}
-"""All of them, by name."""
+    try:
+        if files:
+            pytest.main(["-x", "-q", "-p", "no:cacheprovider", *map(str, files)], [failures])
+    except Exception as error:  # our plugin imports the model
+        yield Verdict(f"{type(error).__name__}: {error}", loads=False)
+    else:
+        yield Verdict(failures.first, seconds=round(time.process_time(), 2))

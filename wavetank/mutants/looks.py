@@ -1,28 +1,27 @@
-"""What one look at one mistake is asked and tells, and how both are written as JSON."""
+"""What a look at mistakes is asked, and what it tells."""
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
 
-from attrs import asdict, evolve, frozen
+from attrs import frozen
 
 from wavetank.mutants.mutations import Mutation
 
 
 @frozen
 class Case:
-    """Whether ``judge`` notices ``mutation`` (None: the model as it is) in the file ``path``.
+    """Whether ``judge`` notices each of ``mutations``, whose files are below ``root``.
 
-    ``seconds``: of computing time; ``seed``: of all that is random. ``recordings``: files of what
-    was recorded; ``tests``: test files. ``worlds``: where the model as it is is hunted; none:
-    everywhere.
+    ``seconds``: of computing time for a mistake, and for the survey of a configuration. ``seed``:
+    of all that is random. ``recordings``: files of what was recorded. ``tests``: test files, none
+    for those that import the mistaken one. ``worlds``: where the invariants look.
     """
 
     judge: str
-    path: Path
-    mutation: Mutation | None = None
-    seconds: float = 20
+    root: Path
+    mutations: tuple[Mutation, ...] = ()
+    seconds: float = 5
     seed: int = 0
     recordings: tuple[Path, ...] = ()
     tests: tuple[Path, ...] = ()
@@ -33,32 +32,11 @@ class Case:
 class Verdict:
     """What a judge says: ``noticed`` is what it has noticed, "" for nothing.
 
-    ``ran``: whether the mistake ever ran; ``seconds``: of computing time; ``loads``: False where
-    the model cannot even be imported with the mistake.
+    ``ran``: whether the mistake ever gave another value than the right code; ``seconds``: of
+    computing time; ``loads``: False where the model cannot even be imported with the mistake.
     """
 
     noticed: str
     ran: bool = True
     seconds: float = 0.0
     loads: bool = True
-
-
-def put_down(value: Case | Verdict) -> dict[str, Any]:
-    """As JSON data."""
-    written: dict[str, Any] = asdict(
-        value, value_serializer=lambda _, __, each: str(each) if isinstance(each, Path) else each
-    )
-    return written
-
-
-def case_of(data: dict[str, Any]) -> Case:
-    """The case that was put down."""
-    case = Case(**data)
-    return evolve(
-        case,
-        path=Path(data["path"]),
-        mutation=None if data["mutation"] is None else Mutation(**data["mutation"]),
-        recordings=tuple(map(Path, data["recordings"])),
-        worlds=tuple(data["worlds"]),
-        tests=tuple(map(Path, data["tests"])),
-    )

@@ -60,7 +60,7 @@ class Mutation:
         return text[: self.start] + self.instead + text[self.end :]
 
 
-class _Text:
+class Text:
     """A source text, and where the nodes of its tree stand in it."""
 
     def __init__(self, text: str) -> None:
@@ -92,7 +92,7 @@ _Edit = tuple[str, int, int, str]
 
 def mutations_of(file: str, text: str) -> tuple[Mutation, ...]:
     """All of them, from the top of the file to its end."""
-    source = _Text(text)
+    source = Text(text)
     edits = sorted(set(_within(ast.parse(text), source)), key=lambda edit: (edit[1], edit))
     seen: Counter[str] = Counter()
     found = []
@@ -106,7 +106,7 @@ def mutations_of(file: str, text: str) -> tuple[Mutation, ...]:
     return tuple(found)
 
 
-def _within(node: ast.AST, source: _Text) -> Iterator[_Edit]:
+def _within(node: ast.AST, source: Text) -> Iterator[_Edit]:
     """The edits of a node and of all below it that does something."""
     yield from _of(node, source)
     for name, value in ast.iter_fields(node):
@@ -133,7 +133,7 @@ def _is_idle(node: ast.AST) -> bool:
     return isinstance(node, idle)
 
 
-def _of(node: ast.AST, source: _Text) -> Iterator[_Edit]:
+def _of(node: ast.AST, source: Text) -> Iterator[_Edit]:
     match node:
         case ast.Compare():
             yield from _comparisons(node, source)
@@ -168,17 +168,17 @@ def _of(node: ast.AST, source: _Text) -> Iterator[_Edit]:
             yield "a change is gone", *_span(node, source), "pass"
 
 
-def _span(node: ast.expr | ast.stmt, source: _Text) -> tuple[int, int]:
+def _span(node: ast.expr | ast.stmt, source: Text) -> tuple[int, int]:
     return source.start(node), source.end(node)
 
 
-def _comparisons(node: ast.Compare, source: _Text) -> Iterator[_Edit]:
+def _comparisons(node: ast.Compare, source: Text) -> Iterator[_Edit]:
     for left, right in zip([node.left, *node.comparators], node.comparators, strict=False):
         yield from _between(left, right, COMPARISONS, source)
 
 
 def _between(
-    left: ast.expr, right: ast.expr, others: dict[str, str], source: _Text
+    left: ast.expr, right: ast.expr, others: dict[str, str], source: Text
 ) -> Iterator[_Edit]:
     """Another operator between two operands; there may be brackets around them."""
     begin, end = source.end(left), source.start(right)
@@ -191,7 +191,7 @@ def _between(
             return
 
 
-def _connected(node: ast.BoolOp, source: _Text) -> Iterator[_Edit]:
+def _connected(node: ast.BoolOp, source: Text) -> Iterator[_Edit]:
     """``and`` for ``or``, and each operand forgotten."""
     word, other = ("and", "or") if isinstance(node.op, ast.And) else ("or", "and")
     operands = [_bracketed(value, source) for value in node.values]
@@ -201,19 +201,19 @@ def _connected(node: ast.BoolOp, source: _Text) -> Iterator[_Edit]:
         yield "a condition is forgotten", *_span(node, source), f" {word} ".join(rest)
 
 
-def _bracketed(node: ast.expr, source: _Text) -> str:
+def _bracketed(node: ast.expr, source: Text) -> str:
     """An operand as it can stand beside any other operator."""
     loose = (ast.BoolOp, ast.IfExp, ast.Lambda, ast.NamedExpr, ast.Yield, ast.YieldFrom)
     return f"({source.of(node)})" if isinstance(node, loose) else source.of(node)
 
 
-def _condition(test: ast.expr, source: _Text) -> Iterator[_Edit]:
+def _condition(test: ast.expr, source: Text) -> Iterator[_Edit]:
     """The opposite; comparisons and ``not`` have theirs already."""
     if not isinstance(test, ast.Compare | ast.UnaryOp | ast.Constant):
         yield "the opposite", *_span(test, source), f"(not ({source.of(test)}))"
 
 
-def _with_comma(keyword: ast.keyword, source: _Text) -> tuple[int, int]:
+def _with_comma(keyword: ast.keyword, source: Text) -> tuple[int, int]:
     """An argument with the comma after it, if there is one."""
     end = source.end(keyword)
     rest = source.text[end:]

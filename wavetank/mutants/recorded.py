@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 from wavetank.bad_input import BadInput
+from wavetank.conform.cluster.modelled import first_difference
+from wavetank.conform.cluster.stories import read_stories
 from wavetank.conform.controllers.recording import Case
 from wavetank.conform.controllers.recordings import RECORDINGS, SUFFIXES, ask, read_cases
 from wavetank.conform.json_lines import json_lines
@@ -13,9 +16,12 @@ from wavetank.conform.kubernetes.apiserver import run_sequence
 from wavetank.conform.kubernetes.recording import Sequence, read_recording
 from wavetank.conform.raft.raft import run_script
 from wavetank.conform.scheduler.decisions import DECISIONS
+from wavetank.conform.scheduler.logged import differences
+from wavetank.model.apiserver.release import RELEASES, V1_20
+from wavetank.mutants.trials import Trial, Tried
 
-Question = Callable[[], str]
-"""Asks it; says where the model differs, "" for nowhere."""
+KINDS = (*RECORDINGS, DECISIONS)
+"""Of recorded decisions."""
 
 
 def recordings_in(path: Path) -> tuple[Path, ...]:
@@ -30,14 +36,26 @@ def recordings_in(path: Path) -> tuple[Path, ...]:
     return files
 
 
-def questions(path: Path) -> list[Question]:
-    """A question for each case of a file: decisions, requests, or a script of etcd's raft."""
+def asked(path: Path) -> Tried:
+    """Each case of a file: decisions, requests, stories, or a script of etcd's raft."""
+    for question in _questions(path):
+        yield question, question()
+
+
+def _questions(path: Path) -> list[Trial]:
     if path.suffix == ".txt":
-        return [lambda: _script(path)]
+        return [partial(_script, path)]
     _, first = next(iter(json_lines(path, "one recorded case")))
     if isinstance(first, dict) and "steps" in first:
-        return [_requests(each) for each in read_recording(path)]
-    return [_decision(each) for each in read_cases(path, (*RECORDINGS, DECISIONS))]
+        return [partial(_requests, each) for each in read_recording(path)]
+    if isinstance(first, dict) and "rounds" in first:
+        return [partial(_story, each) for each in read_stories(path)]
+    if isinstance(first, dict) and "decisions" in first:
+        return [partial(_logged, first)]
+    return [
+        partial(_decision, each.recording.name, each.name, each.at, each.given, each.recorded)
+        for each in read_cases(path, KINDS)
+    ]
 
 
 def _script(path: Path) -> str:
@@ -45,15 +63,22 @@ def _script(path: Path) -> str:
     return f"{path.name}:{lines[0]}" if lines else ""
 
 
-def _decision(case: Case) -> Question:
-    return lambda: "" if ask(case).agrees else f"{case.recording.name} {case.name}"
+def _decision(kind: str, name: str, at: str, given: Any, recorded: Any) -> str:
+    recording = next(each for each in KINDS if each.name == kind)
+    return "" if ask(Case(recording, name, at, given, recorded)).agrees else f"{kind} {name}"
 
 
-def _requests(sequence: Sequence) -> Question:
-    def differs() -> str:
-        for each in run_sequence(sequence):
-            if not each.agrees:
-                return f"{each.sequence}, step {each.number}: {each.verb} {each.kind}"
-        return ""
+def _logged(recorded: Any) -> str:
+    return next(differences(recorded), "")
 
-    return differs
+
+def _story(story: Any) -> str:
+    found = first_difference(story)
+    return f"{story['name']}, round {found['round']}" if found else ""
+
+
+def _requests(sequence: Sequence) -> str:
+    for each in run_sequence(sequence, RELEASES.get(sequence.release, V1_20)):
+        if not each.agrees:
+            return f"{each.sequence}, step {each.number}: {each.verb} {each.kind}"
+    return ""

@@ -1,0 +1,214 @@
+"""Many mistakes in one compiled file: each behind a switch, or each tried beside the right code.
+
+Sources: Untch, Offutt, Harrold, "Mutation analysis using mutant schemata", ISSTA 1993; Just, Ernst,
+Fraser, "Efficient mutation analysis by propagating and partitioning infected execution states",
+ISSTA 2014. A mistake *infects* a run where its expression gives another value than the right one;
+no other run can tell. The model is pure, so both values can be computed side by side.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import re
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from attrs import frozen
+
+from wavetank.mutants.mutations import Mutation, Text
+
+SWITCH = "_the_mistake"
+"""The built-in name that holds the id of the mistake that is on."""
+
+TRIES = 150
+"""So often in a run both values of an expression are computed; from then on every tenth time."""
+
+_OPERATORS = (ast.BoolOp, ast.Compare, ast.BinOp, ast.UnaryOp, ast.IfExp)
+_EFFECTS = re.compile(r"\byield\b|:=|\bnext\(|\.(pop\w*|add|append|extend|setdefault|remove)\(")
+
+
+@frozen
+class _Site:
+    """The ``node`` in which a mistake is, and what stands there ``instead`` (None: nothing).
+
+    ``is_test``: only its truth counts. ``is_pure``: it may be computed twice.
+    """
+
+    id: str
+    node: ast.expr | ast.stmt
+    instead: ast.expr | None
+    is_test: bool = False
+    is_pure: bool = False
+
+
+def _sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> Iterator[_Site]:
+    """Where each is; those in patterns and those outside of functions have no site."""
+    source = Text(text)
+    iterators: dict[ast.AST, set[str]] = {}
+    for mutation in mutations:
+        way = _way_to(tree, mutation, source)
+        if not _is_in_a_body(way) or any(isinstance(each, ast.pattern) for each in way):
+            continue
+        while not isinstance(way[-1], ast.stmt if mutation.instead == "pass" else ast.expr):
+            way.pop()
+        node = way.pop()
+        if isinstance(node, ast.Assign):
+            instead = source.of(node.targets[0])
+            node = node.value
+        elif isinstance(node, ast.stmt):
+            yield _Site(mutation.id, node, None)
+            continue
+        else:
+            while getattr(way[-1], "func", None) is node or (
+                isinstance(way[-1], _OPERATORS) and not _EFFECTS.search(source.of(way[-1]))
+            ):
+                node = way.pop()
+            instead = text[source.start(node) : mutation.start] + mutation.instead
+            instead += text[mutation.end : source.end(node)]
+        if way[1] not in iterators:
+            iterators[way[1]] = set(_iterators_in(way[1]))
+        said = source.of(node)
+        yield _Site(
+            mutation.id,
+            node,
+            ast.parse(f"({instead})", mode="eval").body,
+            node in (getattr(way[-1], "test", None), *getattr(way[-1], "ifs", ())),
+            not _EFFECTS.search(said) and iterators[way[1]].isdisjoint(re.findall(r"\w+", said)),
+        )
+
+
+def _way_to(node: ast.AST, mutation: Mutation, source: Text) -> list[Any]:
+    """The nodes from this one down to the smallest that has all of the mistake."""
+    for child in ast.iter_child_nodes(node):
+        placed: Any = child
+        if not hasattr(child, "lineno"):
+            if len(further := _way_to(child, mutation, source)) > 1:
+                return [node, *further]
+        elif (
+            placed.lineno <= mutation.line <= placed.end_lineno
+            and source.start(placed) <= mutation.start
+            and mutation.end <= source.end(placed)
+        ):
+            return [node, *_way_to(child, mutation, source)]
+    return [node]
+
+
+def _is_in_a_body(way: list[Any]) -> bool:
+    return any(
+        isinstance(outer, ast.FunctionDef | ast.Lambda) and not isinstance(inner, ast.arguments)
+        for outer, inner in zip(way, way[1:], strict=False)  # noqa: RUF007
+    )
+
+
+def _iterators_in(definition: ast.AST) -> Iterator[str]:
+    """Names of what may be used up by looking at it."""
+    for node in ast.walk(definition):
+        match node:
+            case ast.Assign(
+                [ast.Name(name)],
+                ast.GeneratorExp() | ast.Call(ast.Name("map" | "filter" | "zip" | "iter")),
+            ) | ast.arg(name, ast.Subscript(ast.Name("Iterable" | "Iterator"))):
+                yield name
+
+
+def _filled(template: str, *holes: ast.expr) -> ast.expr:
+    """The expression, with these in the places of ``_0``, ``_1`` and so on."""
+
+    class Filling(ast.NodeTransformer):
+        def visit_Name(self, node: ast.Name) -> ast.expr:
+            return holes[int(node.id[1:])] if node.id[1:].isdecimal() else node
+
+    filled: ast.expr = Filling().visit(ast.parse(template, mode="eval").body)
+    return filled
+
+
+def _rewritten(
+    mutations: Sequence[Mutation], text: str, wrap: Callable[[Any, list[_Site]], ast.AST]
+) -> ast.Module:
+    tree = ast.parse(text)
+    at: dict[ast.AST, list[_Site]] = {}
+    for site in _sites(tree, text, mutations):
+        at.setdefault(site.node, []).append(site)
+
+    class Wrapping(ast.NodeTransformer):
+        def visit(self, node: ast.AST) -> ast.AST:
+            self.generic_visit(node)
+            return ast.copy_location(wrap(node, at[node]), node) if node in at else node
+
+    Wrapping().visit(tree)
+    return ast.fix_missing_locations(tree)
+
+
+def with_switches(mutations: Sequence[Mutation], text: str) -> ast.Module:
+    """The file, which makes the mistake that ``switch_on`` has named."""
+
+    def wrap(node: Any, sites: list[_Site]) -> Any:
+        for site in sites:
+            if site.instead is None:
+                node = ast.If(_filled(f"{SWITCH} != {site.id!r}"), [node], [])
+            else:
+                node = _filled(f"_0 if {SWITCH} == {site.id!r} else _1", site.instead, node)
+        return node
+
+    return _rewritten(mutations, text, wrap)
+
+
+def switch_on(mistake: str) -> None:
+    """The mistake of this id is made from now on; none for ""."""
+    setattr(builtins, SWITCH, mistake)
+
+
+class Probes:
+    """Tells which mistakes would have infected what has run; ``placed``: of which it can."""
+
+    def __init__(self) -> None:
+        self.placed: set[str] = set()
+        self._infected: set[str] = set()
+        self._tries: Counter[str] = Counter()
+        self._is_trying = False
+        vars(builtins).update(_compared=self._compared, _reached=self._infected.update)
+
+    def put_into(self, mutations: Sequence[Mutation], text: str) -> ast.Module:
+        """The file, which does what is right and tries each mistake beside it."""
+
+        def wrap(node: Any, sites: list[_Site]) -> Any:
+            ids = tuple(site.id for site in sites)
+            self.placed.update(ids)
+            if isinstance(node, ast.stmt):
+                return ast.If(_filled(f"not _reached({ids})"), [node], [])
+            if not sites[0].is_pure:
+                return _filled(f"_reached({ids}) or _0", node)
+            wrong = "".join(f"_{n} if _id == {id!r} else " for n, id in enumerate(ids, 1))
+            template = f"_compared(_0, {ids}, {sites[0].is_test}, lambda _id: {wrong}None)"
+            return _filled(template, node, *(site.instead for site in sites if site.instead))
+
+        return _rewritten(mutations, text, wrap)
+
+    def take(self) -> frozenset[str]:
+        """The ids of those that would have infected what ran since this was asked last."""
+        found = frozenset(self._infected)
+        self._infected.clear()
+        self._tries.clear()
+        return found
+
+    def _compared(
+        self, right: Any, ids: tuple[str, ...], is_test: bool, wrong: Callable[[str], Any]
+    ) -> Any:
+        if self._is_trying or self._infected.issuperset(ids):
+            return right
+        tries = self._tries[ids[0]] = self._tries[ids[0]] + 1
+        if tries > TRIES and tries % 10:
+            return right
+        for id in ids:
+            if id not in self._infected:
+                self._is_trying = True
+                try:
+                    if bool(wrong(id)) != bool(right) if is_test else wrong(id) != right:
+                        self._infected.add(id)
+                except Exception:
+                    self._infected.add(id)
+                finally:
+                    self._is_trying = False
+        return right
