@@ -129,6 +129,7 @@ def a_stateful_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[
         },
     )
     is_over = versions.count(status.update_revision) == len(pods) == len(ready)
+    is_over &= len(pods) == owner.spec.replicas
     rolls = owner.spec.update_strategy.type == "RollingUpdate"
     if rolls and is_over and status.current_revision != status.update_revision:
         yield f"{seen.sentence()}: all its pods are updated, and it tells of two versions"
