@@ -47,6 +47,8 @@ ONE_MAY_GO = budget("web", maxUnavailable=1)
         ([*pods("web", "n1 n1 n2 n2", cpu=2), ONE_MAY_GO], "waits for a pod that finds no node"),
         (pods("web", "n1", owner=""), "no controller would replace default/web-0"),
         (pods("web", "n1 n2", **apart("web")), "anti-affinity"),
+        (pods("web", "n1 n2", overhead={"cpu": "2"}), "1 Insufficient cpu"),
+        ([*pods("web", "n1", 4, priority=5), *pods("agent", "n2", 1, "DaemonSet")], "preempted"),
         (with_disk("db", "n1", zone="b"), "PersistentVolume's node affinity"),
         ([*with_disk("db", "n1"), *with_disk("log", "n2"), attaches("n2", 1)], "max volume count"),
     ],

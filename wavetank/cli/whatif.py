@@ -78,9 +78,9 @@ def add_to(commands: Any) -> None:
     add(
         "--timeout",
         type=float,
-        default=300.0,
+        default=600.0,
         metavar="SECONDS",
-        help="give up after (default 300)",
+        help="give up after (default 600)",
     )
     add("--plan-only", action="store_true", help="look ahead, and run no drain in the model")
     add("--steps", action="store_true", help="print every step and every problem")

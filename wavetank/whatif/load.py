@@ -216,7 +216,9 @@ def _note_the_rest(cluster: Cluster) -> None:
         facts.assume(sentence, about)
     for plugin in own_plugins():
         if plugin.reserve or plugin.permit or plugin.pre_bind or plugin.bind:
-            facts.assume("a plugin lets each pod pass once its node is chosen", plugin.name)
+            facts.assume(
+                "in looking ahead, a plugin lets a pod pass once it has a node", plugin.name
+            )
     if cron_jobs := facts.objects["CronJob"]:
         facts.assume("CronJobs start no Job meanwhile", *map(key_of, cron_jobs))
     if not facts.pods:
