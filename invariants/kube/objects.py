@@ -80,7 +80,7 @@ def _scheduler_is_up(plane: ControlPlane) -> bool:
     return _SCHEDULER in plane.processes and plane.processes[_SCHEDULER].up
 
 
-@ghost("kube", start=lambda plane: frozenset(), when=_scheduler_is_up)
+@ghost("kube", start=lambda plane: frozenset[str](), when=_scheduler_is_up)
 def missed_at_a_restart(
     uids: frozenset[str], before: ControlPlane, seen: None, after: ControlPlane
 ) -> frozenset[str]:

@@ -18,6 +18,7 @@ from wavetank.model.api.claims import class_of
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.node import Node
+from wavetank.model.api.objects import as_stored
 from wavetank.model.api.pod import Pod, PodSpec, PodTemplate, Probe
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.selectors import LabelSelector
@@ -225,6 +226,7 @@ class Seeding:
         owners: tuple[OwnerReference, ...],
     ) -> Iterator[Pod]:
         pending, first = self.base.pending, Pod(ObjectMeta(uid=Uid("uid-0")), spec, RUNS)
+        spec = as_stored(first).spec  # else the defaults of an update would be a change of it
         runs = reported_status(first, sandbox_of(Machine(Node(ObjectMeta())), first, 0))
         for pod in alike:
             was, node, status = pod.metadata, pod.spec.node_name, pod.status
@@ -281,7 +283,9 @@ class Seeding:
         found: list[Any] = [workload]
         for key, pod in pods.items():
             if key not in self.base.pending or not self.base.waits_for(pod):
-                labels = pod.metadata.labels.update(own.match_labels)
+                labels = pod.metadata.labels.update(own.match_labels).set(
+                    POD_NAME, pod.metadata.name
+                )
                 found += self._pods([pod], self.spec_of(pod), labels, (owner_of(workload),))
         return found
 
