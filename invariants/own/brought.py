@@ -16,6 +16,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.client.process import Running
+from wavetank.model.client.view import View
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -47,7 +48,8 @@ class Made:
 
     ``by``: the controller; ``kind``, ``key``: of the object. ``parent``: the key of the object of
     the controller's own kind that it was made for, "" when that is not known. ``is_changed``:
-    somebody else has changed since what it asks for.
+    somebody else has changed since what it asks for. ``made_for``: the spec of the parent as the
+    controller saw it then, None where there is none.
     """
 
     by: ProcessName
@@ -55,6 +57,7 @@ class Made:
     key: ObjectKey
     parent: str
     is_changed: bool = False
+    made_for: Any = None
 
 
 Belongings = FrozenMap[Uid, Made]
@@ -75,13 +78,31 @@ def belongings(
             return made
         running = program_of(before, seen)
         parent = "" if running is None else str(running.key)
-        return made.set(seen.uid, Made(controller.name, seen.kind, seen.key, parent))
+        given = running.waiting.arguments if running and controller.reconciles else ()
+        saw = (each.get(controller.reconciles, parent) for each in given if isinstance(each, View))
+        spec = getattr(next(saw, None), "spec", None)
+        return made.set(seen.uid, Made(controller.name, seen.kind, seen.key, parent, made_for=spec))
     known = made.get(seen.uid)
     if known is None or known.is_changed or (controller and controller.name == known.by):
         return made
     if seen.verb == "deleted" or asks_for(seen.before) == asks_for(seen.obj):
         return made
     return made.set(seen.uid, evolve(known, is_changed=True))
+
+
+Finalizers = FrozenMap[str, ProcessName]
+
+
+@ghost("kube", start=lambda plane: Finalizers(), sees=(ApiEvent,))
+def finalizers(
+    put_on: Finalizers, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> Finalizers:
+    """Those that the users' controllers have put on objects, each with whose it is."""
+    controller = controller_called(seen.by)
+    if controller is None or seen.before is None:
+        return put_on
+    new = {*seen.obj.metadata.finalizers} - {*seen.before.metadata.finalizers}
+    return put_on.update(dict.fromkeys(new, controller.name)) if new else put_on
 
 
 def asks_for(obj: Any) -> tuple[Any, ...]:

@@ -25,20 +25,18 @@ from wavetank.invariants.own.brought import (
     brought,
     changes_in_a_row,
     controller_called,
-    program_of,
+    finalizers,
     stir,
 )
-from wavetank.invariants.own.sources import FAQ, PRECONDITIONS
-from wavetank.model.api.kinds import owners_kind, store_key_of
+from wavetank.invariants.own.sources import FAQ
+from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import KubeObject, is_deleting, key_of
 from wavetank.model.api.objects import encode_object
-from wavetank.model.apiserver.requests import Delete, Response
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.observed import ReconcileRan
-from wavetank.model.client.process import Running
-from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import once
 from wavetank.model.sorts import ProcessName
@@ -50,6 +48,11 @@ comes to an end."""
 
 AT_REST = 6
 """Rounds, a minute, for which a controller must have been at rest."""
+
+KEPT = ("Job", "PersistentVolumeClaim", "ReplicaSet", "ControllerRevision")
+"""Kinds that are meant to stay as they were made: what has run, data, history."""
+
+BY_ADMISSION = ("priority", "preemptionPolicy")
 
 
 def _running(plane: ControlPlane) -> Iterator[Controller]:
@@ -115,7 +118,7 @@ def a_controller_misses_nothing(plane: ControlPlane) -> Iterator[str]:
                 f"{controller.name} does nothing more, and would if it started again: "
                 f"{_deeds(tried.changes)}; nothing wakes it for that: return "
                 "Reconciled(requeue_after=...) where something failed or is not there yet, and "
-                "name the kinds that it depends on"
+                "name the kinds that are to wake it in owns= or depends_on="
             )
 
 
@@ -145,11 +148,15 @@ def _deeds(changes: Iterable[ApiEvent]) -> str:
 def what_a_controller_made_is_up_to_date(plane: ControlPlane, made: Belongings) -> Iterator[str]:
     """What a controller has made is as it would make it today."""
     for controller in _running(plane):
-        today = _from_nothing(controller, plane, made)
+        today = _from_nothing(controller, plane, made).plane
         for each, now in _present(controller, plane, made):
             wanted = today.object(each.kind, each.key)
-            if each.is_changed or wanted is None or is_deleting(now):
+            if each.is_changed or wanted is None or is_deleting(now) or each.kind in KEPT:
                 continue
+            if _said(wanted) == _said(now):
+                continue
+            # It may tell of what has come of the others meanwhile: the addresses of pods, say.
+            wanted = _made_again(controller, plane, now) or wanted
             for said in differences(_said(wanted), _said(now)):
                 yield (
                     f"{each.kind} {each.key} is as {controller.name} made it once, and not as it "
@@ -157,8 +164,33 @@ def what_a_controller_made_is_up_to_date(plane: ControlPlane, made: Belongings) 
                 )
 
 
+@eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
+def a_controller_finishes_what_it_began(plane: ControlPlane, made: Belongings) -> Iterator[str]:
+    """Nothing is left out for good because a controller was stopped between two writes."""
+    ever = {(each.kind, each.key) for each in made.values()}
+    for controller in _running(plane):
+        if _anew(controller, plane).changes:
+            continue  # it is still at work, or has missed something
+        for seen in _from_nothing(controller, plane, made).changes:
+            if seen.verb != "created" or seen.obj.metadata.generate_name or seen.kind == "Job":
+                continue
+            if (seen.kind, seen.key) not in ever and plane.object(seen.kind, seen.key) is None:
+                yield (
+                    f"{seen.kind} {seen.key} is missing: {controller.name} makes it only where "
+                    "nothing is there yet; look for each object by itself"
+                )
+
+
 def _said(obj: KubeObject) -> object:
-    return essence(encode_object(obj))
+    said = essence(encode_object(obj))
+    if obj.kind == "Pod":
+        said["spec"] = {k: v for k, v in said["spec"].items() if k not in BY_ADMISSION}
+    return said
+
+
+def _made_again(controller: Controller, plane: ControlPlane, obj: KubeObject) -> Any:
+    """What it would make in its place if this one were lost, None for nothing."""
+    return started_anew(controller, plane, (store_key_of(obj),)).plane.object(obj.kind, key_of(obj))
 
 
 def _present(
@@ -172,7 +204,7 @@ def _present(
 
 
 @once
-def _from_nothing(controller: Controller, plane: ControlPlane, made: Belongings) -> ControlPlane:
+def _from_nothing(controller: Controller, plane: ControlPlane, made: Belongings) -> Tried:
     """What there would be if the controller began today: nothing is there that it has made."""
     mine = [obj for _, obj in _present(controller, plane, made)]
     gone, keys = {obj.metadata.uid for obj in mine}, {*map(store_key_of, mine)}
@@ -186,7 +218,7 @@ def _from_nothing(controller: Controller, plane: ControlPlane, made: Belongings)
                 gone.add(uid)
                 keys.add(store_key_of(obj))
                 found = True
-    return started_anew(controller, plane, tuple(sorted(keys))).plane
+    return started_anew(controller, plane, tuple(sorted(keys)))
 
 
 # -- what it owns, and what not -----------------------------------------------------------------
@@ -202,13 +234,45 @@ def a_controller_leaves_nothing_behind(plane: ControlPlane, made: Belongings) ->
                 continue
             if is_deleting(obj) or obj.metadata.owner_references:
                 continue  # the garbage collector sees to what has owners
-            if _from_nothing(controller, plane, made).object(each.kind, each.key) is None:
+            if _from_nothing(controller, plane, made).plane.object(each.kind, each.key) is None:
                 yield (
                     f"{each.kind} {each.key} was made by {controller.name} for {kind} "
                     f"{each.parent}, which is gone, and nobody deletes it; give it "
                     "owner_references=(owner_of(...),), or delete it before you let the owner go "
                     "(a finalizer)"
                 )
+
+
+@eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
+def a_controller_removes_what_is_not_wanted(plane: ControlPlane, made: Belongings) -> Iterator[str]:
+    """What only an earlier spec has asked for goes."""
+    for controller in _running(plane):
+        for each, obj in _present(controller, plane, made):
+            parent = plane.object(controller.reconciles, each.parent) if each.made_for else None
+            if parent is None or parent.spec == each.made_for or each.kind in KEPT:
+                continue
+            if is_deleting(obj) or _made_again(controller, plane, obj) is not None:
+                continue
+            store = plane.store.put(store_key_of(parent), evolve(parent, spec=each.made_for))
+            if _made_again(controller, evolve(plane, store=store), obj) is not None:
+                yield (
+                    f"{each.kind} {each.key} was made for an earlier spec of {parent.kind} "
+                    f"{each.parent}; {controller.name} would not make it today, and leaves it there"
+                )
+
+
+@eventually("kube", source=FAQ, within=ROUNDS, ghosts=(finalizers,))
+def a_controller_lets_go(plane: ControlPlane, put_on: FrozenMap[str, ProcessName]) -> Iterator[str]:
+    """A controller takes its finalizer off an object of its kind that was deleted."""
+    for controller in _running(plane):
+        there = plane.objects(controller.reconciles) if put_on and controller.reconciles else ()
+        for obj in filter(is_deleting, there):
+            for name in obj.metadata.finalizers:
+                if put_on.get(name) == controller.name:
+                    yield (
+                        f"{obj.kind} {key_of(obj)} was deleted, and stays: {controller.name} does "
+                        f"not take its finalizer {name} off"
+                    )
 
 
 @eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
@@ -220,7 +284,7 @@ def a_controller_makes_nothing_twice(plane: ControlPlane, made: Belongings) -> I
         )
         if all(len(keys) < 2 for keys in found.values()):
             continue
-        today = _from_nothing(controller, plane, made)
+        today = _from_nothing(controller, plane, made).plane
         there = {kv.value.metadata.uid for kv in plane.store.keys.values()}
         new = (
             key_of(kv.value)
@@ -254,65 +318,3 @@ def _alike(
             what = (obj.kind, meta.namespace, meta.generate_name, owner)
             found.setdefault(what, []).append(key_of(obj))
     return found
-
-
-@transition("kube", source=FAQ, sees=(ApiEvent,), ghosts=(belongings,))
-def a_controller_deletes_only_its_own(
-    before: ControlPlane,
-    action: Action,
-    after: ControlPlane,
-    observed: tuple[ApiEvent, ...],
-    made: Belongings,
-) -> Iterator[str]:
-    """A controller deletes what it has made or owns, and nothing of anybody else's."""
-    for seen in observed:
-        controller = controller_called(seen.by)
-        if controller is None or not _is_deletion(seen):
-            continue
-        kind, known = controller.reconciles, made.get(seen.uid)
-        owners = seen.before.metadata.owner_references
-        is_owned = any(owners_kind(each) == kind for each in owners) or seen.kind == kind
-        if not is_owned and (known is None or known.by != controller.name):
-            yield (
-                f"{controller.name} deletes {seen.kind} {seen.key}, which somebody else has made: "
-                "look at its owner before you delete it"
-            )
-
-
-@transition("kube", source=PRECONDITIONS, sees=(ApiEvent,))
-def a_controller_deletes_what_it_has_seen(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
-) -> Iterator[str]:
-    """A deletion is of the object that was looked at, and not of a later one of that name."""
-    for seen in observed:
-        if controller_called(seen.by) is None or not _is_deletion(seen):
-            continue
-        running = program_of(before, seen)
-        if running is None or not isinstance(seen.request, Delete) or seen.request.uid is not None:
-            continue
-        known = _known_as(running, seen.kind, seen.key)
-        if known and seen.uid not in known:
-            yield (
-                f"{seen.by} deletes {seen.kind} {seen.key} by name: it has looked at one "
-                f"({known[0]}) that is gone, and deletes a new one ({seen.uid}); "
-                "view.delete(obj) names the uid"
-            )
-
-
-def _known_as(running: Running, kind: str, key: str) -> tuple[str, ...]:
-    """The uids of what a program has seen under this name: in its cache, and in answers."""
-    views = [each for each in running.waiting.arguments if isinstance(each, View)]
-    cached = [view.get(kind, key) for view in views if kind in view.kinds]
-    told = [each.obj for each in running.waiting.answers if isinstance(each, Response)]
-    return tuple(
-        obj.metadata.uid
-        for obj in (*cached, *told)
-        if obj is not None and obj.kind == kind and key_of(obj) == key
-    )
-
-
-def _is_deletion(seen: ApiEvent) -> bool:
-    """Whether somebody has just asked for the object's deletion."""
-    if seen.before is None or is_deleting(seen.before):
-        return False
-    return seen.verb == "deleted" or is_deleting(seen.obj)

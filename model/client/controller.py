@@ -151,22 +151,30 @@ def controller(
     *,
     owns: tuple[KindOfObjects, ...] = (),
     watches: tuple[KindOfObjects, ...] = (),
+    depends_on: tuple[KindOfObjects, ...] = (),
 ) -> Controller:
     """A controller from one function: ``reconcile(view, key)`` yields what it asks for.
 
     It is called with the key of an object of ``for_kind`` whenever that object, or one of the
     kinds that it ``owns`` (by owner reference), has changed. ``watches``: further kinds that it
-    looks at without being woken by them.
+    looks at without being woken by them. ``depends_on``: kinds of which a change wakes it for
+    all its objects.
 
     Raises :class:`wavetank.model.program.NoProgram`, with file and line, when ``reconcile`` is
     none.
     """
     reconciled, owned = name_of(for_kind), tuple(map(name_of, owns))
+    needed = tuple(map(name_of, depends_on))
 
     def keys(view: View, event: WatchEvent) -> tuple[Hashable, ...]:
         if event.kind == reconciled:
             return (event.key,)
-        return owner_key(reconciled, event) if event.kind in owned else ()
+        there = view.cache(reconciled).objects
+        if event.kind in needed:
+            return tuple(there)
+        owners = owner_key(reconciled, event) if event.kind in owned else ()
+        # An owner of the whole cluster is not in the namespace of what it owns.
+        return tuple(name if (name := key.rpartition("/")[2]) in there else key for key in owners)
 
-    kinds = tuple(dict.fromkeys((reconciled, *owned, *map(name_of, watches))))
+    kinds = tuple(dict.fromkeys((reconciled, *owned, *needed, *map(name_of, watches))))
     return Controller(ProcessName(name), kinds, program(reconcile), keys, reconciles=reconciled)

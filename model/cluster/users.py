@@ -106,7 +106,7 @@ class Apply(OfObject):
 
 @frozen
 class DeleteObject(OfObject):
-    """A user deletes an object; what it owns goes with it."""
+    """A user deletes an object, also one that a controller has made; what it owns goes with it."""
 
     def sentence(self) -> str:
         return f"a user deletes {self.obj}"
@@ -252,7 +252,8 @@ def _apply(plane: ControlPlane, action: Apply) -> Wish | None:
 
 def _delete(plane: ControlPlane, action: DeleteObject) -> Wish | None:
     wanted = configured(plane.config).get(action.obj)
-    now = None if wanted is None else plane.object(wanted.kind, key_of(wanted))
+    names = kind_and_key(action.obj) if wanted is None else (wanted.kind, key_of(wanted))
+    now = plane.object(*names)
     if now is None or is_deleting(now):
         return None
     return Wish(delete, (now.kind, key_of(now), None), key_of(now))

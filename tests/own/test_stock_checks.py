@@ -106,6 +106,37 @@ MISTAKES = {
         yield Create(ConfigMap(mine))
 """,
     ),
+    "makes the second only with the first": (
+        "a_controller_finishes_what_it_began",
+        """
+    if site is not None and there is None:
+        yield Create(ConfigMap(mine))
+        if (yield Get("ConfigMap", "default/more")).code == 404:
+            yield Create(ConfigMap(evolve(mine, name="more")))
+""",
+    ),
+    "only ever grows": (
+        "a_controller_removes_what_is_not_wanted",
+        """
+    for nth in range(site.spec["replicas"] if site else 0):
+        if view.get(ConfigMap, f"{key}-{nth}") is None:
+            yield Create(ConfigMap(evolve(mine, name=f"home-{nth}")))
+""",
+    ),
+    "keeps its finalizer": (
+        "a_controller_lets_go",
+        """
+    if site is not None and not site.metadata.finalizers:
+        yield view.update(evolve(site, metadata=evolve(site.metadata, finalizers=("a.org/b",))))
+""",
+    ),
+    "deletes by name": (
+        "a_controller_deletes_what_it_has_seen",
+        """
+    if site is not None and site.spec["replicas"] > 2:
+        yield Delete(site.kind, key)
+""",
+    ),
     "tidies up what is not its own": (
         "a_controller_deletes_only_its_own",
         """
@@ -164,6 +195,19 @@ def test_the_tutorial_mends_one_mistake_after_the_other(tmp_path: Path) -> None:
         assert f"{name} in " in PAGE
         assert all(sentence in PAGE for sentence in evidence), found
     assert third == ""
+
+
+def test_what_a_controller_makes_is_looked_after(
+    wavetank: Callable[..., object], tmp_path: Path
+) -> None:
+    body = """
+    if site is not None and view.get(Service, key) is None:
+        yield Create(Service(mine, ServiceSpec(FrozenMap({"app": "home"}), (ServicePort(80),))))
+"""
+    source = CONTROLLER.format(body=body).replace("owns=(", "depends_on=(Service, ")
+    (tmp_path / "mine.py").write_text(source)
+    world = ("--world", str(ROOT / "examples/operator"), "--with", str(tmp_path / "mine.py"))
+    assert wavetank("hunt", *world, "--budget", "50", "--no-save").returncode == 0
 
 
 def test_the_example_is_the_tutorials_first_attempt() -> None:

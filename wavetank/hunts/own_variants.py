@@ -10,10 +10,14 @@ from attrs import evolve
 
 from wavetank.bad_input import nearest
 from wavetank.invariants.own.brought import brought
+from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.meta import KubeObject, ObjectMeta
+from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.rows import KINDS
+from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
 from wavetank.model.frozen_map import FrozenMap
 
@@ -29,7 +33,28 @@ FAULTS = FrozenMap(
         "slow answer": 4,
     }
 )
-"""What goes wrong for a controller; nodes there are none."""
+"""What goes wrong for a controller; its node, if it needs one, stays well."""
+
+
+_OF_PODS = ("scheduler",)
+_OF_SETS = (*_OF_PODS, "sets-garbage-collector")
+_OF_JOBS = (*_OF_PODS, "job-controller", "batch-garbage-collector", "ttl-after-finished-controller")
+
+LOOKED_AFTER_BY = {
+    "Pod": _OF_PODS,
+    "ReplicaSet": (*_OF_PODS, "replicaset-controller"),
+    "Deployment": (*_OF_PODS, "replicaset-controller", "deployment-controller"),
+    "StatefulSet": (*_OF_SETS, "statefulset-controller"),
+    "DaemonSet": (*_OF_SETS, "daemonset-controller"),
+    "Job": _OF_JOBS,
+    "CronJob": (*_OF_JOBS, "cronjob-controller"),
+    "Service": ("endpointslice-controller",),
+    "PodDisruptionBudget": ("disruption-controller",),
+    "Namespace": ("namespace-controller",),
+}
+"""Who has to run so that an object of a kind does what a controller makes it for."""
+
+STRANGER = "of-somebody-else"
 
 
 def without_work(controller: Controller, config: KubeConfig) -> str:
@@ -48,22 +73,37 @@ def without_work(controller: Controller, config: KubeConfig) -> str:
 
 
 def left_to_themselves(config: KubeConfig) -> tuple[KubeConfig, ...]:
-    """The world with the users' controllers, the garbage collector and nobody else; () where there
-    is nothing in it for them."""
+    """The world with the users' controllers, and those that look after what these make; () where
+    there is nothing in it for them."""
     controllers = brought()
     kinds = {kind for each in controllers.values() for kind in each.kinds}
     objects = tuple(obj for obj in config.objects if obj.kind in kinds)
     if not objects:
         return ()
     definitions = tuple(o for o in config.objects if isinstance(o, CustomResourceDefinition))
-    names = (*controllers, GARBAGE_COLLECTOR.name)
+    needed = sorted({name for kind in kinds for name in LOOKED_AFTER_BY.get(kind, ())})
+    names = (*controllers, GARBAGE_COLLECTOR.name, *needed)
+    made = kinds - {obj.kind for obj in objects}
+    strangers = _strangers(objects[0].metadata.namespace or "default")
     return (
         evolve(
             config,
-            nodes=(),
-            objects=(*definitions, *objects),
+            nodes=config.nodes[:1] if "scheduler" in needed else (),
+            objects=(*definitions, *objects, *(each for each in strangers if each.kind in made)),
             controllers=names,
             wishes=WISHES,
             faults=FAULTS,
         ),
+    )
+
+
+def _strangers(namespace: str) -> tuple[KubeObject, ...]:
+    """Objects that are none of a controller's business, for one that tidies up to find."""
+    meta, web = ObjectMeta(STRANGER, namespace), web_deployment(0)
+    return (
+        ConfigMap(meta),
+        Secret(meta),
+        Pod(meta, PodSpec((Container("other", "other:1"),))),
+        Service(meta, ServiceSpec(ports=(ServicePort(80),))),
+        evolve(web, metadata=meta),
     )

@@ -11,21 +11,44 @@ from collections.abc import Callable, Iterator
 from itertools import count
 from typing import Any
 
+from wavetank.hunts.own_variants import STRANGER
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.own.brought import brought
-from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.api.meta import key_of
+from wavetank.model.apiserver.requests import Delete
+from wavetank.model.client.controller import Controller, key_of_owner
+from wavetank.model.cluster.calm import happenings
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import Crash, LoseAnswer, RefuseWrite
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.users import Apply, DeleteObject, configured
 from wavetank.model.cluster.work import CatchUp, Receive, ReceiveAnswer, Reconcile, Send
-from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Layer
 from wavetank.runs.run import Run
 
-FAULTS: tuple[Callable[[ProcessName], Action], ...] = (RefuseWrite, LoseAnswer, Crash)
+Fault = Callable[[ControlPlane, ProcessName], tuple[Action, ...]]
+"""What happens in place of the next request of a process."""
+
+
+def _replaced(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
+    """What it is about to delete is deleted and made anew by a user first."""
+    for running in plane.processes[name].running.values():
+        asked = running.request
+        if isinstance(asked, Delete) and (obj := f"{asked.kind} {asked.key}") in configured(
+            plane.config
+        ):
+            return DeleteObject(obj), Apply(obj)
+    return ()
+
+
+FAULTS: tuple[Fault, ...] = (
+    lambda plane, name: (RefuseWrite(name),),
+    lambda plane, name: (LoseAnswer(name),),
+    lambda plane, name: (Crash(name),),
+    _replaced,
+)
 
 Life = tuple[Action | None, ...]
 """What happens, step by step, None where the controller has time to work."""
@@ -42,9 +65,15 @@ def single_faults(
 ) -> Iterator[Run[Any]]:
     """For each controller, each life and each request: a run in which that goes wrong; settled."""
     for controller in brought().values():
-        for life in _lives(controller, config):
+        first = _lived(Run(layer, config, checker), controller, (None,), 0, None)[0]
+        yield first
+        lives = tuple(_lives(controller, config))
+        for life in (*lives, *_losses(controller, first.world)):
             yield _lived(Run(layer, config, checker), controller, life, 0, None)[0]
-            for number in range(1, REQUESTS_MOST + 1):
+        at_first = sum(isinstance(action, Send) for action in first.actions)
+        for life in ((None,), *lives):
+            begins = at_first if life[0] is None and len(life) > 1 else 0
+            for number in range(begins + 1, begins + REQUESTS_MOST + 1):
                 runs = [
                     _lived(Run(layer, config, checker), controller, life, number, fault)
                     for fault in FAULTS
@@ -61,13 +90,20 @@ def _lives(controller: Controller, config: KubeConfig) -> Iterator[Life]:
     first = [name for name in looked_at if "#" not in name]
     for name in first:
         if objects[name].kind == controller.reconciles:
-            version = next((each for each in looked_at if each.startswith(f"{name}#")), name)
-            yield None, Apply(version), None
+            yield from ((None, Apply(v), None) for v in looked_at if v.startswith(f"{name}#"))
             yield None, Crash(controller.name), DeleteObject(name)
             yield None, DeleteObject(name), None, Apply(name), None
+            yield None, DeleteObject(name), Apply(name), None
     for name in first:
-        if objects[name].kind != controller.reconciles:
+        if objects[name].kind != controller.reconciles and not name.endswith(STRANGER):
             yield DeleteObject(name), None, Apply(name), None
+
+
+def _losses(controller: Controller, plane: ControlPlane) -> Iterator[Life]:
+    """A user deletes something that the controller has made: one of each kind."""
+    for kind in controller.kinds:
+        its = [obj for obj in plane.objects(kind) if key_of_owner(controller.reconciles, obj)]
+        yield from ((None, DeleteObject(f"{kind} {key_of(obj)}"), None) for obj in its[:1])
 
 
 def _lived(
@@ -75,7 +111,7 @@ def _lived(
     controller: Controller,
     life: Life,
     number: int,
-    fault: Callable[[ProcessName], Action] | None,
+    fault: Fault | None,
 ) -> tuple[Run[Any], bool]:
     """The run of one life, and whether its fault has struck: at the request of this number."""
     requests = count(1)
@@ -92,19 +128,32 @@ def _lived(
         for action in _work(run, controller):
             goes_wrong = isinstance(action, Send) and next(requests) == number
             if goes_wrong and fault is not None:
-                struck = run.try_step(fault(controller.name))
+                struck = sum(map(run.try_step, fault(run.world, controller.name))) > 0
+                if not struck:
+                    return run, False
                 run.try_step(Reconcile(controller.name))  # before its cache shows anything
             else:
                 run.try_step(action)
             if run.findings:
                 break
-    if not run.findings:
+    if not run.findings and (struck or fault is None):
         run.settle()
     return run, struck
 
 
 def _work(run: Run[Any], controller: Controller) -> Iterator[Action]:
-    """What the controller does next, step by step, until it has nothing to do; then the others."""
+    """The controller and all others by turns, until these change nothing more."""
+    for _ in range(TURNS_MOST):
+        yield from _its_work(run, controller)
+        revision = run.world.store.revision
+        yield from happenings(run.world)
+        yield from (CatchUp(name) for name in run.world.names if name != controller.name)
+        if run.world.store.revision == revision:
+            return
+
+
+def _its_work(run: Run[Any], controller: Controller) -> Iterator[Action]:
+    """What the controller does next, step by step, until it has nothing to do."""
     name, can = controller.name, run.layer.why_not
     server = ServerReceives(run.world.connections[name])
     for _ in range(TURNS_MOST):
@@ -120,5 +169,3 @@ def _work(run: Run[Any], controller: Controller) -> Iterator[Action]:
         if can(run.world, Reconcile(name)) is not None:
             break
         yield Reconcile(name)
-    yield CatchUp(GARBAGE_COLLECTOR.name)
-    yield CatchUp(KUBECTL)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -18,7 +19,7 @@ from wavetank.model.apiserver.terms import Terms
 Change = tuple[tuple[str, ...], Any]
 """The path of a field below ``spec``, and another value for it."""
 
-VERSIONS_MOST = 3
+VERSIONS_MOST = 6
 """So many other versions of one custom resource are tried."""
 
 
@@ -33,6 +34,21 @@ def changes_of(spec: Any, path: tuple[str, ...] = ()) -> Iterator[Change]:
         yield path, spec + 1
         if spec > 1:
             yield path, spec - 1
+
+
+def _upgrades(spec: Any, path: tuple[str, ...] = ()) -> Iterator[Change]:
+    """A later version where a field names one, and lists without their last item."""
+    if isinstance(spec, dict):
+        for name, value in spec.items():
+            yield from _upgrades(value, (*path, name))
+    elif isinstance(spec, list) and len(spec) > 1:
+        yield path, spec[:-1]
+    elif isinstance(spec, str) and path and _OF_A_VERSION.search(path[-1]):
+        later, found = re.subn(r"\d+(?=\D*$)", lambda number: str(int(number[0]) + 1), spec)
+        yield path, later if found else f"{spec}-next"
+
+
+_OF_A_VERSION = re.compile("(image|tag|(?<!api)version)$", re.IGNORECASE)
 
 
 def other_versions(objects: Sequence[KubeObject]) -> Iterator[CustomResource]:
@@ -50,7 +66,7 @@ def other_versions(objects: Sequence[KubeObject]) -> Iterator[CustomResource]:
         spec = encode_object(obj).get("spec", {})
         versions = (
             evolve(obj, spec=freeze(_with(spec, *change)))
-            for change in list(changes_of(spec))[:VERSIONS_MOST]
+            for change in [*_upgrades(spec), *changes_of(spec)][:VERSIONS_MOST]
         )
         yield from (each for each in versions if not custom_causes(each, obj, terms))
 

@@ -1,0 +1,84 @@
+"""The stock checks of what a controller deletes: only its own, and only what it has seen."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.own.brought import (
+    Belongings,
+    belongings,
+    controller_called,
+    program_of,
+)
+from wavetank.invariants.own.sources import FAQ, PRECONDITIONS
+from wavetank.model.api.kinds import owners_kind
+from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.apiserver.requests import Delete, Response
+from wavetank.model.client.process import Running
+from wavetank.model.client.view import View
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.world import Action
+
+
+@transition("kube", source=FAQ, sees=(ApiEvent,), ghosts=(belongings,))
+def a_controller_deletes_only_its_own(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    made: Belongings,
+) -> Iterator[str]:
+    """A controller deletes what it has made or owns, and nothing of anybody else's."""
+    for seen in observed:
+        controller = controller_called(seen.by)
+        if controller is None or not _is_deletion(seen):
+            continue
+        kind, known = controller.reconciles, made.get(seen.uid)
+        owners = seen.before.metadata.owner_references
+        is_owned = any(owners_kind(each) == kind for each in owners) or seen.kind == kind
+        if not is_owned and (known is None or known.by != controller.name):
+            yield (
+                f"{controller.name} deletes {seen.kind} {seen.key}, which somebody else has made: "
+                "look at its owner before you delete it"
+            )
+
+
+@transition("kube", source=PRECONDITIONS, sees=(ApiEvent,))
+def a_controller_deletes_what_it_has_seen(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """A deletion is of the object that was looked at, and not of a later one of that name."""
+    for seen in observed:
+        if controller_called(seen.by) is None or not _is_deletion(seen):
+            continue
+        running = program_of(before, seen)
+        if running is None or not isinstance(seen.request, Delete) or seen.request.uid is not None:
+            continue
+        known = _known_as(running, seen.kind, seen.key)
+        if known and seen.uid not in known:
+            yield (
+                f"{seen.by} deletes {seen.kind} {seen.key} by name: it has looked at one "
+                f"({known[0]}) that is gone, and deletes a new one ({seen.uid}); "
+                "view.delete(obj) names the uid"
+            )
+
+
+def _known_as(running: Running, kind: str, key: str) -> tuple[str, ...]:
+    """The uids of what a program has seen under this name: in its cache, and in answers."""
+    views = [each for each in running.waiting.arguments if isinstance(each, View)]
+    cached = [view.get(kind, key) for view in views if kind in view.kinds]
+    told = [each.obj for each in running.waiting.answers if isinstance(each, Response)]
+    return tuple(
+        obj.metadata.uid
+        for obj in (*cached, *told)
+        if obj is not None and obj.kind == kind and key_of(obj) == key
+    )
+
+
+def _is_deletion(seen: ApiEvent) -> bool:
+    """Whether somebody has just asked for the object's deletion."""
+    if seen.before is None or is_deleting(seen.before):
+        return False
+    return seen.verb == "deleted" or is_deleting(seen.obj)
