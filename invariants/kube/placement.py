@@ -51,6 +51,9 @@ def what_is_bound_is_a_placement(plane: ControlPlane) -> Iterator[str]:
         return
     if any(each.kind == "Node" for each in plane.config.edits):
         return  # pods stay where they are when labels change
+    asked = (key for pod in plane.objects("Pod") for key in pod.spec.node_selector)
+    if plane.config.rare_wishes and any("kubernetes.io/" not in key for key in asked):
+        return  # users give and take such labels
     nodes = plane.objects("Node")
     names = {node.metadata.name for node in nodes}
     there = [

@@ -58,7 +58,7 @@ def ask_itself(handled: Handled, cache: WatchCache) -> Handled:
                 uid, mint = mint.uid()
                 running = resume(running, uid)
             case NewName(prefix):
-                name, mint = mint.name(prefix)
+                name, mint = mint.name(_unlike_ordinals(prefix, cache))
                 running = resume(running, name)
             case _:
                 break
@@ -95,3 +95,11 @@ def handle(
     if cache is None:
         cache = fill(store.revision, store.keys.values())
     return to_the_end(store, cache, Handled(begun(request, now, cache), mint))
+
+
+def _unlike_ordinals(prefix: str, cache: WatchCache) -> str:
+    """Random names never are those of a StatefulSet's pods, and counted ones must not be."""
+    for key in cache.objects.get("StatefulSet", ()):
+        if f"{key}-".endswith(f"/{prefix}"):
+            return f"{prefix}x"
+    return prefix

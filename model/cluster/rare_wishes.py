@@ -1,4 +1,4 @@
-"""What users ask for now and then: taints, labels taken off, a rollback, a load, a node that goes.
+"""What users ask for now and then: taints, labels, a rollback, a load, a node that goes.
 
 Rules of this file: as those of ``users.py``, and only where the configuration has ``rare_wishes``.
 What is changed is written as a whole, as by ``kubectl edit``.
@@ -20,7 +20,7 @@ from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.failures import power_off
-from wavetank.model.cluster.kubectl import apply, delete, kind_and_key
+from wavetank.model.cluster.kubectl import WORKLOADS, apply, delete, kind_and_key
 from wavetank.model.cluster.users import (
     OfNode,
     OfObject,
@@ -65,6 +65,19 @@ class UntaintNode(OfNode):
 
     def sentence(self) -> str:
         return f"a user takes the taint off node {self.node}"
+
+
+@frozen
+class LabelNode(OfNode):
+    """A user gives a node a label that pods ask for, or takes it away where the node has it.
+
+    ``label``: as in ``pool=web``.
+    """
+
+    label: str
+
+    def sentence(self) -> str:
+        return f"a user toggles the label {self.label} of node {self.node}"
 
 
 @frozen
@@ -137,6 +150,22 @@ def _taint(plane: ControlPlane, action: TaintNode | UntaintNode) -> Wish | None:
     others = tuple(each for each in node.spec.taints if each.key != MAINTENANCE.key)
     taints = (*others, MAINTENANCE) if wanted else others
     return _write(evolve(node, spec=evolve(node.spec, taints=taints)))
+
+
+def _label(plane: ControlPlane, action: LabelNode) -> Wish | None:
+    node = plane.object(Node.kind, action.node)
+    if node is None:
+        return None
+    (key, _, value), labels = action.label.partition("="), node.metadata.labels
+    labels = labels.discard(key) if labels.get(key) == value else labels.set(key, value)
+    return _write(evolve(node, metadata=evolve(node.metadata, labels=labels)))
+
+
+def _labels_asked_for(plane: ControlPlane) -> tuple[str, ...]:
+    """Those in the node selectors of workloads, but for what kubelets set."""
+    owners = (obj for obj in plane.config.objects if isinstance(obj, WORKLOADS))
+    asked = (pair for obj in owners for pair in obj.spec.template.spec.node_selector.items())
+    return tuple(sorted({f"{key}={value}" for key, value in asked if "kubernetes.io/" not in key}))
 
 
 def _take_labels(plane: ControlPlane, action: TakeLabels) -> Wish | None:
@@ -275,5 +304,12 @@ def rare_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
             _why_not_switch_off,
             weight=1,
             allowed=_may_switch_off,
+        ),
+        wish_rule(
+            cast,
+            LabelNode,
+            _label,
+            lambda plane: (plane.nodes, _labels_asked_for(plane)),
+            allowed=lambda plane: _may(plane) and bool(_labels_asked_for(plane)),
         ),
     )

@@ -69,3 +69,7 @@ def test_between_two_looks_no_more_is_added_than_the_rules_let() -> None:
     assert limited(2, 9, 1, 10, History(), rules, 100) == 3
     assert limited(3, 9, 1, 10, History(added=((1, 90),)), rules, 100) == 3
     assert limited(3, 9, 1, 10, History(added=((1, 40),)), rules, 100) == 4
+
+
+def test_a_tenth_more_than_the_target_is_tolerated() -> None:
+    assert [later(world(load, 2), 6)[0] for load in ("860m", "920m")] == [2, 3]

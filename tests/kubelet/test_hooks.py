@@ -79,3 +79,9 @@ def test_where_nobody_knows_what_containers_do_they_are_told_after_the_hook() ->
     now = deleted(scene(pod(sleeps(10))).kubelet_looks())
     assert KUBE.why_not(now.plane, StopContainer(KEY)) is not None
     assert KUBE.why_not(now.until(10).plane, StopContainer(KEY)) is None
+
+
+def test_a_container_is_not_ready_before_its_post_start_hook_is_over() -> None:
+    slow = container(lifecycle={"postStart": {"sleep": {"seconds": 7}}})
+    now = scene(pod(slow), {"app:1": Behaviour()})
+    assert [now.until(at).status.ready for at in (6, 7)] == [False, True]

@@ -33,7 +33,9 @@ from wavetank.model.api.daemon_set import (
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Container, ContainerPort, Pod, ResourceRequirements
+from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
+from wavetank.model.api.wire import freeze
 from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.cluster.config import KubeConfig, batch_job, web_deployment
 from wavetank.model.controllers.autoscaling.metrics import USAGE
@@ -177,7 +179,37 @@ def daemons() -> KubeConfig:
     )
 
 
+def pools() -> KubeConfig:
+    """Nodes join a pool and leave it; its pods are scaled by rules, and may go when unready."""
+    pool = FrozenMap({"pool": "web"})
+    web = with_template(web_deployment(2), node_selector=pool)
+    own = FrozenMap({"app": "log"})
+    template = with_metadata(web.spec.template, labels=own)
+    slowly = {
+        "stabilizationWindowSeconds": 30,
+        "policies": [{"type": "Pods", "value": 1, "periodSeconds": 30}],
+    }
+    config = _busy(
+        (
+            *ROLLING,
+            "daemonset-controller",
+            "disruption-controller",
+            "horizontal-pod-autoscaler",
+            "garbage-collector",
+            "sets-garbage-collector",
+        ),
+        web,
+        DaemonSet(ObjectMeta("log"), DaemonSetSpec(LabelSelector(own), template)),
+        web_autoscaler(behavior=freeze({"scaleUp": slowly, "scaleDown": slowly})),
+        web_budget(min_available=1, rest=freeze({"unhealthyPodEvictionPolicy": "AlwaysAllow"})),
+    )
+    first, second = config.nodes
+    return evolve(
+        config, nodes=(with_metadata(first, labels=first.metadata.labels.update(pool)), second)
+    )
+
+
 VARIANTS: Mapping[str, KubeConfig] = {
-    make.__name__: make() for make in (histories, owners, ports, metrics, cleanups, daemons)
+    make.__name__: make() for make in (histories, owners, ports, metrics, cleanups, daemons, pools)
 }
 """All of them, by name."""
