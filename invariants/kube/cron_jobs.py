@@ -13,6 +13,7 @@ from collections.abc import Generator, Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.jobs import told
+from wavetank.invariants.kube.letting_in import bounds
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -130,6 +131,7 @@ def cron_jobs_keep_up(plane: ControlPlane) -> Iterator[str]:
     for cron in plane.objects(CronJob.kind):
         spec, pace = cron.spec, seconds_between(cron.spec.schedule)
         waits = spec.concurrency_policy == "Forbid" and cron.status.active
+        waits = waits or bounds(plane, cron.metadata.namespace, "count/jobs.batch")
         if pace is None or spec.suspend or waits or is_deleting(cron):
             continue
         last = cron.status.last_schedule_time or cron.metadata.creation_timestamp

@@ -11,6 +11,7 @@ from collections.abc import Generator, Iterable, Iterator
 
 from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import always, eventually, history
+from wavetank.invariants.kube.letting_in import is_let_in
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import counts_for, has_been_ready_for, is_ready
 from wavetank.invariants.kube.rollouts import part_of
@@ -113,6 +114,8 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
             fewest, most = wants(owner, node)
             if any(node_of(pod) == name and pod.status.phase == "Failed" for pod in pods):
                 fewest = 0 if plane.processes[ProcessName(CONTROLLER)].later else fewest
+            if not is_let_in(plane, owner.spec.template.spec, owner.metadata.namespace):
+                fewest = 0
             if is_bad and surges and most:
                 most += 1  # the old pod stays until the new one is ready, which it never is
             if not fewest <= len(here) <= most:

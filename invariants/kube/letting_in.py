@@ -14,8 +14,6 @@ OF_A_WORKLOAD = (
     "pods",
     "count/pods",
     "count/replicasets.apps",
-    "count/jobs.batch",
-    "persistentvolumeclaims",
 )
 """What quotas count of which a controller may need one more."""
 
@@ -28,6 +26,12 @@ def is_let_in(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
         and _has_its_account(plane, spec, namespace)
         and all(_has_room(quota, spec) for quota in quotas)
     )
+
+
+def bounds(plane: ControlPlane, namespace: str, *names: str) -> bool:
+    """Whether a quota of the namespace has a bound whose name ends in one of these."""
+    quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
+    return any(name.endswith(names) for q in quotas for name in q.spec.rest.get("hard") or ())
 
 
 def _has_its_priority(plane: ControlPlane, spec: PodSpec) -> bool:

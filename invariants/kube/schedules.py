@@ -14,6 +14,7 @@ from functools import lru_cache
 
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.jobs import told
+from wavetank.invariants.kube.letting_in import bounds
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -249,6 +250,7 @@ def no_time_of_a_schedule_is_missed(plane: ControlPlane) -> Iterator[str]:
             if ended > _kept(cron, type) + 1:  # the next sync may not have come yet
                 yield f"CronJob {key_of(cron)} has {ended} Jobs that are {type}"
         waits = spec.concurrency_policy == "Forbid" and status.active
+        waits = waits or bounds(plane, cron.metadata.namespace, "count/jobs.batch")
         deadline = spec.starting_deadline_seconds
         if spec.suspend or waits or (deadline is not None and deadline < SOON):
             continue

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator, Mapping
 
 from wavetank.invariants.invariant import eventually, history
+from wavetank.invariants.kube.letting_in import bounds
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_been_ready_for, is_ready
 from wavetank.invariants.kube.room import can_be_ready
@@ -138,7 +139,9 @@ def stateful_sets_converge(plane: ControlPlane) -> Iterator[str]:
     (anomaly C10).
     """
     for owner in plane.objects(StatefulSet.kind):
-        pods = _of(plane, owner)
+        pods, space = _of(plane, owner), owner.metadata.namespace
+        if owner.spec.volume_claim_templates and bounds(plane, space, ".storage", "claims"):
+            continue
         if all(
             stay_well(plane, pod.spec, pod.metadata.namespace) for pod in pods.values()
         ) and not _may_have_waited_for_a_claim(plane, owner):

@@ -23,7 +23,7 @@ from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.observed import Answered
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.services.cluster_dns import CLUSTER_DNS, looked_up
 from wavetank.model.services.outcome import ANSWERED, Requested
@@ -57,6 +57,16 @@ def pods_are_let_in(
         request, answer = seen.request, seen.response
         if isinstance(request, Create) and isinstance(request.obj, Pod) and answer.code >= 400:
             yield f"{seen.process} is refused a pod: {answer.message}"
+
+
+@transition("operations", source="Kubernetes documentation: Resource Quotas", sees=(Answered,))
+def manifests_are_let_in(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """The API server takes what users apply."""
+    for seen in observed:
+        if seen.process == KUBECTL and seen.response.code == 403:
+            yield f"the user is told: {seen.response.message}"
 
 
 @transition(

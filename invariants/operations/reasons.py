@@ -11,7 +11,7 @@ from wavetank.invariants.kube.pods import has_ended, is_ready, why_not_on
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.claims import class_name, class_of, waits_for_a_pod
 from wavetank.model.api.container_status import ContainerStatus
-from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.meta import KubeObject, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
@@ -38,13 +38,24 @@ def refusals(
 ) -> Refusals:
     """By the uid of a workload: why the last thing that was to be created for it was not."""
     request, answer = seen.request, seen.response
-    if not isinstance(request, Create) or (owner := controller_of(request.obj)) is None:
+    if not isinstance(request, Create) or (uid := _made_for(after, request.obj)) is None:
         return known
-    made_by = after.object(owner.kind, f"{request.obj.metadata.namespace}/{owner.name}")
-    uid = ((made_by and controller_of(made_by)) or owner).uid
     if answer.code not in (403, 422):
         return known.discard(uid)
     return known.set(uid, f"{IS_REFUSED} a {request.obj.kind}: {answer.message}")
+
+
+def _made_for(plane: ControlPlane, obj: KubeObject) -> Uid | None:
+    """The workload: of a ReplicaSet's pod the Deployment, of a claim the StatefulSet it names."""
+    owner, meta = controller_of(obj), obj.metadata
+    if isinstance(obj, PersistentVolumeClaim):
+        sets = (s.metadata for s in plane.objects("StatefulSet"))
+        its = (s for s in sets if meta.name.rpartition("-")[0].endswith(f"-{s.name}"))
+        return next((s.uid for s in its if s.namespace == meta.namespace), None)
+    if owner is None:
+        return None
+    made_by = plane.object(owner.kind, f"{meta.namespace}/{owner.name}")
+    return ((made_by and controller_of(made_by)) or owner).uid
 
 
 def why_missing(plane: ControlPlane, pods: Sequence[Pod]) -> Iterator[str]:

@@ -73,6 +73,11 @@ SHOWN = [
     ("a webhook keeps", shop() + SERVICE + hook(), "failed calling webhook"),
     ("two autoscalers", shop() + scaler() + scaler().replace("{name: shop}", "{name: b}"), "HPAs"),
     ("a budget blocks", shop("replicas: 3") + scaler() + budget("minAvailable: 2"), "still on"),
+    (
+        "a quota refuses man",
+        SERVICE + small("ResourceQuota", "q", "spec: {hard: {services: 0}}"),
+        "exceeded",
+    ),
     ("a service has no pods", shop("replicas: 0") + SERVICE, "no pod"),
     ("requests from some", shop() + LOCAL, "a client on n3"),
     ("no node is for", nodes(4) + shop(" ", "nodeSelector: {a: b}", kind="DaemonSet"), "0 pods"),

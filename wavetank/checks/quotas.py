@@ -5,15 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from wavetank.checks.applied import as_created
 from wavetank.checks.causes import Cause, about
 from wavetank.checks.experiment import WHOLE_MOST, Experiment, doing, rounds
 from wavetank.checks.workloads import Workload, workloads
 from wavetank.invariants.feasibility.problem import named, requests_of
-from wavetank.invariants.operations.purposes import pods_are_let_in
+from wavetank.invariants.operations.purposes import manifests_are_let_in, pods_are_let_in
 from wavetank.manifests import Manifests
+from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.pod import Container
 from wavetank.model.api.quantity import NotAQuantity, format_amount, parse_amount
+from wavetank.model.apiserver.admission.usage import amounts_in_quota, usage_of
+from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.users import Apply
+from wavetank.model.cluster.work import CatchUp
 
 
 def quota_causes(manifests: Manifests) -> Iterator[Cause]:
@@ -24,6 +29,7 @@ def quota_causes(manifests: Manifests) -> Iterator[Cause]:
         spec = quota.spec.rest
         if spec.get("scopes") or spec.get("scopeSelector"):
             continue
+        yield from _too_many(manifests, quota)
         inside = [each for each in workloads(manifests) if each.namespace == meta.namespace]
         if not any(each.metadata.namespace == meta.namespace for each in limits):
             yield from _unsaid(quota, inside)
@@ -47,6 +53,26 @@ def quota_causes(manifests: Manifests) -> Iterator[Cause]:
                     about=about(quota),
                     experiment=_within(quota, *inside),
                 )
+
+
+def _too_many(manifests: Manifests, quota: Any) -> Iterator[Cause]:
+    """More Services, claims and the like than it allows; what a cluster has was let in."""
+    new = (obj for obj in manifests.objects if not obj.metadata.uid and obj.kind != "Pod")
+    inside = [obj for obj in new if obj.metadata.namespace == quota.metadata.namespace]
+    uses = [(obj, usage_of(obj, kind_named(obj.kind))) for obj in inside]
+    for name, most in amounts_in_quota(quota.spec.rest.get("hard", {})).items():
+        if sum(use.get(name, 0) for _, use in uses) > most:
+            edits = tuple(as_created(obj) for obj, use in uses if use.get(name))
+            steps = [doing(Apply(about(obj)), CatchUp(KUBECTL)) for obj in edits]
+            yield Cause(
+                "a quota refuses manifests",
+                (f"{about(quota)} allows {name} {quota.spec.rest['hard'][name]}: too few",),
+                "raise the quota, or want less",
+                about=about(quota),
+                experiment=Experiment(
+                    manifests_are_let_in, (quota,), tuple(steps), "quota", {"edits": edits}
+                ),
+            )
 
 
 def _unsaid(quota: Any, inside: Sequence[Workload]) -> Iterator[Cause]:
