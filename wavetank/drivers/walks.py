@@ -30,6 +30,9 @@ BETWEEN_WAYS = 2
 PACED = 2
 """Actions of the paced walk for each of the plain one."""
 
+PACED_OBJECTS_MOST = 100
+"""A larger world is only walked plainly: to bring it to rest once would take all the time."""
+
 PLAIN_FIRST = 100
 """Actions of the plain walk before the first of the paced: what is shallow it finds sooner."""
 
@@ -42,7 +45,8 @@ def is_paced(layer: Layer[Any]) -> bool:
 def walk(checker: Checker[W], config: Any, random: Random, pool: Pool[W]) -> Iterator[Run[W]]:
     """Runs without end in one configuration, plain ones and paced ones, which share ``pool``."""
     layer = checker.layer
-    share = PACED if is_paced(layer) else 0
+    is_small = len(getattr(config, "objects", ())) <= PACED_OBJECTS_MOST
+    share = PACED if is_small and is_paced(layer) else 0
     paced: Iterator[Run[W]] | None = None
     owed = -share * PLAIN_FIRST
     for run in episodes(layer, config, checker, random, pool):
