@@ -22,7 +22,7 @@ from wavetank.model.api.kind import Kind
 from wavetank.model.api.kinds import defined_kinds, find_kind, is_owner, kind_named, owners_kind
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference, is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.rows import ROWS
+from wavetank.model.api.rows import KINDS, ROWS
 from wavetank.model.apiserver.deletion import FOREGROUND, ORPHAN
 from wavetank.model.apiserver.requests import Delete, Get, Response, Update
 from wavetank.model.apiserver.watch_cache import EVERYTHING, Cached
@@ -91,9 +91,22 @@ def place_of(view: View, obj: KubeObject, owner: OwnerReference) -> tuple[str, s
     """
     row = kind_of(view, owner)
     namespace = obj.metadata.namespace
+    if (
+        row is not None
+        and _may_be_of_the_cluster(view, row.name)
+        and (not namespace or cached(view, row.name, owner.name))
+    ):
+        return row.name, owner.name
     if row is None or (row.namespaced and not namespace):
         return None
     return row.name, f"{namespace}/{owner.name}" if row.namespaced else owner.name
+
+
+def _may_be_of_the_cluster(view: View, kind: str) -> bool:
+    """Who watches no definitions knows the scope of a custom kind only by objects of it."""
+    if kind in KINDS or EVERYTHING in view.kinds:
+        return False
+    return "/" not in next(iter(view.cache(kind).objects), "")
 
 
 def waits_for_dependents(obj: KubeObject) -> bool:
@@ -130,6 +143,8 @@ def looked_up(
     if shown is not None or place is None:
         return shown or HOLDS
     live: Response = yield Get(*place)
+    if live.code == 404 and place[1] != owner.name and _may_be_of_the_cluster(view, place[0]):
+        live = yield Get(place[0], owner.name)
     if is_owner_gone(live, owner.uid):
         return GONE
     if not live.ok:

@@ -210,6 +210,21 @@ def test_what_a_controller_makes_is_looked_after(
     assert wavetank("hunt", *world, "--budget", "50", "--no-save").returncode == 0
 
 
+def test_an_owner_of_the_whole_cluster_holds_and_is_woken(
+    wavetank: Callable[..., object], tmp_path: Path
+) -> None:
+    for name in ("definition.yaml", "website.yaml"):
+        text = (ROOT / "examples" / "operator" / name).read_text()
+        (tmp_path / name).write_text(text.replace("Namespaced", "Cluster"))
+    body = """
+    if site is not None and view.get(ConfigMap, "default/home") is None:
+        yield Create(ConfigMap(mine))
+"""
+    (tmp_path / "mine.py").write_text(CONTROLLER.format(body=body))
+    world = ("--world", str(tmp_path), "--with", str(tmp_path / "mine.py"))
+    assert wavetank("hunt", *world, "--budget", "200", "--no-save").returncode == 0
+
+
 def test_the_example_is_the_tutorials_first_attempt() -> None:
     example = (ROOT / "examples" / "own_controller.py").read_text(encoding="utf-8")
     assert example.endswith(VERSIONS[0])
