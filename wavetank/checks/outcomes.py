@@ -158,7 +158,9 @@ def joined(causes: Sequence[Cause], outcomes: Sequence[Outcome]) -> Iterator[Cau
             its = (
                 each for name, each in stuck.items() if f"{name.replace(' default/', ' ')} " in said
             )
-            outcome = next(its, None)
+            # Who comes first in a run may take the room that was counted for a DaemonSet.
+            daemons = (each for name, each in stuck.items() if name.startswith(DaemonSet.kind))
+            outcome = next(its, next(daemons, None))
         if outcome is None or cause.shown is not None:
             yield cause
         else:
