@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.bad_input import BadInput
 from wavetank.checks.placing.confirm import confirm
 from wavetank.checks.placing.cron_jobs import with_next_jobs
 from wavetank.checks.placing.questions import Question, ask
-from wavetank.checks.placing.remarks import assumptions, not_looked_at
+from wavetank.checks.placing.remarks import assumptions, bound_elsewhere, not_looked_at
 from wavetank.checks.placing.wanted import Wanted
 from wavetank.checks.workloads import PLACED
 from wavetank.extensions import loaded_extensions
@@ -132,6 +132,11 @@ def decide(wanted: Wanted, question: Question, left: Left) -> Placement:
     unseen, busy = unseen_workloads(manifests, RUN), with_next_jobs(wanted)
     unasked, assumed = not_looked_at(busy, question), assumptions(busy, question)
     outcome, confirmed = ask(wanted, question, left), 0
+    if isinstance(outcome.answer, Infeasible):
+        reasons = " ".join(outcome.answer.reasons)
+        if moved := sorted(each for each in bound_elsewhere(wanted, question) if each in reasons):
+            why = f"the pods of {some(moved)} have no place as they are; see whatif for new ones"
+            outcome = evolve(outcome, answer=Undecided(why))
     if isinstance(outcome.answer, Feasible) and busy is not wanted:
         then = ask(busy, question, left).answer
         if not isinstance(then, Feasible):

@@ -7,6 +7,7 @@ rich is loaded with the first line: not every command has one.
 from __future__ import annotations
 
 import sys
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache
@@ -62,6 +63,26 @@ def status(first: str) -> Iterator[Callable[[str], None]]:
         return
     with _console(stderr=True).status(first.translate(CONTROLS)) as shown:
         yield lambda text: shown.update(text.translate(CONTROLS))
+
+
+@contextmanager
+def logged_status(first: str, every: float = 5.0) -> Iterator[Callable[[str], None]]:
+    """A :func:`status`; in a log a line after so many seconds, then ever more seldom."""
+    began, due = time.monotonic(), every
+
+    def log(text: str) -> None:
+        nonlocal due
+        if (seconds := time.monotonic() - began) >= due:
+            due = seconds + max(every, seconds / 4)
+            aside(f"{seconds:.0f} s: {text}")
+
+    with status(first) as show:
+        yield show if sys.stderr.isatty() else log
+
+
+def aside(text: str) -> None:
+    """A line on standard error, which stays above a status."""
+    _console(stderr=True).print(text.translate(CONTROLS))
 
 
 @contextmanager

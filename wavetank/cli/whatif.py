@@ -15,7 +15,7 @@ import attrs
 from wavetank.bad_input import BadInput
 from wavetank.checks.deadline import deadline
 from wavetank.cli.shared import add_extensions, add_saving, complain, folder_of
-from wavetank.cli.terminal import say, status
+from wavetank.cli.terminal import aside, logged_status, say
 from wavetank.counted import counted
 from wavetank.extensions import load_extensions
 from wavetank.manifests.dump import read_dump
@@ -29,6 +29,7 @@ from wavetank.traces.keep import keep
 from wavetank.whatif.answer import Answer, Step, some
 from wavetank.whatif.inquiry import Inquiry
 from wavetank.whatif.load import cluster_of
+from wavetank.whatif.pace import TooSlow
 from wavetank.whatif.questions import GOES_WITH, VERBS, Question, check, work_of
 from wavetank.whatif.running import CannotRun
 
@@ -49,6 +50,8 @@ examples:
 
 exit codes: 0 it works, 1 it fails, 2 bad input, 3 undecided
 """
+
+INTERRUPTED = "it was interrupted"
 
 SHOWN = 10
 """Problems, steps and waves that are printed without ``--steps``."""
@@ -128,6 +131,8 @@ def run(options: argparse.Namespace) -> int:
             filter(None, (answer.figures, size, f"{time.monotonic() - began:.1f} s"))
         )
         say(f"{answer.verdict}: {question}: {figures}")
+    if answer.undecided == INTERRUPTED:
+        return 130
     return {"works": 0, "fails": 1, "undecided": 3}[answer.verdict]
 
 
@@ -140,27 +145,37 @@ def _answered(
     )
     answer, end, size = Answer(str(question)), time.monotonic() + options.timeout, ""
     assumed: dict[str, list[str]] = {}
-    with deadline(options.timeout) as limit, status("reading the cluster") as tell:
+    with deadline(options.timeout) as limit, logged_status("reading the cluster") as tell:
         try:
             base = cluster_of(read_dump(paths), config)
             assumed, nodes = base.facts.assumptions, len(base.snapshot.nodes)
             size = f"{counted(nodes, 'node')}, {counted(len(base.facts.pods), 'pod')}"
             tell(str(question))
             work = work_of(question, base)
-            runs, records = not options.plan_only, not options.no_save
-            work(
-                Inquiry(
-                    base, answer, options.force, lambda: end - time.monotonic(), tell, runs, records
-                )
-            )
+            inquiry = Inquiry(base, answer, options.force, lambda: end - time.monotonic(), tell)
+            inquiry.runs, inquiry.records = not options.plan_only, not options.no_save
+            inquiry.announce = lambda words: aside(f"provisional: {words}")
+            work(inquiry)
         except CannotRun as error:
             answer.undecided = f"the run cannot go on (--plan-only needs none): {error}"
         except NoProgram as error:
             raise BadInput(str(error)) from None
-        except KeyboardInterrupt:
-            if not limit.passed and answer.verdict == "undecided":
+        except (KeyboardInterrupt, TooSlow) as end_of_it:
+            is_late = limit.passed or isinstance(end_of_it, TooSlow)
+            if not (is_late or size):
                 raise
+            if answer.verdict == "undecided":
+                answer.undecided = _too_long(answer, options.timeout) if is_late else INTERRUPTED
     return answer, [f"{s}: {some(about)}" if about else s for s, about in assumed.items()], size
+
+
+def _too_long(answer: Answer, timeout: float) -> str:
+    if not answer.seconds_lacking:
+        return answer.undecided
+    takes = f"takes --timeout {timeout + answer.seconds_lacking:.0f}"
+    if answer.plan:
+        return f"at this pace the run {takes}; --plan-only takes the word of the plan"
+    return f"at this pace the plan alone {takes}; one pool (-l) is quicker"
 
 
 def _lines(
@@ -182,7 +197,9 @@ def _lines(
     yield ""
     if answer.run is not None:
         yield f"run in the model{' so far' * (answer.verdict == 'undecided')}: {answer.run}"
-    if answer.plan and answer.verdict == "undecided":
+    if answer.provisional and answer.verdict == "undecided":
+        yield f"provisional: {answer.provisional}"
+    elif answer.plan and answer.verdict == "undecided":
         yield f"looking ahead, it {answer.plan} (--plan-only)"
     yield from answer.remarks
     if answer.trace is not None:

@@ -35,7 +35,7 @@ def _problem(base: Cluster, cluster: Cluster, loose: Collection[str]) -> Problem
     pods = []
     for pod in (*(pod for info in infos for pod in info.pods), *cluster.pending.values()):
         key = key_of(pod)
-        if key not in base.pending:
+        if key not in base.pending and key not in facts.written_off:
             is_loose = key in loose and not facts.stays(key)
             pods.append(evolve(pod, spec=evolve(pod.spec, node_name="")) if is_loose else pod)
     stored = (*storage.claims.values(), *storage.volumes.values(), *storage.classes)

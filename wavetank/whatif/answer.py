@@ -86,6 +86,8 @@ class Answer:
     ``remedies``: what was tried instead, and works. ``undecided``: why the absence
     of problems means nothing, "" once it does. ``placement_exists``: for the pods that found no
     node, with those that moved; None where that was not asked, or not decided.
+    ``provisional``: what is expected while there is no verdict, and on which grounds.
+    ``seconds_lacking``: by how much the timeout falls short, at the pace so far.
     """
 
     question: str
@@ -99,6 +101,8 @@ class Answer:
     placement_exists: bool | None = None
     run: Ran | None = None
     plan: str = ""
+    provisional: str = ""
+    seconds_lacking: int = 0
     trace: Trace | None = None
     undecided: str = "it has not come to its end; --timeout gives it more time"
 

@@ -109,7 +109,7 @@ class Cluster:
     def evict(self) -> None:
         """All evictions are asked for at once, and again when the replacements have got ready."""
         while self.refused:
-            before = len(self.refused)
+            before = len(self.refused), len(self.steps)
             for key, pod in list(self.refused.items()):
                 info = self.node(pod.spec.node_name)
                 if id(pod) not in map(id, info.pods):  # it was preempted meanwhile
@@ -117,9 +117,9 @@ class Cluster:
                 elif self.may_evict(pod) and not is_silent(info.node):
                     del self.refused[key]
                     self.take_away(pod, "evict", anew=self.is_managed(pod))
-            if len(self.refused) == before:
+            self.settle()  # a cordon alone can let a pod in, whose spread honours taints
+            if (len(self.refused), len(self.steps)) == before:
                 return
-            self.settle()
 
     def node(self, name: str) -> NodeInfo:
         """The node of this name, which is there."""
@@ -165,6 +165,8 @@ class Cluster:
         key, node = key_of(pod), pod.spec.node_name
         self.snapshot = with_node(self.snapshot, without_pod(self.node(node), pod))
         self._count(pod, -1)
+        if key in self.facts.written_off:
+            return
         if verb:
             self.steps.append(Step(verb, node, key, why))
         if anew and key in self.facts.owners:
@@ -184,12 +186,18 @@ class Cluster:
                 self.outages.append(owner)
 
     def settle(self) -> None:
-        """Schedule pending pods until none more finds a node."""
+        """Schedule pending pods until none more finds a node; first those that waited before."""
         size, owners = ORDERS[self.order], self.facts.owners
         while self.pending:
             before, last = len(self.steps), None
             queue = sorted(
-                self.pending.items(), key=lambda e: (-e[1].spec.priority, size(e[1]), owners[e[0]])
+                self.pending.items(),
+                key=lambda e: (
+                    -e[1].spec.priority,
+                    e[0] in self.replaced,
+                    size(e[1]),
+                    owners[e[0]],
+                ),
             )
             for key, pod in queue:
                 shape = pod.metadata.namespace, pod.metadata.labels, pod.spec

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from itertools import permutations
-from math import factorial
+from itertools import chain, permutations
+from math import ceil, factorial
 from random import Random
 
 from attrs import define, evolve, field
@@ -17,8 +17,9 @@ from wavetank.whatif.ahead import look_ahead
 from wavetank.whatif.answer import Step, some
 from wavetank.whatif.cluster import Cluster
 from wavetank.whatif.facts import Owner
-from wavetank.whatif.inquiry import AGAIN_MOST, Inquiry, played
-from wavetank.whatif.problems import goes_well, problems, stranded
+from wavetank.whatif.inquiry import AGAIN_MOST, LONG, Inquiry, played
+from wavetank.whatif.pace import Pace
+from wavetank.whatif.problems import goes_well, problems, stranded, unmanaged
 
 STEPS_OF_A_SEARCH = 20_000
 """Steps in all that are spent on other orders of the nodes."""
@@ -26,8 +27,8 @@ STEPS_OF_A_SEARCH = 20_000
 RUN_TO_ITS_END = 2_000
 """Pods of an upgrade up to which all other waves are run before one that is expected to fail."""
 
-PLANNED_MOST = 40_000
-"""Pods of an upgrade up to which all of it is planned first; beyond, the run finds its order."""
+FIRST_LOOK = 1_000
+"""Pods that are moved for a first answer about an upgrade of more than twice as many."""
 
 
 def drain(inquiry: Inquiry, names: Sequence[str], *, removes: bool = False) -> None:
@@ -141,15 +142,57 @@ def _tried(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> _Up
     )
 
 
+def _pods_on(cluster: Cluster, names: Iterable[str]) -> int:
+    return sum(len(cluster.node(name).pods) for name in names)
+
+
+def _telling(inquiry: Inquiry, names: Sequence[str], how: str) -> Callable[[_Upgrade], None]:
+    """What keeps the answer up to date between waves. That raises ``TooSlow``."""
+    base, answer, pace = inquiry.base, inquiry.answer, Pace(inquiry.left)
+    work, why = {name: 1 + len(base.node(name).pods) for name in names}, ""
+
+    def tell(so_far: _Upgrade) -> None:
+        nonlocal why
+        answer.waves = so_far.waves if how == "run" else []
+        answer.figures = f"{_come(so_far, names)} {how}"
+        if so_far.first_stop is not None:
+            why = why or next(problems(base, so_far.first_stop)).title
+            answer.figures += f", put off: {some(so_far.put_off)} ({why})"
+        inquiry.tell(answer.figures)
+        if tried := {*chain.from_iterable(so_far.waves), *so_far.put_off}:
+            done = sum(map(work.__getitem__, tried)) / sum(work.values())
+            answer.seconds_lacking = max(0, ceil(pace.lacks(done)))
+            pace.check(done)
+
+    return tell
+
+
+def _first_look(inquiry: Inquiry, waves: Sequence[list[str]], surge: int) -> None:
+    """Plan some waves, each as if it were the first: those with pods of the smallest workloads, of
+    which other waves tell nothing, and the fullest in turns."""
+    base, facts = inquiry.base, inquiry.base.facts
+
+    def rarity(wave: list[str]) -> float:
+        owners = (facts.owners[key_of(pod)] for name in wave for pod in base.movable(name))
+        return sum(1 / len(facts.members[owner]) for owner in owners)
+
+    def cpu(wave: list[str]) -> int:
+        return sum(base.node(name).requested.get("cpu", 0) for name in wave)
+
+    ranked = zip(*(sorted(waves, key=by, reverse=True) for by in (rarity, cpu)), strict=True)
+    after, number, moved = base, 0, 0
+    for wave in dict.fromkeys(map(tuple, chain.from_iterable(ranked))):
+        after = played(base, partial(events.wave, wave, surge))
+        number, moved = number + 1, moved + _pods_on(base, wave)
+        if moved >= FIRST_LOOK or not goes_well(base, after):
+            break
+    inquiry.expect(f"by the budgets and a look at {number} of {len(waves):,} waves", after)
+
+
 def _planned(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> tuple[_Upgrade, int]:
     """By name, or in the first other order that gets through; and how many were tried."""
     base, orders = inquiry.base, 0
-
-    def tell(so_far: _Upgrade) -> None:
-        inquiry.answer.figures = f"{_come(so_far, names)} planned"
-        inquiry.tell(inquiry.answer.figures)
-
-    first = _in_waves(base, _cut(names, size), surge, tell)
+    first = _in_waves(base, _cut(names, size), surge, _telling(inquiry, names, "planned"))
     for order in _other_orders(names, 6 * len(base.facts.pods)) if first.blocked else ():
         other, orders = _in_waves(base, _cut(order, size), surge), orders + 1
         if not other.blocked:
@@ -160,21 +203,7 @@ def _planned(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> t
 def _run(inquiry: Inquiry, names: Sequence[str], waves: list[list[str]], surge: int) -> _Upgrade:
     """These waves in the model; a few other orders too, where the plan got through and they not."""
     answer, start = inquiry.answer, inquiry.running()
-    had = inquiry.left()
-
-    def tell(so_far: _Upgrade) -> None:
-        put_off = ""
-        if so_far.first_stop is not None:
-            why = next(problems(start, so_far.first_stop)).title
-            put_off = f", put off: {some(so_far.put_off)} ({why})"
-        answer.waves, answer.figures = so_far.waves, f"{_come(so_far, names)} run{put_off}"
-        if so_far.waves:
-            seconds = (had - inquiry.left()) * len(waves) / len(so_far.waves)
-            answer.undecided = (
-                f"at this pace it takes --timeout {seconds:.0f}; --plan-only is quicker"
-            )
-
-    first = _in_waves(start, waves, surge, tell)
+    first = _in_waves(start, waves, surge, _telling(inquiry, names, "run"))
     if first.blocked and answer.plan == "works":
         for order in _other_orders(names, 60 * len(start.facts.pods)):
             other = _in_waves(start, _cut(order, max(map(len, waves))), surge)
@@ -191,16 +220,21 @@ def _come(so_far: _Upgrade, names: Sequence[str]) -> str:
 def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> None:
     """Drain these nodes, ``size`` at once, of which ``surge`` have a new node beforehand."""
     base, answer = inquiry.base, inquiry.answer
-
-    if _is_hopeless(inquiry, names, surge):
+    if cordoned := [name for name in names if base.node(name).node.spec.unschedulable]:
+        base.facts.assume("a node that is cordoned takes pods again once upgraded", *cordoned)
+    if _is_hopeless(inquiry, names, surge) or _is_refused(inquiry, names):
         return
-    found, orders = _Upgrade(base, blocked=_cut(names, size)), 1
-    moves = sum(len(base.node(name).pods) for name in names)
-    if not inquiry.runs or moves <= PLANNED_MOST:
-        found, orders = _planned(inquiry, names, size, surge)
-        answer.plan = "fails" if found.blocked else "works"
-        if inquiry.runs and moves > RUN_TO_ITS_END and _fails_at_once(inquiry, found, surge):
-            return
+    moves = _pods_on(base, names)
+    if moves > 2 * FIRST_LOOK and size < len(names):
+        _first_look(inquiry, _cut(names, size), surge)
+    found, orders = _planned(inquiry, names, size, surge)
+    answer.plan = "fails" if found.blocked else "works"
+    answer.figures, answer.seconds_lacking = f"{_come(found, names)} planned", 0
+    if inquiry.runs and moves > LONG:
+        stops = [played(found.cluster, partial(events.wave, w, surge)) for w in found.blocked[:1]]
+        inquiry.expect("looking ahead through all waves", (*stops, found.cluster)[0])
+    if inquiry.runs and moves > RUN_TO_ITS_END and _fails_at_once(inquiry, found, surge):
+        return
     put_off = found.put_off
     if inquiry.runs:
         found = _run(inquiry, names, [*found.waves, *found.blocked], surge)
@@ -208,7 +242,7 @@ def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> No
     answer.waves = found.waves
     answer.figures = f"{_come(found, names)}, {_figures(found.steps, found.cluster)}"
     if not found.blocked:
-        if put_off:
+        if put_off and found.waves != _cut(names, size):
             answer.warnings.append(f"the order matters: by name it stops at {put_off[0]}")
         inquiry.conclude(found.steps, found.outages)
         inquiry.has_run(found.cluster)
@@ -258,6 +292,19 @@ def _stopped(inquiry: Inquiry, found: _Upgrade, wave: Sequence[str], surge: int)
         done = some(name for each in found.waves for name in each)
         inquiry.judge(found.cluster, late, event, f"upgraded before: {done}")
     return late
+
+
+def _is_refused(inquiry: Inquiry, names: Sequence[str]) -> bool:
+    """Tell pods without a controller at once, where the run would be long in coming to them."""
+    base, answer = inquiry.base, inquiry.answer
+    if not inquiry.force and _pods_on(base, names) > LONG:
+        keyed = ((name, key_of(pod)) for name in names for pod in base.movable(name))
+        steps = (Step("evict", *each) for each in keyed if each[1] not in base.facts.written_off)
+        answer.problems += unmanaged(base.facts, steps)
+    if answer.problems:
+        answer.undecided = ""
+        answer.remarks.append("nothing was run: --force tells what comes of the other pods")
+    return bool(answer.problems)
 
 
 def _is_hopeless(inquiry: Inquiry, names: Sequence[str], surge: int) -> bool:

@@ -25,6 +25,17 @@ from wavetank.whatif.cluster import Cluster
 
 UNREACHABLE = Taint("node.kubernetes.io/unreachable")
 
+PASSING = (
+    "node.kubernetes.io/",
+    "node.cloudprovider.kubernetes.io/",
+    "ToBeDeletedByClusterAutoscaler",
+    "DeletionCandidateOfClusterAutoscaler",
+    "karpenter.sh/disrupt",
+    "aws-node-termination-handler/",
+    "cloud.google.com/impending-node-termination",
+)
+"""How the keys of taints begin that tell of one machine's state, and not of its pool."""
+
 
 def cordon(cluster: Cluster, name: str, *, is_on: bool = True) -> None:
     """The node takes no more pods, or does again; with the taint that goes with it."""
@@ -135,11 +146,12 @@ def _waiting_for(cluster: Cluster, name: str) -> list[Pod]:
 def new_node(like: Node, name: str) -> Node:
     """One more of the node's pool and zone, without what its condition has brought on it."""
     was = (like.metadata.name, like.metadata.labels.get(HOSTNAME))
+    host = name[-63:].lstrip("-.")  # no label is longer
     labels = {
-        key: name if value in was and key.endswith(("hostname", "node", "nodename")) else value
+        key: host if value in was and key.endswith(("hostname", "node", "nodename")) else value
         for key, value in like.metadata.labels.items()
     }
-    taints = tuple(t for t in like.spec.taints if not t.key.startswith("node.kubernetes.io/"))
+    taints = tuple(t for t in like.spec.taints if not t.key.startswith(PASSING))
     return Node(
         evolve(like.metadata, name=name, labels=FrozenMap(labels)),
         NodeSpec(taints=taints),

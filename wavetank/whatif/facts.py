@@ -43,6 +43,7 @@ class Facts:
     ``uncountable``: those that allow nothing, with the owner that has no scale; ``guards``: their
     keys by pod. ``least_priority``: of all pods. ``assumptions``: sentences, and about whom.
     ``unserved``: by node, the keys of daemons that wait for it from the start.
+    ``written_off``: pods that never end terminating, and that nobody misses.
     ``excess``: by namespace, once asked: quotas that are overdrawn, and by how much.
     """
 
@@ -62,6 +63,7 @@ class Facts:
     least_priority: int = 2**31
     assumptions: dict[str, list[str]] = field(factory=dict)
     unserved: dict[str, list[str]] = field(factory=dict)
+    written_off: set[str] = field(factory=set)
     excess: dict[str, list[tuple[Any, str, int]]] = field(factory=dict)
 
     def assume(self, sentence: str, *about: str) -> None:

@@ -23,6 +23,9 @@ Event: TypeAlias = Callable[[Cluster], None]
 AGAIN_MOST = 3_000
 """Steps of an event up to which it is played again: in other orders, with more nodes."""
 
+LONG = 300
+"""Pods to move from which a run takes seconds."""
+
 SHORTENED, PODS_LEFT_OUT = 10, 60
 """Problems whose schedule is shortened; pods up to which each is left out on trial."""
 
@@ -43,6 +46,7 @@ class Inquiry:
 
     ``left()``: seconds that remain. ``tell(words)``: where the work stands.
     ``runs``: whether drains run in the model; else they are planned. ``records``: with a trace.
+    ``announce(words)``: a provisional answer, where the verdict is long in coming.
     """
 
     base: Cluster
@@ -52,6 +56,7 @@ class Inquiry:
     tell: Callable[[str], None] = lambda words: None
     runs: bool = True
     records: bool = False
+    announce: Callable[[str], None] = lambda words: None
     _running: Running | None = field(default=None, init=False)
 
     def running(self) -> Cluster:
@@ -74,7 +79,18 @@ class Inquiry:
         if not self.runs:
             return planned
         self.answer.plan = "works" if goes_well(self.base, planned) else "fails"
+        if sum(each.verb == "evict" for each in planned.steps) > LONG:
+            self.expect("looking ahead", planned)
         return played(self.running(), event, planned.order)
+
+    def expect(self, grounds: str, after: Cluster) -> None:
+        """Give a provisional answer: the first problem of this cluster, if it has one."""
+        found = next(problems(self.base, after), None)
+        if found is None and not self.force:
+            found = next(unmanaged(self.base.facts, after.steps), None)
+        outcome = "works" if found is None else f"fails: {found.title} ({found.why})"
+        self.answer.provisional = f"{grounds}, it {outcome}"
+        self.announce(self.answer.provisional)
 
     def works(self, event: Event) -> bool:
         """Whether the event goes well as it is planned, and then in a run too."""

@@ -16,6 +16,7 @@ from wavetank.model.api.pod import Container, ContainerPort, Pod, PodSpec, Resou
 from wavetank.model.api.pod_requests import requests_of
 from wavetank.model.api.selectors import NodeSelectorTerm, Requirement
 from wavetank.model.api.wire import Rest
+from wavetank.model.apiserver.admission.limits import limits_of
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import host_ports
@@ -28,8 +29,8 @@ SOURCES = frozenset({"persistentVolumeClaim", *(each[0] for each in (*DISKS, *MI
 
 
 def lean(pod: Pod, scheduler: str) -> PodSpec:
-    """Without a node, for this scheduler. One more container asks for what init containers,
-    sidecars, overhead and the pod as a whole do."""
+    """Without a node, for this scheduler. Where init containers, sidecars, overhead or the pod
+    as a whole add something, the first container has the requests and limits of all."""
     spec = pod.spec
     ports = tuple(
         ContainerPort(
@@ -44,10 +45,10 @@ def lean(pod: Pod, scheduler: str) -> PodSpec:
         Container(c.name, c.image or IMAGE, _resources(c.requests, c.limits), () if at else ports)
         for at, c in enumerate(spec.containers)
     )
-    has = requests_of(PodSpec(containers))
-    more = {name: max(0, n - has.get(name, 0)) for name, n in requests_of(spec).items()}
-    if any(more.values()) or not containers:
-        containers += (Container("all-besides", IMAGE, _resources(more, more)),)
+    containers, totals = containers or (Container("app", IMAGE),), (requests_of, limits_of)
+    has_more = spec.init_containers or spec.overhead or spec.resources
+    if has_more and any(of(spec) != of(PodSpec(containers)) for of in totals):
+        containers = _with_totals(containers, spec)
     rest = {name: spec.rest[name] for name in KEPT if spec.rest.get(name)}
     if volumes := tuple(v for _, v in items_of(spec.rest, "volumes") if SOURCES & v.keys()):
         rest["volumes"] = volumes
@@ -61,6 +62,15 @@ def lean(pod: Pod, scheduler: str) -> PodSpec:
         scheduler_name=scheduler,
         rest=Rest(rest),
     )
+
+
+def _with_totals(containers: tuple[Container, ...], spec: PodSpec) -> tuple[Container, ...]:
+    """The others say 0, for a quota wants each to say something."""
+    requests = {**dict.fromkeys(limits_of(spec), 0), **requests_of(spec)}
+    limits = {name: max(most, requests[name]) for name, most in limits_of(spec).items()}
+    every = _resources(requests, limits)
+    none = _resources(dict.fromkeys(requests, 0), dict.fromkeys(limits, 0))
+    return tuple(evolve(c, resources=none if at else every) for at, c in enumerate(containers))
 
 
 def _resources(requests: Mapping[str, int], limits: Mapping[str, int]) -> ResourceRequirements:

@@ -19,10 +19,11 @@ from wavetank.checks.placing.gaps import GONE_IN_TIME, STAYS_UNREADY, gaps
 from wavetank.checks.workloads import workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of
-from wavetank.model.api.meta import condition, controller_of, is_deleting, key_of
+from wavetank.model.api.meta import ObjectMeta, condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import READY, Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import LabelSelector, Taint, matches
+from wavetank.model.cluster.taken_over import is_silent
 from wavetank.model.kubelet.static_pods import MIRROR
 from wavetank.model.same import Same
 from wavetank.model.scheduler.config import SchedulerConfig
@@ -31,7 +32,7 @@ from wavetank.model.scheduler.queue import DEFAULT, profiles
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 from wavetank.model.scheduler.spread import HOSTNAME
 from wavetank.whatif.claims import with_claims_of
-from wavetank.whatif.cluster import RUNS, SAMPLE, WAITS, Cluster
+from wavetank.whatif.cluster import FAILS, RUNS, SAMPLE, WAITS, Cluster
 from wavetank.whatif.facts import STAY, Facts, Owner
 from wavetank.whatif.making import admitted, daemon_pods, more_pods, node_of_daemon
 from wavetank.worlds import own_plugins
@@ -97,7 +98,8 @@ def _nodes(manifests: Manifests, facts: Facts) -> dict[str, Node]:
             meta = evolve(meta, labels=meta.labels.set(HOSTNAME, meta.name))
         if _is_down(node):
             facts.assume("a node that is not ready stays so", meta.name)
-            spec = evolve(spec, taints=(*spec.taints, NOT_READY))
+            if all((t.key, t.effect) != (NOT_READY.key, NOT_READY.effect) for t in spec.taints):
+                spec = evolve(spec, taints=(*spec.taints, NOT_READY))
         found[meta.name] = Node(meta, spec, evolve(node.status, allocatable=room))
     if not any(node.status.allocatable for node in given):
         raise BadInput(
@@ -121,8 +123,17 @@ def _take_in(facts: Facts, pod: Pod, nodes: Mapping[str, Node]) -> None:
     if not pod.metadata.uid and (not pod.spec.node_name or "priorityClassName" in pod.spec.rest):
         pod = evolve(pod, spec=admitted(facts, pod))
     key, node, status, owner = key_of(pod), pod.spec.node_name, pod.status, _owner_of(facts, pod)
-    if is_deleting(pod):
+    if is_deleting(pod) and node in nodes and is_silent(nodes[node]):
+        facts.assume("a pod that is terminating on a silent node stays as long as the Node", key)
+        pod = Pod(evolve(pod.metadata, deletion_timestamp=None), pod.spec, FAILS)
+        if owner.kind not in (*STAY, "StatefulSet"):  # its successor has not waited for it
+            facts.written_off.add(key)
+            meta = ObjectMeta(pod.metadata.name, pod.metadata.namespace)
+            pod, owner = evolve(pod, metadata=meta), _named(pod)
+    elif is_deleting(pod):
         facts.assume(GONE_IN_TIME, key)
+        if pod.metadata.finalizers and owner.kind != "Job":
+            facts.assume("somebody removes the finalizers, for which a drain waits, of", key)
         if owner.kind != "StatefulSet" or owner in facts.workloads:
             return  # its successor is there, or is made from the template
         meta = evolve(pod.metadata, deletion_timestamp=None)
@@ -225,6 +236,8 @@ def _note_the_rest(cluster: Cluster) -> None:
         facts.assume("the nodes are empty, for the input has neither pods nor workloads")
     for kind, names in facts.admission.missing.items():
         facts.assume(f"a {kind} that is not in the input adds nothing to its pods", *sorted(names))
+    if victims := [each.pod for each in cluster.steps if each.verb == "preempt"]:
+        facts.assume("before anything is done, pods that wait have preempted", *victims)
     if cluster.pending:
         facts.assume("pods that fit nowhere as it is go on waiting for room", *cluster.pending)
     if not facts.budgets:

@@ -21,6 +21,7 @@ from wavetank.whatif.facts import Facts, Owner
 
 ADVICE = (
     ("exceeded quota", "raise the quota: the pods that run use more than it lets in"),
+    ("failed quota", "say in its template what the quota asks for, or in a LimitRange"),
     (
         "topology spread",
         "a cordoned node counts as a domain: nodeTaintsPolicy Honor, or ScheduleAnyway",
@@ -39,14 +40,21 @@ ADVICE = (
 
 
 def stranded(before: Cluster, after: Cluster) -> dict[Owner, list[str]]:
-    """The pods that have come to wait for a node, by owner, beyond as many as waited before."""
+    """The pods that have come to wait for a node, by owner, beyond as many as waited before.
+
+    No member of a StatefulSet makes up for another.
+    """
     owners = after.facts.owners
     found: dict[Owner, list[str]] = defaultdict(list)
     for key in after.pending:
         if key not in before.pending:
             found[owners[key]].append(key)
     for key in before.pending:
-        if key not in after.pending and found.get(owners[key]):
+        if (
+            key not in after.pending
+            and found.get(owners[key])
+            and owners[key].kind != "StatefulSet"
+        ):
             found[owners[key]].pop()
     return {owner: keys for owner, keys in found.items() if keys}
 
@@ -184,6 +192,9 @@ def warnings(facts: Facts, steps: Sequence[Step], outages: Iterable[Owner]) -> I
             _shared_claims(facts, steps)
         ),
         "interrupted": (str(facts.owners[key]) for key in gone if facts.owners[key].kind == "Job"),
+        "fails for good, for a pod that is taken away counts against its backoffLimit": (
+            _failed_jobs(facts, gone)
+        ),
         "the data in an emptyDir is lost (kubectl drain --delete-emptydir-data)": (
             str(facts.owners[key])
             for key, pod in evicted
@@ -202,6 +213,14 @@ def warnings(facts: Facts, steps: Sequence[Step], outages: Iterable[Owner]) -> I
     for sentence, about in found.items():
         if names := some(about):
             yield f"{sentence}: {names}"
+
+
+def _failed_jobs(facts: Facts, gone: Iterable[str]) -> Iterator[str]:
+    """Those that have no retry left, and no policy that may overlook a disruption."""
+    for owner in dict.fromkeys(facts.owners[key] for key in gone):
+        job = facts.workloads.get(owner) if owner.kind == "Job" else None
+        if job and not job.spec.pod_failure_policy and job.status.failed >= job.spec.backoff_limit:
+            yield str(owner)
 
 
 def _shared_claims(facts: Facts, steps: Iterable[Step]) -> Iterator[str]:

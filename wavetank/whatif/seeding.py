@@ -22,7 +22,7 @@ from wavetank.model.api.objects import as_stored
 from wavetank.model.api.pod import Pod, PodSpec, PodTemplate, Probe
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy
+from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.api.workloads import Deployment, DeploymentSpec, ReplicaSet, ReplicaSetSpec
@@ -34,7 +34,7 @@ from wavetank.model.controllers.disruption import DISRUPTION
 from wavetank.model.controllers.job.controller import JOB
 from wavetank.model.controllers.replica_set import REPLICA_SET
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
-from wavetank.model.controllers.revisions import HASH
+from wavetank.model.controllers.revisions import HASH, new_revision, patch_of
 from wavetank.model.controllers.stateful_set.claims import has_its_volumes, volumes_for
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
 from wavetank.model.controllers.stateful_set.members import POD_INDEX, POD_NAME, ordinal_of
@@ -275,19 +275,26 @@ class Seeding:
             own,
             template,
             pod_management_policy=was.pod_management_policy,
-            update_strategy=StatefulSetUpdateStrategy("OnDelete"),
             volume_claim_templates=was.volume_claim_templates,
             ordinals=was.ordinals,
         )
-        workload = StatefulSet(self._meta(owner.name, owner.namespace), spec)
-        found: list[Any] = [workload]
+        workload = as_stored(StatefulSet(self._meta(owner.name, owner.namespace), spec))
+        revision = self._revision(workload, next(iter(pods.values())))
+        shared = own.match_labels.set(HASH, revision.metadata.name)
+        found: list[Any] = [workload, revision]
         for key, pod in pods.items():
             if key not in self.base.pending or not self.base.waits_for(pod):
-                labels = pod.metadata.labels.update(own.match_labels).set(
-                    POD_NAME, pod.metadata.name
-                )
+                labels = pod.metadata.labels.update(shared).set(POD_NAME, pod.metadata.name)
                 found += self._pods([pod], self.spec_of(pod), labels, (owner_of(workload),))
         return found
+
+    def _revision(self, workload: StatefulSet, pod: Pod) -> Any:
+        """The only one, named as the pod says: rules and budgets may select by that label."""
+        made = new_revision(workload, patch_of(workload.spec.template), 1, 0)
+        was, said = made.metadata, pod.metadata.labels.get(HASH, "")
+        name = said if said.startswith(workload.metadata.name) else was.name
+        more = {"labels": was.labels, "owner_references": was.owner_references}
+        return evolve(made, metadata=self._meta(name, was.namespace, **more))
 
 
 def daemon_set(name: str) -> OwnerReference:

@@ -24,7 +24,7 @@ from wavetank.counted import counted
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.changes import moves
 from wavetank.invariants.feasibility.grouping import PODS_A_NODE, is_tied
-from wavetank.invariants.feasibility.problem import domain, spreads_of
+from wavetank.invariants.feasibility.problem import domain, node_terms_of, spreads_of
 from wavetank.invariants.feasibility.words import some
 from wavetank.model.api.container_validation import may_be_overcommitted
 from wavetank.model.api.pod import Pod, PodSpec, is_active
@@ -85,6 +85,20 @@ def _changed(wanted: Wanted, question: Question) -> Iterator[str]:
         workload = wanted.workload_of(pod)
         if workload is not None and is_replaced_by_another(workload.template_of, pod):
             yield workload.title
+
+
+def bound_elsewhere(wanted: Wanted, question: Question) -> set[str]:
+    """Workloads whose template asks for other nodes than their pods that leave: where those have
+    no place, their successors may."""
+    found = set()
+    for pod in _leaving(wanted, question):
+        workload = wanted.workload_of(pod)
+        if workload is not None and is_replaced_by_another(workload.template_of, pod):
+            new, old = workload.template_of.spec.template.spec, pod.spec
+            keeps = old.node_selector.items() <= new.node_selector.items()
+            if not keeps or node_terms_of(old) not in (None, node_terms_of(new)):
+                found.add(workload.title)
+    return found
 
 
 def _is_bound(wanted: Wanted, key: str) -> bool:

@@ -31,11 +31,12 @@ from wavetank.invariants.feasibility.problem import (
 )
 from wavetank.invariants.feasibility.words import some
 from wavetank.manifests import Manifests
-from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.meta import Condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, is_active
+from wavetank.model.api.pod import READY, Pod, PodStatus, is_active
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.wire import freeze, thaw
+from wavetank.model.cluster.taken_over import is_silent
 from wavetank.model.controllers.daemon_set.nodes import STOOD
 from wavetank.model.frozen_map import FrozenMap
 
@@ -86,11 +87,15 @@ class Wanted:
 
     def _pods(self) -> Iterator[Pod]:
         names = {"", *(node.metadata.name for node in self.nodes)}
+        silent = {node.metadata.name for node in self.nodes if is_silent(node)}
         for pod in self.manifests.of_kind("Pod"):
             owner, meta = controller_of(pod) if is_deleting(pod) else None, pod.metadata
             if owner is not None and owner.kind == "StatefulSet":
                 # Its successor has its name, so the two are never there at once.
-                if (owner.kind, meta.namespace, owner.name) not in self._named:
+                if pod.spec.node_name in silent:  # nobody confirms its end
+                    down = PodStatus("Running", (Condition(READY, "False"),))
+                    yield Pod(evolve(meta, deletion_timestamp=None), pod.spec, down)
+                elif (owner.kind, meta.namespace, owner.name) not in self._named:
                     yield Pod(evolve(meta, deletion_timestamp=None), evolve(pod.spec, node_name=""))
             elif pod.spec.node_name in names:
                 yield pod
