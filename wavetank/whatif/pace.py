@@ -28,5 +28,8 @@ class Pace:
     def check(self, done: float) -> None:
         """Raises :class:`TooSlow` where the rest takes clearly longer than there is."""
         taken = self._had - self._left()
-        if taken >= MEASURED and taken * (1 - done) > MARGIN * self._left() * done:
+        if taken < MEASURED:
+            return
+        margin = MARGIN + MEASURED / taken  # the first waves are the slowest
+        if taken * (1 - done) > margin * self._left() * done:
             raise TooSlow
