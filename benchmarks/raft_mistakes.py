@@ -31,7 +31,7 @@ def seen_by(variant: str, seconds: float) -> str:
     config = variants_of("raft").get(variant) or defect_named(variant).config
     began = process_time()
     for number, run in enumerate(episodes(layer, config, checker, Random(0))):
-        if run.findings or (number % 3 == 0 and run.settle()):
+        if run.findings or (number % (3 if number < 120 else 23) == 0 and run.settle()):
             return f"{process_time() - began:5.1f} s  {run.findings[0].invariant.name}"
         if process_time() - began > seconds:
             break

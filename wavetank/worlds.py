@@ -199,6 +199,7 @@ SHIPPED = (
         "wavetank.views.etcd",
         look=15_000,
         variants="wavetank.hunts.etcd_variants:VARIANTS",
+        swarm="wavetank.hunts.etcd_variants:drawn",
     ),
     World(
         "kube",
@@ -225,6 +226,7 @@ SHIPPED = (
         has_controllers=True,
         look=2_000,
         variants="wavetank.hunts.full_variants:VARIANTS",
+        swarm="wavetank.hunts.full_variants:drawn",
     ),
     World(
         "operations",

@@ -13,6 +13,9 @@ from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE, Node, Role
 from wavetank.model.sorts import MemberId
 
+OFTEN = 4
+"""A run that may compact or reorder so many times is one for the long stories about that."""
+
 
 def _with(*bounds: str) -> Callable[[RaftGroup], bool]:
     """Whether Raft runs alone, and may use some of each."""
@@ -107,4 +110,115 @@ def a_leader_hands_over_during_a_change(member_id: MemberId, member: Member) -> 
     node = None if member.memory is None else member.memory.node
     return (
         node is not None and node.transferee != NONE and _changes_until(node, node.log.last_index)
+    )
+
+
+def _compacts_often(group: RaftGroup) -> bool:
+    return group.config.snapshots >= OFTEN and _with()(group)
+
+
+def _reorders_often(group: RaftGroup) -> bool:
+    return group.config.faults.get("reorder", 0) >= OFTEN and _with("proposals")(group)
+
+
+@sometimes("raft", source="Raft paper, figure 13", needs=_compacts_often)
+def a_snapshot_is_on_its_way(group: RaftGroup) -> bool:
+    """A snapshot is on its way to a member that will heed it."""
+    return any(_on_the_way(group, MessageType.SNAP))
+
+
+@sometimes("raft", source="Raft paper, figure 13, step 6", needs=_compacts_often)
+def a_snapshot_is_late(group: RaftGroup) -> bool:
+    """A snapshot is on its way to a member that knows all of it committed."""
+    return any(
+        message.snapshot and message.snapshot.index <= node.commit
+        for message, node in _on_the_way(group, MessageType.SNAP)
+    )
+
+
+@sometimes("raft", source="etcd-io/raft raft.go MsgSnapStatus", needs=_compacts_often)
+def an_append_follows_a_snapshot(group: RaftGroup) -> bool:
+    """Behind a snapshot that is on its way an append goes on where it ends."""
+    return any(
+        one.snapshot and (two.target, two.index) == (one.target, one.snapshot.index)
+        for one, _ in _on_the_way(group, MessageType.SNAP)
+        for two, _ in _on_the_way(group, MessageType.APP)
+    )
+
+
+@sometimes("raft", source="etcd-io/raft raft.go MsgHeartbeatResp", needs=_compacts_often)
+def a_snapshot_is_outdated_on_its_way(group: RaftGroup) -> bool:
+    """A leader has committed more than its snapshot has, and is about to hear of the receiver."""
+    return any(
+        one.snapshot and two.source == one.target and leader.commit > one.snapshot.index
+        for one, _ in _on_the_way(group, MessageType.SNAP)
+        for two, leader in _on_the_way(group, MessageType.HEARTBEAT_RESP)
+    )
+
+
+def _conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, int]]:
+    """A leader, a member with an entry of an older term where the leader has another; the index."""
+    nodes = nodes_of(group.members)
+    for leader in nodes:
+        for node in nodes if leader.role is Role.LEADER else ():
+            for entry in node.log.entries_after(node.commit):
+                if entry.term < (leader.log.term_at(entry.index) or 0):
+                    yield leader, node, entry.index
+                    break
+
+
+@sometimes("raft", source="Raft paper, figure 13, step 7", needs=_compacts_often, when=members_of)
+def a_leader_has_applied_what_a_member_has_otherwise(group: RaftGroup) -> bool:
+    """Where a snapshot of the leader would end, a member has an entry that must give way."""
+    return any(
+        at <= leader.applied <= node.log.last_index for leader, node, at in _conflicts(group)
+    )
+
+
+@sometimes("raft", source="Raft paper, figure 13, step 7", needs=_compacts_often, when=members_of)
+def a_leader_has_compacted_what_a_member_has_otherwise(group: RaftGroup) -> bool:
+    """Only a snapshot can tell a member that an entry of its log must give way."""
+    return any(at == leader.log.compacted for leader, _, at in _conflicts(group))
+
+
+_WRITES_BEHIND = _with("async_storage_writes", "proposals", "snapshots")
+
+
+@sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_WRITES_BEHIND, when=members_of)
+def a_member_has_a_part_of_what_another_still_writes(group: RaftGroup) -> bool:
+    """Of the entries that a member's disk has not confirmed, another one has the first alone."""
+    nodes = nodes_of(group.members)
+    return any(
+        a.unstable.offset <= b.log.last_index < a.log.last_index for a in nodes for b in nodes
+    )
+
+
+@sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_WRITES_BEHIND, when=members_of)
+def a_part_of_what_is_being_written_must_give_way(group: RaftGroup) -> bool:
+    """A leader has the first of the entries that a member still writes, and another for a later."""
+    return any(node.unstable.offset < at for _, node, at in _conflicts(group))
+
+
+@sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
+def a_rejection_is_on_its_way(group: RaftGroup) -> bool:
+    """A follower has refused an append, and its leader has not heard of that."""
+    return any(message.reject for message, _ in _on_the_way(group, MessageType.APP_RESP))
+
+
+@sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
+def a_rejection_is_outdated(group: RaftGroup) -> bool:
+    """A follower has the entry by now, for want of which it has refused an append."""
+    return any(
+        message.reject and group.members[message.source].disk.synced.log.last_index >= message.index
+        for message, _ in _on_the_way(group, MessageType.APP_RESP)
+    )
+
+
+@sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
+def a_rejection_is_overtaken(group: RaftGroup) -> bool:
+    """A leader knows that a follower has the entry whose rejection is still on its way."""
+    return any(
+        message.source in node.progress and node.progress[message.source].match == message.index
+        for message, node in _on_the_way(group, MessageType.APP_RESP)
+        if message.reject
     )

@@ -18,8 +18,9 @@ from wavetank.invariants.raft.majorities import (
     nodes_changed,
     nodes_of,
 )
+from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.group.observed import Promised
+from wavetank.model.raft.group.observed import Handled, Promised
 from wavetank.model.raft.log import data_size, payload_size
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import Role
@@ -222,3 +223,22 @@ def the_whole_log_is_written(member_id: MemberId, member: Member) -> Iterator[st
             f"the log of member {member_id} ends at {log.last_term}/{log.last_index}, what it "
             f"writes at {asked.last_term}/{asked.last_index}"
         )
+
+
+@transition(
+    "raft",
+    source="Raft paper, figure 2: persistent state",
+    sees=(Handled,),
+    of=tuple(
+        each.value for each in (MessageType.HUP, MessageType.PRE_VOTE_RESP, MessageType.TIMEOUT_NOW)
+    ),
+)
+def a_candidate_asks_once_its_term_is_durable(
+    before: RaftGroup, action: Action, after: RaftGroup, observed: tuple[Handled, ...]
+) -> Iterator[str]:
+    """No request for votes is on its way for a term that a crash would make its sender forget."""
+    for queue in after.network.queues.values():
+        for message in queue:
+            is_request = message.type is MessageType.VOTE
+            if is_request and message.term > after.members[message.source].disk.synced.term:
+                yield f"{message.sentence()}: that term is not on the disk of its sender yet"

@@ -46,3 +46,12 @@ def a_snapshot_is_taken_over(
         memory = member.memory
         if memory is not None and isinstance(memory.state, tuple) and memory.state != snapshot.data:
             yield f"member {seen.member} has {memory.state} after a snapshot of {snapshot.data}"
+
+
+@of_inputs(Type.STORAGE_APPEND_RESP, source="etcd-io/raft rawnode.go newStorageAppendRespMsg")
+def a_write_of_an_older_term_makes_nothing_stable(
+    old: Node, given: Message, new: Node
+) -> Iterator[str]:
+    """What the disk has written in an older term may be overwritten by a write that still waits."""
+    if given.term < old.term and new.unstable.offset > old.unstable.offset:
+        yield f"is in term {old.term} and takes {given.index} for stable, as of term {given.term}"

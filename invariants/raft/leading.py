@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.raft.inputs import TICK, goes_on_leading, of_inputs, sent
 from wavetank.invariants.raft.majorities import everybody_in, is_quorum, voters_in
+from wavetank.model.raft.log import entry_size
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NONE, Node, Role
@@ -83,3 +84,22 @@ def transfers_go_ahead(old: Node, given: Message, new: Node) -> Iterator[str]:
     is_news = heir != old.transferee or match != old.progress[heir].match
     if is_news and match == new.log.last_index and not sent(old, new, Type.TIMEOUT_NOW):
         yield f"does not tell {heir} to stand, which has caught up"
+
+
+@of_inputs(Type.HEARTBEAT_RESP, Type.APP_RESP, source="etcd-io/raft raft.go MaxSizePerMsg")
+def appends_are_as_large_as_allowed(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """An append has all the entries that fit into its bytes; more only if it has one alone."""
+    limit = new.config.max_size_per_msg
+    if limit is None:
+        return
+    for message in sent(old, new, Type.APP):
+        count, size = len(message.entries), sum(map(entry_size, message.entries))
+        left = new.log.entries_after(message.index + count)
+        if count > 1 and size > limit:
+            yield f"sends {size} bytes in {message.sentence()}, {limit} are allowed"
+        if (
+            left
+            and count not in (0, new.config.entries_max)
+            and size + entry_size(left[0]) <= limit
+        ):
+            yield f"leaves {left[0].sentence()} out of {message.sentence()}, which has room for it"

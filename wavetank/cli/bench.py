@@ -82,6 +82,7 @@ def add_to(commands: Any) -> None:
     parser.add_argument(
         "--save", metavar="DIR", type=Path, help="save the shortest trace of each defect there"
     )
+    parser.add_argument("--no-shrink", action="store_true", help="quicker; lengths are as found")
     parser.add_argument("--json", action="store_true", help="print the rows as JSON")
     parser.set_defaults(run=run)
 
@@ -125,11 +126,16 @@ def _show(rows: list[dict[str, Any]], *, clean: bool) -> None:
 
 def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots) -> dict[str, Any]:
     """One row: the defect hunted from each seed; a search is the same from all, and made once."""
-    order = evolve(order_for(name, driver, options.budget), polishes=options.save is not None)
+    order = evolve(
+        order_for(name, driver, options.budget),
+        polishes=options.save is not None,
+        shrinks=not options.no_shrink,
+    )
     traces: list[Trace] = []
 
     def shot(order: Order) -> Shot:
         key = f"{name}{'' if order.defect else ' clean'}, {driver}, {order.budget}, {order.seed}"
+        key += "" if order.shrinks else ", as found"
         if key not in shots.known:
             with progress(key) as on_progress:
                 result = order.carry_out(1, on_progress)

@@ -100,5 +100,5 @@ class Moments(Generic[W]):
         return self._random.choices(kept, [1 / max(1, each.depth) ** 2 for each in kept], k=count)
 
     def _weigh(self, place: str) -> None:
-        cost = (1 + self._turns.get(place, 0)) * max(1, self._kept[place].depth)
+        cost = (1 + self._turns.get(place, 0)) * max(0.5, self._kept[place].depth)
         self._weights[place] = 1 / (cost * cost)

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from random import Random
 
+from attrs import astuple
+
+from wavetank.hunts import raft_variants
 from wavetank.model.etcd.cluster import EtcdConfig
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.group.config import RaftConfig
 
 _RAFT = EtcdConfig().raft
 _SOUND = evolve(_RAFT, terms=1, snapshots=0, faults=FrozenMap())
@@ -53,3 +58,34 @@ VARIANTS: Mapping[str, EtcdConfig] = {
     ),
 }
 """All of them, by name."""
+
+
+def drawn_group(random: Random) -> RaftConfig:
+    """Any group that etcd runs on: its size, its switches, and which faults there are."""
+    any_group, is_guarded = raft_variants.drawn(random), random.random() < 0.5
+    return evolve(
+        random.choice((_RAFT, _RAFT, CUT_OFF, _SOUND)),
+        members=random.choice((1, 2, 3, 3, 3, 5)),
+        terms=any_group.terms + 1,
+        pre_vote=is_guarded,
+        check_quorum=is_guarded,
+        max_inflight=any_group.max_inflight,
+        faults=random.choice((any_group.faults.discard("tear"), CUT_OFF.faults, FrozenMap())),
+    )
+
+
+def drawn(random: Random) -> EtcdConfig:
+    """Any cluster: what two of the variants are about at once, for any clients, over any group."""
+    one, two = random.sample([EtcdConfig(), *VARIANTS.values()], 2)
+    subjects = tuple(dict.fromkeys((*one.operator.subjects, *two.operator.subjects)))
+    return evolve(
+        one,
+        clients=random.randint(1, 3),
+        at_once=random.choice((1, 1, 2)),
+        keys=random.choice((("a",), ("a", "b"), ("a", "b", "c"))),
+        watch_ids=random.choice((("w1",), ("w1", "w2"))),
+        stream_capacity=random.choice((1, 2, 4)),
+        servers=ServerConfig(*map(max, astuple(one.servers), astuple(two.servers))),
+        operator=evolve(one.operator, subjects=subjects),
+        raft=CHANGING if "members" in subjects else drawn_group(random),
+    )

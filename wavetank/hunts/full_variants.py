@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from random import Random
 
-from wavetank.hunts.etcd_variants import CHANGING, CUT_OFF
+from wavetank.hunts.etcd_variants import CHANGING, CUT_OFF, drawn_group
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.etcd.config import OperatorConfig
 from wavetank.model.evolve import evolve
@@ -50,3 +51,23 @@ VARIANTS: Mapping[str, FullConfig] = {
     "members": FullConfig(_SMALL, CHANGING, operator=OperatorConfig(("members", "leader"), 12)),
 }
 """All of them, by name."""
+
+
+def drawn(random: Random) -> FullConfig:
+    """Any of the variants with other sizes, switches and faults, above and below."""
+    one = random.choice(list(VARIANTS.values()))
+    kube = evolve(
+        one.kube,
+        objects=(web_deployment(random.randint(1, 3)),),
+        api_servers=random.randint(1, 3),
+        watch_window=random.choice((8, one.kube.watch_window)),
+        faults=FrozenMap({name: n for name, n in _SMALL.faults.items() if random.random() < 0.5}),
+    )
+    return evolve(
+        one,
+        kube=kube,
+        raft=one.raft if one.raft is CHANGING else drawn_group(random),
+        works_behind=random.random() < 0.5,
+        stream_capacity=random.choice((1, 2, 4)),
+        slow_applies=random.random() < 0.3,
+    )

@@ -133,6 +133,7 @@ class Ground:
     ``corpus``: ways that earlier hunts have come; None: none are read, and none are told.
     ``driver``: who chooses; all but the random walk stay in the one configuration.
     ``polishes``: what was easy to find is looked for again, for a shorter counterexample.
+    ``shrinks``: false leaves a counterexample as it was found.
     """
 
     variants: Sequence[Any] = ()
@@ -142,6 +143,7 @@ class Ground:
     corpus: Corpus | None = None
     driver: str = WALK
     polishes: bool = True
+    shrinks: bool = True
 
 
 def hunt(
@@ -328,7 +330,7 @@ class _Hunt:
             until = min(until, self.seconds + HANG_SHRINK_MOST)
 
         def enough() -> bool:
-            return self.seconds >= until
+            return self.seconds >= until or not self.ground.shrinks
 
         def shrinking(length: int) -> None:
             self._tell(doing=f"shrinking to {counted(length, 'step')}")

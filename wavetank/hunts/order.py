@@ -51,7 +51,7 @@ class Order:
     not asked, by name. ``names``: of the variants. ``swarm``: draws further configurations.
     ``samples``: findings of each invariant, to be grouped by cause. ``corpus``: ways of earlier
     hunts, None for a hunt that keeps none. ``driver``: who chooses the steps.
-    ``polishes``: as in :class:`Ground`.
+    ``polishes``, ``shrinks``: as in :class:`Ground`.
     """
 
     layer: Layer[Any]
@@ -71,6 +71,7 @@ class Order:
     samples: int = 1
     driver: str = WALK
     polishes: bool = True
+    shrinks: bool = True
     corpus: Corpus | None = None
 
     @classmethod
@@ -196,6 +197,7 @@ class Order:
                 self.corpus,
                 self.driver,
                 self.polishes,
+                self.shrinks,
             ),
             samples=self.samples,
         )

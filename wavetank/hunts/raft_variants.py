@@ -44,6 +44,13 @@ VARIANTS = {
     "slow-learners": _only(
         members=1, learners=2, snapshots=12, proposals=16, max_inflight=2, faults=_LOSSY
     ),
+    "one-learner": _only(
+        members=1,
+        learners=1,
+        snapshots=12,
+        proposals=16,
+        faults=FrozenMap({"drop": 8, "duplicate": 16}),
+    ),
     "transfers": _only(learners=1, transfers=4, forgets=2, terms=2, **_GUARDED),
     "reads": _only(reads=10, terms=2, minority_stays_down=True, faults=_LOSSY),
     "lease-reads": _only(reads=6, check_quorum=True, read_only=ReadOnly.LEASE_BASED, clock_skew=1),
@@ -63,6 +70,7 @@ VARIANTS = {
     "limits": _only(
         proposals=8, terms=2, max_inflight=2, max_uncommitted_size=4, minority_stays_down=True
     ),
+    "small-messages": _only(members=2, terms=2, proposals=8, entries_max=8, max_size_per_msg=16),
 }
 """By name."""
 
@@ -98,4 +106,5 @@ def drawn(random: Random) -> RaftConfig:
         faults=FrozenMap({**faults, "tear": some(2, 0.15)}),
         minority_stays_down=bool(some(1)),
         joint_demotions=bool(some(1)),
+        max_size_per_msg=some(24, 0.3) or None,
     )

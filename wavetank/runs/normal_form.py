@@ -41,7 +41,7 @@ def _rank(layer: Layer[Any], actions: Sequence[Action]) -> list[tuple[int, str]]
     return [(places[type(action)], repr(action)) for action in actions]
 
 
-def _improves(attempts: Attempts[Any], actions: Sequence[Action]) -> bool:
+def improves(attempts: Attempts[Any], actions: Sequence[Action]) -> bool:
     """Whether these actions come before the best ones and break it too; they are then the best."""
     best = attempts.best.actions
     if _rank(attempts.layer, actions) >= _rank(attempts.layer, best):
@@ -62,7 +62,7 @@ def put_in_order(attempts: Attempts[Any]) -> None:
         for at in sorted(range(position, len(actions)), key=ranks.__getitem__):
             moved = [*actions[:position], actions[at], *actions[position:at], *actions[at + 1 :]]
             if at == position or (
-                layer.why_not(world, actions[at]) is None and _improves(attempts, moved)
+                layer.why_not(world, actions[at]) is None and improves(attempts, moved)
             ):
                 break
         position += 1
@@ -71,7 +71,7 @@ def put_in_order(attempts: Attempts[Any]) -> None:
 def rename(attempts: Attempts[Any]) -> None:
     """Exchange two members, clients or nodes wherever that names the lower one first."""
     for swap in list(_swaps(attempts.best)):
-        _improves(attempts, [swap(action) for action in attempts.best.actions])
+        improves(attempts, [swap(action) for action in attempts.best.actions])
 
 
 def members_in(action: Action) -> set[int]:

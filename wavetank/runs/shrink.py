@@ -13,7 +13,7 @@ tried in other orders; ``normal_form`` does the rest.
 from __future__ import annotations
 
 from collections.abc import Callable
-from itertools import product
+from itertools import islice, product
 from operator import contains
 from random import Random
 from typing import Any, Generic, TypeVar
@@ -23,7 +23,7 @@ from attrs import frozen
 
 from wavetank.model.world import Action, Layer, Schedule
 from wavetank.runs.attempts import Attempts, Enough
-from wavetank.runs.normal_form import drop_bystanders, members_in, put_in_order, rename
+from wavetank.runs.normal_form import drop_bystanders, improves, members_in, put_in_order, rename
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
@@ -31,6 +31,9 @@ W = TypeVar("W")
 SHUFFLES = 60
 SHUFFLED_MOST = 24
 """How many other orders of its own actions are tried of a run, and of how long a run."""
+
+RETOLD_MOST = 6
+"""A run of at most so many actions is tried with others than its own."""
 
 SIMPLER_MAX = 24
 """How many simpler versions of one action are tried."""
@@ -83,6 +86,7 @@ def shrink(
                     attempts,
                     _use_schedules,
                     _cut_detours,
+                    _retell,
                     rename,
                     put_in_order,
                     _delete_chunks,
@@ -160,6 +164,23 @@ def _cut_detours(attempts: Attempts[W]) -> None:
                 break
         if run.findings and attempts.shortens(run.actions):
             _delete_chunks(attempts)
+
+
+def _retell(attempts: Attempts[W]) -> None:
+    """Say with one action what several do to whom the last is about: one watch breaks, say."""
+    layer, actions = attempts.layer, attempts.best.actions
+    whom = attrs.astuple(actions[-1])[:1] if actions else ()  # type: ignore[arg-type]
+    if attempts.calm or len(actions) > RETOLD_MOST or not whom or not isinstance(whom[0], str):
+        return
+    last, *_ = *_of_earlier_kinds(layer, attempts.best.world, actions[-1]), actions[-1]
+    for start in reversed(range(len(actions))):
+        enabled = layer.enabled(attempts.before(start).world)
+        for other in islice((each for each in enabled if whom[0] in repr(each)), SIMPLER_MAX):
+            if start == len(actions) - 1 and improves(attempts, [*actions[:start], other]):
+                return
+            is_longer = start < len(actions) - 2
+            if is_longer and attempts.shortens([*actions[:start], other, last]):
+                return
 
 
 def _is_fault(attempts: Attempts[W], action: Action) -> bool:

@@ -67,6 +67,7 @@ class RaftConfig:
     link holds at most, at least two; what comes on top is lost. ``minority_stays_down``: when the
     faults end, a minority that has crashed is not started again, where members are fixed.
     ``joint_demotions``: a voter may also be made a learner by way of a joint configuration.
+    ``max_size_per_msg``: bytes of the entries of one MsgApp, None for any number.
     """
 
     members: int = field(default=3, validator=[ge(1), le(7)])
@@ -95,6 +96,7 @@ class RaftConfig:
     )
     minority_stays_down: bool = False
     joint_demotions: bool = False
+    max_size_per_msg: int | None = None
 
     def ids(self) -> tuple[MemberId, ...]:
         """Every server, also those that are no members yet."""
@@ -113,6 +115,7 @@ class RaftConfig:
             election_timeout=Ticks(self.election_timeout),
             timeout_spread=len(self.ids()),
             entries_max=self.entries_max,
+            max_size_per_msg=self.max_size_per_msg,
             max_inflight=self.max_inflight,
             max_uncommitted_size=self.max_uncommitted_size,
             pre_vote=self.pre_vote,
