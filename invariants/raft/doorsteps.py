@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from itertools import combinations
 
 from wavetank.invariants.invariant import sometimes
 from wavetank.invariants.raft.majorities import members_of, nodes_of
@@ -138,11 +139,11 @@ def a_snapshot_is_late(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd-io/raft raft.go MsgSnapStatus", needs=_compacts_often)
 def an_append_follows_a_snapshot(group: RaftGroup) -> bool:
-    """Behind a snapshot that is on its way an append goes on where it ends."""
+    """Behind a snapshot that is on its way comes an append of what was committed after it."""
     return any(
-        one.snapshot and (two.target, two.index) == (one.target, one.snapshot.index)
-        for one, _ in _on_the_way(group, MessageType.SNAP)
-        for two, _ in _on_the_way(group, MessageType.APP)
+        one.snapshot and two.entries and one.snapshot.index == two.index < two.commit
+        for queue in group.network.queues.values()
+        for one, two in combinations(queue, 2)
     )
 
 

@@ -76,11 +76,12 @@ class PacedWalk(Generic[W]):
     """Runs without end from ``start``, each stopped at its end or its first finding.
 
     They share the situations of ``pool`` with other walks, and have a calm where it may tell.
+    ``rounds``: for so many rounds of the calm time passes before the start counts as at rest.
     """
 
-    def __init__(self, start: Run[W], pool: Pool[W], random: Random) -> None:
+    def __init__(self, start: Run[W], pool: Pool[W], random: Random, rounds: int = 0) -> None:
         self._start, self._pool, self._random = start, pool, random
-        self._roles = Roles(start)
+        self._roles, self._rounds = Roles(start), rounds
         self._rows = [row for row in start.layer.rules if row.weight and row.allowed(start.world)]
         self._clocks = [row for row in self._rows if row.action in self._roles.clocks]
         self._possible: set[str] = set()
@@ -91,6 +92,9 @@ class PacedWalk(Generic[W]):
         work = FairWork(Moment(self._start), self._roles, pool, random)
         self._look_around(work.run)
         work.go_on(until=lambda: work.made % 5 == 0 and self._look_around(work.run))
+        for _ in range(self._rounds):
+            work.tick()
+            work.go_on(until=lambda: self._look_around(work.run))
         warm = Run.resume(self._start if work.run.findings else work.run)
         self._look_around(warm)
         yield work.run

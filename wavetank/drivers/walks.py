@@ -11,6 +11,8 @@ from itertools import islice
 from random import Random
 from typing import Any, Generic, TypeVar
 
+from attrs import frozen
+
 from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of, ways_in
 from wavetank.drivers.paced_walk import PacedWalk
 from wavetank.drivers.pool import Pool
@@ -27,33 +29,50 @@ DRAWN_RUNS = 12
 BETWEEN_WAYS = 2
 """Random runs between two ways of the corpus."""
 
-PACED = 2
-"""Actions of the paced walk for each of the plain one."""
 
 PACED_OBJECTS_MOST = 100
 """A larger world is only walked plainly: to bring it to rest once would take all the time."""
 
-PLAIN_FIRST = 100
-"""Actions of the plain walk before the first of the paced: what is shallow it finds sooner."""
+
+@frozen
+class Pace:
+    """How a hunt divides its work in one kind of world.
+
+    ``paced``: actions of the paced walk for each of the plain one; ``plain_first``: those of the
+    plain one before that begins, for it finds sooner what is shallow. ``calm``: actions of calm
+    phases for each step, beside those that paced runs have when in doubt. ``rounds``: fair rounds
+    until the world is at work: has a leader, say.
+    """
+
+    paced: float = 0.0
+    plain_first: int = 0
+    calm: float = 0.5
+    rounds: int = 0
 
 
-def is_paced(layer: Layer[Any]) -> bool:
-    """Whether hunts make paced runs too: where a wish sets off hundreds of steps of controllers."""
-    return any(component.name == "kube" for component in layer.components)
+PACES = {"kube": Pace(2, 100, 0.04), "raft": Pace(0.25, 1500, 0.25, rounds=6)}
+"""By the first of these components that a world has. In a control plane one wish sets off hundreds
+of steps; the deep bugs of Raft need many faults in a row, which the plain walk has."""
+
+
+def pace_of(layer: Layer[Any]) -> Pace:
+    """That of a layer; a world of a user's own is walked plainly."""
+    names = {component.name for component in layer.components}
+    return next((pace for name, pace in PACES.items() if name in names), Pace())
 
 
 def walk(checker: Checker[W], config: Any, random: Random, pool: Pool[W]) -> Iterator[Run[W]]:
     """Runs without end in one configuration, plain ones and paced ones, which share ``pool``."""
     layer = checker.layer
     is_small = len(getattr(config, "objects", ())) <= PACED_OBJECTS_MOST
-    share = PACED if is_small and is_paced(layer) else 0
+    pace = pace_of(layer) if is_small else Pace()
     paced: Iterator[Run[W]] | None = None
-    owed = -share * PLAIN_FIRST
+    owed = -pace.paced * pace.plain_first
     for run in episodes(layer, config, checker, random, pool):
-        owed += share * (len(run.actions) - run.inherited)
+        owed += pace.paced * (len(run.actions) - run.inherited)
         yield run
         while owed > 0:
-            paced = paced or iter(PacedWalk(Run(layer, config, checker), pool, random))
+            paced = paced or iter(PacedWalk(Run(layer, config, checker), pool, random, pace.rounds))
             other = next(paced)
             owed -= 1 + len(other.actions) - other.inherited
             yield other

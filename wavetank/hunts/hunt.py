@@ -22,7 +22,7 @@ from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect
 from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of
 from wavetank.drivers.random_walk import episodes
-from wavetank.drivers.walks import Walks, is_paced
+from wavetank.drivers.walks import Walks, pace_of
 from wavetank.hunts import WALK
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.causes import Cause, grouped
@@ -36,11 +36,8 @@ from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 from wavetank.traces.trace import Trace
 
-CALM_SHARE = 0.5
-CALM_SHARE_PACED = 0.04
 EARLY = 4000
-"""A calm phase costs as much as many runs. So many of its actions are made for each step of the
-hunt; fewer where paced runs have a calm when they are in doubt. The first so many count double."""
+"""During so many steps a hunt has twice its share of calm phases."""
 
 POLISH_STEPS = 10_000
 POLISH_STEPS_EACH = 500
@@ -253,7 +250,7 @@ class _Hunt:
             drive = DRIVERS[self.ground.driver]
             yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
             return
-        calmed, share = 0, CALM_SHARE_PACED if is_paced(self.layer) else CALM_SHARE
+        calmed, share = 0, pace_of(self.layer).calm
         for run in chain(self.ground.first(checker), walks):
             self.count(run)
             is_due = calmed <= share * (self.steps + min(self.steps, EARLY))

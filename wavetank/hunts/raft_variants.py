@@ -49,7 +49,7 @@ VARIANTS = {
         learners=1,
         snapshots=12,
         proposals=16,
-        faults=FrozenMap({"drop": 8, "duplicate": 16}),
+        faults=FrozenMap({"drop": 8, "duplicate": 8, "reorder": 3}),
     ),
     "transfers": _only(learners=1, transfers=4, forgets=2, terms=2, **_GUARDED),
     "reads": _only(reads=10, terms=2, minority_stays_down=True, faults=_LOSSY),
