@@ -106,9 +106,13 @@ class EtcdServers:
         ready = {each.context: each.index for each in reads if each.context in server.reads}
         return with_reads_served(evolve(server, ready=server.ready.update(ready))), ()
 
-    def snapshot(self, server: Server) -> Store:
-        """The whole store, with its history."""
-        return with_snapshots_opened(server).store
+    def snapshot(self, server: Server) -> Backend:
+        """The whole store, with its history and its own consistent index.
+
+        After a restart that may be beyond what the node knows applied, and so beyond the snapshot.
+        """
+        server = with_snapshots_opened(server)
+        return Backend(server.store, server.applied)
 
     def restore(self, server: Server, snapshot: Snapshot) -> Server:
         """The store is that of the snapshot, if it is newer; watches go on where they stand."""
@@ -129,14 +133,15 @@ def kept_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
 def with_snapshots_opened(server: Server) -> Server:
     """The server with the store of the last snapshot that it has received."""
     for snapshot in server.received:
-        if not isinstance(snapshot.data, Store):
+        if not isinstance(snapshot.data, Backend):
             server = evolve(server, panic=f"the file of snapshot {snapshot.index} is not there")
             continue
-        store = recovered_store(server.store, snapshot.data)
+        store = recovered_store(server.store, snapshot.data.store)
         watches = server.watches.update(
             {n: recovered_watch(w, store) for n, w in server.watches.items()}
         )
-        server = evolve(server, store=store, applied=snapshot.index, watches=watches, file=DbFile())
+        applied = snapshot.data.consistent_index
+        server = evolve(server, store=store, applied=applied, watches=watches, file=DbFile())
     return with_reads_served(evolve(server, received=()))
 
 

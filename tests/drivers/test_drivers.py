@@ -15,8 +15,12 @@ from wavetank.drivers.random_walk import episodes
 from wavetank.hunts.kill_table import Shot, Shots, figures
 from wavetank.hunts.order import Order
 from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.failures import BreakWatch
+from wavetank.model.cluster.servers import CrashServer, RestartServer
+from wavetank.model.cluster.work import CatchUp, Relist
 from wavetank.model.raft.group.rules import Sync, TimeOut
 from wavetank.model.worlds.raft import RAFT
+from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
 
 
@@ -43,9 +47,16 @@ def test_equal_causes_give_equal_traces_without_bystanders() -> None:
     assert (len(one.actions), one.config.members, dict(one.config.faults)) == (6, 2, {})
 
 
-def test_nodes_and_objects_that_take_no_part_go() -> None:
-    config = canonical("B1", 0).config
-    assert (config.nodes, [obj.kind for obj in config.objects]) == ((), ["Deployment"])
+def test_servers_nodes_and_objects_that_need_not_take_part_go() -> None:
+    order, process = Order.of(defect="B1"), "replicaset-controller"
+    made = [CatchUp("deployment-controller"), CatchUp(process)]
+    detour = [CrashServer("api-1"), RestartServer("api-1"), Relist(f"{process}/ReplicaSet")]
+    with put_back(order.defect):
+        run = Run(order.layer, order.config, Checker.of(order.layer, order.asked))
+        assert run.follow([*made, *detour, CatchUp(process)])
+        run = shrink(run, canonical=True).run
+    assert run.actions == [*made, BreakWatch(f"{process}/Pod"), CatchUp(process)]
+    assert (run.config.nodes, [obj.kind for obj in run.config.objects]) == ((), ["Deployment"])
 
 
 def test_findings_are_grouped_and_the_next_hunt_begins_with_them(tmp_path: Path) -> None:

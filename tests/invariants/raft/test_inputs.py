@@ -3,13 +3,16 @@
 from typing import Any
 
 from tests.invariants.raft.by_hand import group_of, holds, leader, log_of, member, node_of, said
+from wavetank.defects.bank import defect_named, put_back
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.member import Local, Member, step_member
 from wavetank.model.raft.group.observed import Handled
-from wavetank.model.raft.log import unplaced
+from wavetank.model.raft.group.rules import TimeOut
+from wavetank.model.raft.log import entry_size, unplaced
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
-from wavetank.model.raft.node import NodeConfig, ReadState, Role
+from wavetank.model.raft.node import NodeConfig, ReadState, Role, Unstable
+from wavetank.model.worlds.raft import RAFT
 
 GUARDED = NodeConfig(pre_vote=True, check_quorum=True)
 FOLLOWER = member(2, term=2, log=log_of(1, 2), limits=GUARDED, leader=1)
@@ -95,3 +98,33 @@ def test_what_follows_an_append_is_not_acknowledged() -> None:
     assert holds("acknowledgements_are_of_the_leaders_entries", *given(FOLLOWER, append))
     wrong = given(FOLLOWER, append, after_append=(too_much,))
     assert said("acknowledgements_are_of_the_leaders_entries", *wrong)
+
+
+def test_the_disks_answer_of_an_older_term_does_not_count() -> None:
+    writing = member(2, term=3, log=log_of(1, 2), unstable=Unstable(2, 3))
+    late = Message(Type.STORAGE_APPEND_RESP, 2, 2, 2, 2, 2)
+    assert holds("a_write_of_an_older_term_makes_nothing_stable", *given(writing, late))
+    assert said(
+        "a_write_of_an_older_term_makes_nothing_stable",
+        *given(writing, late, unstable=Unstable(3, 3)),
+    )
+
+
+def test_an_append_has_what_fits_into_its_bytes() -> None:
+    log = log_of(1, 1, 1)
+    limits = NodeConfig(max_size_per_msg=2 * entry_size(log.entries[0]))
+    who, heard = leader(1, term=1, log=log, limits=limits), Message(Type.HEARTBEAT_RESP, 2, 1, 1)
+    appends = [Message(Type.APP, 1, 2, 1, entries=log.entries[:count]) for count in (1, 2, 3)]
+    short, full, long = (given(who, heard, outbox=(append,)) for append in appends)
+    assert holds("appends_are_as_large_as_allowed", *full)
+    assert said("appends_are_as_large_as_allowed", *short)
+    assert said("appends_are_as_large_as_allowed", *long)
+
+
+def test_votes_are_asked_for_once_the_term_is_on_the_disk() -> None:
+    group = RAFT.start(RAFT.config())
+    right = RAFT.step(group, TimeOut(1))
+    with put_back(defect_named("W1")):
+        early = RAFT.step(group, TimeOut(1))
+    assert holds("a_candidate_asks_once_its_term_is_durable", group, right.world, right.observed[0])
+    assert said("a_candidate_asks_once_its_term_is_durable", group, early.world, early.observed[0])

@@ -18,6 +18,7 @@ from tests.invariants.raft.by_hand import (
 )
 from tests.raft.world.driving import after, at_rest, led
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.rules import (
@@ -358,7 +359,9 @@ def test_a_situation_is_asked_for_only_where_it_is_possible() -> None:
     bare = group_of(
         member(1), reads=0, changes=0, transfers=0, snapshots=0, async_storage_writes=False
     )
-    full = group_of(member(1), async_storage_writes=True, reads=3)
+    full = group_of(
+        member(1), async_storage_writes=True, reads=3, snapshots=4, faults=FrozenMap({"reorder": 4})
+    )
     situations = [inv for inv in shipped().values() if inv.kind.value == "sometimes"]
     always_possible = [inv.name for inv in situations if inv.needs is None or inv.needs(bare)]
     assert sorted(always_possible) == [
