@@ -93,7 +93,9 @@ def create_new(
     made: Response = yield Create(wanted)
     if made.ok:
         if in_full and (told := with_created(deployment, name, view.now)) != deployment:
-            yield view.update_status(told)
+            answer: Response = yield view.update_status(told)
+            if not answer.ok:
+                return try_again(f"{answer.reason}: {answer.message}")
         return Reconciled(note=f"create {name} with {wanted.spec.replicas}")
     if made.reason != "AlreadyExists":
         return try_again(f"{made.reason}: {made.message}")

@@ -55,7 +55,8 @@ def with_created(deployment: Deployment, new: str, now: int) -> Deployment:
     others = (each for each in deployment.status.conditions if each.type != "Progressing")
     said = f'Created new replica set "{new}"'
     told = _since(deployment, "Progressing", "True", CREATED, said, now)
-    return evolve(deployment, status=evolve(deployment.status, conditions=(*others, told)))
+    status = evolve(deployment.status, conditions=(*others, told), updated_replicas=0)
+    return evolve(deployment, status=status)
 
 
 def seconds_left(deployment: Deployment, conditions: tuple[Condition, ...], now: int) -> int | None:

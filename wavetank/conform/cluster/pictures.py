@@ -40,8 +40,9 @@ OF_THE_API_SERVER = (
 NOT_MODELLED = (
     r"Pod\.status\.conditions\.(PodScheduled|\w+\.observedGeneration)",
     r"Pod\.metadata\.(generateName|labels\.pod-template-generation)",
-    r"Pod\.spec\.(hostname|containers\.0\.env)",
+    r"Pod\.spec\.(hostname|containers\.\d\.env)",
     r".*/revision-history",
+    r"Namespace\.status\.conditions\.NamespaceDeletion\w+",
     r"PodDisruptionBudget\.status\.conditions",
     r"ControllerRevision\.metadata\.labels\.controller.*hash",
     r".*\.(fullyLabeledReplicas|lastProbeTime|lastPhaseTransitionTime|collisionCount)",

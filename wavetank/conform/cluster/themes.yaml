@@ -107,12 +107,12 @@ jobs:
           - &any-job
             {parallelism: !or [1, 2, 3], completions: !or [omit, 2, 4], backoffLimit: !or [0, 1, 2, 6], suspend: !or [false, false, false, true],
              activeDeadlineSeconds: !or [omit, omit, 43], ttlSecondsAfterFinished: !or [omit, 0, 13], podReplacementPolicy: !or [omit, Failed],
-             template: {spec: {nodeName: n, terminationGracePeriodSeconds: 3, containers: *c, restartPolicy: Never}}}
+             template: {spec: {nodeName: n, terminationGracePeriodSeconds: 3, containers: [{name: c, image: "web:1"}, {name: d, image: d}], restartPolicy: Never}}}
           - {<<: *any-job, template: {spec: {nodeName: n, terminationGracePeriodSeconds: 3, containers: *c, restartPolicy: OnFailure}}}
           - <<: *any-job
             podFailurePolicy:
               rules: !some
-                - {action: !or [FailJob, Ignore, Count], onExitCodes: {containerName: !or [omit, c], operator: !or [In, NotIn], values: [42]}}
+                - {action: !or [FailJob, Ignore, Count], onExitCodes: {containerName: !or [omit, c, d], operator: !or [In, NotIn], values: [42]}}
                 - &disrupted {action: !or [Ignore, FailJob], onPodConditions: [{type: DisruptionTarget, status: "True"}]}
   moves:
     - *job
@@ -124,7 +124,8 @@ jobs:
         - PATCH Pod/status one live
         - status: &failed
             {phase: Failed, conditions: !or [[], [{type: DisruptionTarget, status: !or ["True", "False"]}]],
-             containerStatuses: [{name: c, state: {terminated: {exitCode: !or [0, 1, 1, 42, 42], finishedAt: !or [SOON, &long-ago "2020-01-01T00:00:00Z", *long-ago]}}}]}
+             containerStatuses: [{name: c, state: {terminated: {exitCode: !or [0, 1, 1, 42, 42], finishedAt: !or [SOON, &long-ago "2020-01-01T00:00:00Z", *long-ago]}}},
+                                 {name: d, state: {terminated: {exitCode: !or [0, 0, 42], finishedAt: *long-ago}}}]}
       - *fails
       - [PATCH Pod/status all live deleting, {status: *failed}]
       - [PATCH Pod/status all live deleting, {status: *failed}]
@@ -148,7 +149,10 @@ indexes:
             {<<: *by-index, backoffLimitPerIndex: !or [0, 1, 1, 2], maxFailedIndexes: !or [omit, 0, 1],
              podFailurePolicy: !or [omit, {rules: !some [*disrupted, {action: !or [FailIndex, Ignore], onExitCodes: {operator: In, values: [42]}}]}]}
           - *each-index
-  moves: [*indexed, *indexed, *of-jobs, *of-jobs, *of-jobs, *of-jobs, *of-jobs, *of-jobs, *fails, !or [*succeeds, *succeeds, [PATCH Job work, {spec: !or [{completions: 2, parallelism: 2}, {completions: 4, parallelism: 4}]}]]]
+  moves: [*indexed, *indexed, *of-jobs, *of-jobs, *of-jobs, *of-jobs, *of-jobs, *of-jobs, *fails, *succeeds, *succeeds, !or [*succeeds,
+    [POST Pod stray-ROUND, {spec: {nodeName: n, containers: *c, terminationGracePeriodSeconds: 0}, metadata: {annotations: {batch.kubernetes.io/job-completion-index: !or [omit, "0", "3", "5"]},
+      labels: {batch.kubernetes.io/controller-uid: uid of Job work}, ownerReferences: [{apiVersion: batch/v1, kind: Job, name: work, uid: uid of Job work, controller: true}]}}],
+    [PATCH Job work, {spec: !or [{completions: 2, parallelism: 2}, {completions: 4, parallelism: 4}]}]]]
 
 schedules:  # the name of a Job tells which time was the last that has been missed
   kinds: [CronJob, Job]
@@ -156,7 +160,7 @@ schedules:  # the name of a Job tells which time was the last that has been miss
     - &cron
       - POST CronJob tick-ROUND
       - spec:
-          schedule: !or ["30 3 8 3 *", "30 3 29 mar ?", "30 2 25 10 *", "30 1 1 11 *", "0 0 29 2 *", "59 23 31 DEC *", "5/20 * * * *", "0 3-21/6 * 1-12 *", "0 12 1-31 * 5", "0 12 */1 * sat",
+          schedule: !or ["30 3 8 3 *", "30 2 5 4 *", "30 3 4 10 *", "30 1 29 3 *", "0 3 25 10 *", "30 3 29 mar ?", "30 2 25 10 *", "30 1 1 11 *", "0 0 29 2 *", "59 23 31 DEC *", "5/20 * * * *", "0 3-21/6 * 1-12 *", "0 12 1-31 * 5", "0 12 */1 * sat",
                          "7 7 ? * 0", "10,40 * * * SUN-sat", "0 0 1 */6 *", "@yearly", "@monthly", "@weekly", "@daily", "@every 1000h30m", "0 0 * * 7", "60 * * * *", "5-1 * * * *", "*/0 * * * *", "1 1 0 * *", "* * * *"]
           timeZone: !or [omit, Europe/Berlin, Europe/Berlin, America/New_York, Asia/Kolkata, Australia/Sydney]
           startingDeadlineSeconds: !or [omit, omit, omit, 3000000]
@@ -211,8 +215,8 @@ budgets:
           - {selector: !or [*web, {}], minAvailable: null, maxUnavailable: !or [0, 1, 5, 40%], unhealthyPodEvictionPolicy: *unhealthy}
   moves:
     [*budget, *all-ready, *all-ready, *ready, *stopped, *unready, *mishap, [PATCH PodDisruptionBudget web, {spec: *bound}],
-     &evict [POST Pod/eviction one, {apiVersion: policy/v1, kind: Eviction}], *evict, *evict, [DELETE PodDisruptionBudget second, {}],
-     !or [*evict, *evict, [POST PodDisruptionBudget second, {spec: *bound}]]]
+     &evict [POST Pod/eviction one, {apiVersion: policy/v1, kind: Eviction}], *evict, *evict,
+     !or [*evict, [POST Pod stray-ROUND, {metadata: {labels: {app: web}}, spec: *placed}]]]
 
 owners:
   kinds: [ConfigMap, Secret, PriorityClass, Namespace]
@@ -232,6 +236,11 @@ owners:
     [*root, *a, *a, *a, *b, *b, *s, *s, *t, [DELETE ConfigMap one, *policy], [DELETE ConfigMap one, {propagationPolicy: Foreground}],
      [!or [DELETE Secret one, DELETE PriorityClass one], *policy], [PATCH Secret one, {metadata: {ownerReferences: !or [null, *above, *above]}}],
      [PATCH ConfigMap one deleting, &let-go {metadata: {finalizers: null}}], [PATCH Secret one deleting, *let-go]]
+
+namespaces:
+  kinds: [Namespace, Pod, ConfigMap]
+  first: [*a, [POST Pod p, {metadata: {finalizers: *held}, spec: {<<: *placed, terminationGracePeriodSeconds: !or [0, 2]}}], [DELETE Namespace STORY, {}]]
+  moves: [*a, *stopped, [PATCH ConfigMap one deleting, *let-go], [PATCH Pod one deleting, *let-go]]
 
 quotas:
   kinds: [ResourceQuota, Pod, Service, ConfigMap, PersistentVolumeClaim]
@@ -264,6 +273,7 @@ volumes:
       - metadata: {labels: !or [{}, {}, {topology.kubernetes.io/zone: !or [z, x__z]}, {failure-domain.beta.kubernetes.io/zone: z}]}
         spec:
           {storageClassName: STORY, capacity: {storage: !or [1ROUNDGi, 3ROUNDGi]}, csi: {driver: disks.example.com, volumeHandle: STORY-ROUND},
+           claimRef: !or [omit, omit, omit, {apiVersion: v1, kind: PersistentVolumeClaim, namespace: STORY, name: !or [c, d]}],
            accessModes: &modes !or [[ReadWriteOnce], [ReadWriteOnce], [ReadWriteOncePod]],
            nodeAffinity: !or [omit, {required: {nodeSelectorTerms: [{matchExpressions: [{key: host, operator: In, values: [!or [a, b]]}]}]}}]}
     - [POST PersistentVolumeClaim c, &claim {spec: {storageClassName: STORY, accessModes: *modes, resources: {requests: {storage: !or [10Gi, 10Gi, 20Gi]}}}}]

@@ -3,7 +3,7 @@
 Each sequence is asked of a new server. What the real one had and did besides is not in a recording;
 only where it shows is it made up for: an address that somebody else had, a write of its own.
 Compared are codes, reasons, the fields and reasons of causes, objects, lists and events; not the
-texts of messages.
+texts of messages, unless an answer says ``verbatim``.
 """
 
 from __future__ import annotations
@@ -151,6 +151,9 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             )
             ours = _answer(response, names)
             expected = {"code": step.code, "body": _comparable(step.answer)}
+            if step.verbatim:
+                expected["message"] = (step.answer or {}).get("message")
+                ours["message"] = (response.body or {}).get("message")
             if step.warnings is not None:
                 expected["warnings"] = step.warnings
                 ours["warnings"] = warned_of(response.headers.get("Warning", ""))

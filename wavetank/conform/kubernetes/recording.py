@@ -25,7 +25,7 @@ OTHERS = "OTHERS"
 class Step:
     """A request and its answer: ``method``, ``path``, ``params``, ``body`` (None: without one),
     ``content_type``; then ``code``, ``answer`` and, for a watch, ``events``; ``warnings``: what
-    they were about, None where that was not recorded."""
+    they were about, None where that was not recorded; ``verbatim``: its message counts too."""
 
     method: str
     path: str
@@ -36,6 +36,7 @@ class Step:
     answer: Any
     events: tuple[Any, ...]
     warnings: list[str] | None = None
+    verbatim: bool = False
 
 
 def warned_of(header: str) -> list[str]:
@@ -93,4 +94,5 @@ def _step(data: Any, at: str) -> Step:
         response.get("body"),
         tuple(events),
         response.get("warnings"),
+        response.get("verbatim") is True,
     )

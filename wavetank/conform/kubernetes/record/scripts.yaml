@@ -263,3 +263,42 @@ corners:
       - [PATCH /api/v1/namespaces/NAMESPACE-2, {metadata: {finalizers: null}}, *merge]
     - *namespace
     - *namespace
+
+conversions:  # by a webhook that is down
+  first:
+    - - POST /apis/apiextensions.k8s.io/v1/customresourcedefinitions
+      - metadata: {name: ships.NAMESPACE.e.com}
+        spec:
+          {group: NAMESPACE.e.com, scope: Namespaced, names: {plural: ships, kind: Ship},
+           conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"}}},
+           versions: [{name: v2, served: true, storage: false, schema: *open}, {name: v1, served: true, storage: true, schema: *open}]}
+  then:
+    - *ship
+    - [DELETE /apis/NAMESPACE.e.com/v1/namespaces/NAMESPACE/ships/x]
+    - [POST /apis/NAMESPACE.e.com/v2/namespaces/NAMESPACE/ships, {apiVersion: NAMESPACE.e.com/v2, kind: Ship, metadata: {name: w}}]
+    - [!or [GET /apis/NAMESPACE.e.com/v2/namespaces/NAMESPACE/ships/x, GET /apis/NAMESPACE.e.com/v1/namespaces/NAMESPACE/ships/x]]
+    - [GET /apis/NAMESPACE.e.com/v2/namespaces/NAMESPACE/ships]
+
+spellings:  # of what is the default anyway
+  first:
+    - &cron
+      - POST /apis/batch/v1/namespaces/NAMESPACE/cronjobs
+      - &ticks
+        metadata: {name: !or [x, x, z]}
+        spec:
+          schedule: "@daily"
+          suspend: !or [omit, false]
+          jobTemplate:
+            spec: &usual
+              {backoffLimit: !or [omit, 6], parallelism: !or [omit, 1], completionMode: !or [omit, NonIndexed], suspend: !or [omit, false], manualSelector: !or [omit, false],
+               template: {spec: {restartPolicy: Never, containers: [{<<: *c, stdin: !or [omit, false], args: !or [omit, []]}], serviceAccount: !or [omit, a], serviceAccountName: !or [omit, b], enableServiceLinks: !or [omit, true]}}}
+    - [POST /api/v1/persistentvolumes, {metadata: *x, spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /v, type: Directory}}}]
+    - *pod
+  then:
+    - *cron
+    - [PUT /apis/batch/v1/namespaces/NAMESPACE/cronjobs/x, {<<: *ticks, metadata: *x}]
+    - [POST /apis/batch/v1/namespaces/NAMESPACE/jobs, {metadata: {name: !or [x, z]}, spec: *usual}]
+    - [PATCH /apis/batch/v1/namespaces/NAMESPACE/jobs/x, {spec: {manualSelector: !or [null, false], suspend: !or [null, false]}}, *merge]
+    - [PATCH /api/v1/persistentvolumes/x/status, {status: {phase: !or [Pending, Available], lastPhaseTransitionTime: !or [omit, null]}}, *merge]
+    - [PATCH pods/x/ephemeralcontainers, {metadata: {labels: *labels}, spec: {ephemeralContainers: !some [*a, *d]}}, !or [*merge, *smp]]
+    - [!or [PATCH pods/x, PATCH pods/x/status], {metadata: {labels: {app: !or [null, "?", web]}, finalizers: !or [omit, [plain]]}}, *smp]

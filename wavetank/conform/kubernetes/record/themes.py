@@ -197,7 +197,7 @@ def scripted(name: str, tape: Tape, random: Random) -> None:
             told = (_send(tape, *json.loads(text)) or {}).get("metadata", {}).get("resourceVersion")
             if told and "dryRun" not in text and not text.startswith('["GET'):
                 versions.append(told)
-                if name == "definitions":
+                if name in ("definitions", "conversions"):
                     tape.let_others_write()
                 elif script.get("cached"):
                     tape.let_caches_follow()
