@@ -32,6 +32,9 @@ exit codes: 0 nine tenths or more were noticed, 2 bad input, 3 fewer, 130 interr
 KEPT = Path("mutants.jsonl")
 """Where verdicts are kept unless the user says otherwise."""
 
+SHOWN = 10
+"""Of the trials that the model as it is does not pass."""
+
 ENOUGH = 0.9
 """The part of the mistakes that has to be noticed."""
 
@@ -106,6 +109,7 @@ def add_to(tables: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Let everybody look at the mistakes; print the table, and what nobody has noticed."""
     from wavetank.mutants.campaign import MODEL, Results, campaign, drawn, files_of_model
+    from wavetank.mutants.judges import LEFT_OUT
     from wavetank.mutants.looks import Case
     from wavetank.mutants.recorded import recordings_in
 
@@ -132,6 +136,7 @@ def run(options: argparse.Namespace) -> int:
         tests=tuple(options.tests),
     )
     judged: dict[str, Any] = {}
+    failing: list[str] = []
     interrupted = False
     try:
         with status("the model as it is") as tell:
@@ -139,6 +144,7 @@ def run(options: argparse.Namespace) -> int:
             for each in campaign(case, judges, results, options.until_noticed):
                 if isinstance(each, str):
                     tell(each)
+                    failing += [each] if each.startswith(LEFT_OUT) else []
                     continue
                 judged[each.mutation.id] = each
                 noticed = sum(every.is_noticed for every in judged.values())
@@ -151,6 +157,10 @@ def run(options: argparse.Namespace) -> int:
     if options.json:
         print(json.dumps([_as_data(each) for each in looked], indent=2))
     else:
+        for line in failing[:SHOWN]:
+            say(line)
+        if len(failing) > SHOWN:
+            say(f"and {len(failing) - SHOWN} more of these")
         _show(whole, judges)
         left_out = counted(len(looked) - len(whole), "other")
         say(

@@ -8,10 +8,13 @@ from __future__ import annotations
 
 import gc
 import pickle
+import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
+
+from attrs import evolve
 
 from wavetank.bad_input import BadInput
 from wavetank.mutants.forks import forked
@@ -19,10 +22,13 @@ from wavetank.mutants.looks import Case, Verdict
 from wavetank.mutants.mutations import Mutation
 from wavetank.mutants.put_in import put_in
 from wavetank.mutants.schemata import switch_on, with_switches
-from wavetank.mutants.survey import Seen, forget, infected_by, load, module_of, survey, witnesses
+from wavetank.mutants.survey import Seen, forget, load, module_of, survey, trials_for
 
 Told = Iterator[tuple[str, Verdict] | str]
 """The id of each mistake with its verdict; in between, what is being done."""
+
+LEFT_OUT = "left out, for it fails without any mistake: "
+"""So it is told of such a trial."""
 
 PATIENCE = 12
 """Seconds of computing time beyond the budget, after which a trial is one that never ends."""
@@ -37,7 +43,10 @@ def judge(case: Case) -> Told:
     for seen in forked(partial(survey, case)):
         if not surveyed or seen.source != surveyed[-1].source:
             yield f"the model as it is: {seen.source}"
-        surveyed.append(seen)
+        if seen.alarm and not seen.source.endswith(" traces"):  # those of anomalies break by right
+            yield f"{LEFT_OUT}{seen.source}: {seen.alarm}"
+        surveyed.append(evolve(seen, infected=frozenset(map(sys.intern, seen.infected))))
+    gc.freeze()
     yield from by_trials(case, surveyed)
 
 
@@ -54,7 +63,7 @@ def by_trials(case: Case, surveyed: Sequence[Seen]) -> Told:
         forget(modules)
         gc.freeze()
         for each in later:
-            trials = infected_by([each.id], surveyed, case.seed)
+            trials = trials_for(each, surveyed, case.root)
             yield each.id, _verdict(case, partial(switch_on, each.id), trials)
 
     def imported(mutation: Mutation) -> None:
@@ -63,10 +72,7 @@ def by_trials(case: Case, surveyed: Sequence[Seen]) -> Told:
     yield from forked(switched)
     for each in case.mutations:
         if each.id in at_import:
-            near = [one.id for one in (each, *witnesses(each, case.root))]
-            trials = infected_by(near, surveyed, case.seed)
-            if len(near) == 1:
-                trials = infected_by([one.id for one in case.mutations], surveyed, case.seed)
+            trials = trials_for(each, surveyed, case.root)
             yield each.id, _verdict(case, partial(imported, each), trials)
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.bad_input import BadInput
-from wavetank.conform.cluster.modelled import first_difference
+from wavetank.conform.cluster.modelled import broken_by_refusals, first_difference
 from wavetank.conform.cluster.stories import read_stories
 from wavetank.conform.controllers.recording import Case
 from wavetank.conform.controllers.recordings import RECORDINGS, SUFFIXES, ask, read_cases
@@ -49,7 +49,9 @@ def _questions(path: Path) -> list[Trial]:
     if isinstance(first, dict) and "steps" in first:
         return [partial(_requests, each) for each in read_recording(path)]
     if isinstance(first, dict) and "rounds" in first:
-        return [partial(_story, each) for each in read_stories(path)]
+        stories = list(read_stories(path))
+        roughly = [partial(_refused, each) for each in stories[::3]]
+        return [*(partial(_story, each) for each in stories), *roughly]
     if isinstance(first, dict) and "decisions" in first:
         return [partial(_logged, first)]
     return [
@@ -70,6 +72,10 @@ def _decision(kind: str, name: str, at: str, given: Any, recorded: Any) -> str:
 
 def _logged(recorded: Any) -> str:
     return next(differences(recorded), "")
+
+
+def _refused(story: Any) -> str:
+    return "".join(broken_by_refusals(story)[:1])
 
 
 def _story(story: Any) -> str:

@@ -69,7 +69,7 @@ def _sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> Iterat
             instead += text[mutation.end : source.end(node)]
         if way[1] not in iterators:
             iterators[way[1]] = set(_iterators_in(way[1]))
-        said = source.of(node)
+        said = f"{source.of(node)} {instead}"
         yield _Site(
             mutation.id,
             node,
@@ -178,7 +178,7 @@ class Probes:
             self.placed.update(ids)
             if isinstance(node, ast.stmt):
                 return ast.If(_filled(f"not _reached({ids})"), [node], [])
-            if not sites[0].is_pure:
+            if not all(site.is_pure for site in sites):
                 return _filled(f"_reached({ids}) or _0", node)
             wrong = "".join(f"_{n} if _id == {id!r} else " for n, id in enumerate(ids, 1))
             template = f"_compared(_0, {ids}, {sites[0].is_test}, lambda _id: {wrong}None)"

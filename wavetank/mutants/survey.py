@@ -10,13 +10,16 @@ import pickle
 import re
 import sys
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache, partial
+from heapq import heapify, heappop, heappush
 from importlib import import_module
-from itertools import accumulate
+from math import fsum, sqrt
 from pathlib import Path
 from random import Random
 from typing import Any
+from zlib import crc32
 
 from attrs import frozen
 
@@ -28,8 +31,11 @@ from wavetank.mutants.schemata import Probes
 AT_IMPORT = "import"
 """The source of the first that is seen, which is no trial: the mistakes that need an import."""
 
-WITNESSES = 6
-"""So many mistakes stand in for one in a constant."""
+NEAR = 8
+"""Lines from a mistake at which another one counts half as much as one in the same line."""
+
+CHOSEN = 60
+"""So many trials of a mistake are chosen with care; the others follow as they come."""
 
 
 @frozen
@@ -52,13 +58,15 @@ def load(case: Case, mutations: Iterable[Mutation], rewrite: Callable[..., Any])
         by_file.setdefault(each.file, []).append(each)
     rewrite_imports({case.root / file: partial(rewrite, here) for file, here in by_file.items()})
     from wavetank.mutants.trials import checker_of
-    from wavetank.worlds import variants_of
+    from wavetank.worlds import swarm_of, variants_of
 
     if case.judge == "recordings":
         import_module("wavetank.mutants.recorded")
     for world in case.worlds:
         checker_of(world)
         variants_of(world)
+        if draw := swarm_of(world):
+            draw(Random(0))
     modules = [import_module(module_of(file)) for file in by_file]
     gc.freeze()
     return modules
@@ -69,29 +77,18 @@ def module_of(file: str) -> str:
     return "wavetank." + file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
 
 
-def witnesses(mutation: Mutation, root: Path) -> list[Mutation]:
-    """Mistakes of the same file whose trials are likely to tell of one that no probe can see.
-
-    They are the nearest to where the name is used that its statement defines.
-    """
-    text = (root / mutation.file).read_text(encoding="utf-8")
-    names = re.findall(r"^(?:def |class )?(\w+)", text[: mutation.start], re.MULTILINE)
-    lines = [n for n, line in enumerate(text.splitlines(), 1) if names and names[-1] in line]
-    used = [n for n in lines if n > mutation.line] or lines or [mutation.line]
-    others = (each for each in _mutations_of(mutation.file, text) if each.kind in _SURE)
-    return sorted(others, key=lambda each: min(abs(each.line - n) for n in used))[:WITNESSES]
-
-
-_mutations_of = cache(mutations_of)
-_SURE = ("the opposite", "not is forgotten", "another operator", "a statement is gone")
-"""Kinds of mistakes that infect nearly wherever they run."""
+@cache
+def all_of(file: str, root: Path) -> tuple[Mutation, ...]:
+    """The mistakes that can be made in a file."""
+    return mutations_of(file, (root / file).read_text(encoding="utf-8"))
 
 
 def survey(case: Case, only: Callable[[str], bool] = bool) -> Iterator[Seen]:
     """Run each trial of the judge once, of ``only`` these sources. Call it in a fork."""
     probes = Probes()
-    beside = [each for one in case.mutations for each in witnesses(one, case.root)]
-    modules = load(case, dict.fromkeys((*case.mutations, *beside)), probes.put_into)
+    files = dict.fromkeys(each.file for each in case.mutations)
+    around = (each for file in files for each in all_of(file, case.root))
+    modules = load(case, dict.fromkeys((*case.mutations, *around)), probes.put_into)
     unplaced = {each.id for each in case.mutations} - probes.placed
     yield Seen(AT_IMPORT, b"", probes.take() | unplaced)
     for source, tried in _sources(case):
@@ -118,7 +115,7 @@ def _cached_in(name: str) -> list[Any]:
 
 def _sources(case: Case) -> Iterator[tuple[str, Iterator[tuple[Any, str]]]]:
     from wavetank.mutants.recorded import asked
-    from wavetank.mutants.trials import PLAIN, saved_ways, walks
+    from wavetank.mutants.trials import PLAIN, drawn_walks, saved_ways, walks
     from wavetank.worlds import variants_of
 
     for path in case.recordings if case.judge == "recordings" else ():
@@ -126,18 +123,51 @@ def _sources(case: Case) -> Iterator[tuple[str, Iterator[tuple[Any, str]]]]:
     for world in case.worlds:
         for variant in (PLAIN, *variants_of(world)):
             yield f"{world} {variant}", walks(world, variant, case.seed, case.seconds)
+        yield f"{world} drawn", drawn_walks(world, case.seed, case.seconds)
         yield f"{world} traces", saved_ways(world)
 
 
-def infected_by(ids: Iterable[str], surveyed: Sequence[Seen], seed: int) -> list[Seen]:
-    """The trials that pass and that one of these would infect; each source gets as much time."""
-    ids = set(ids)
-    by_source: dict[str, list[Seen]] = {}
-    for each in surveyed:
-        if each.trial and not each.alarm and not ids.isdisjoint(each.infected):
-            by_source.setdefault(each.source, []).append(each)
-    turns = []
-    for row in by_source.values():
-        Random(seed).shuffle(row)
-        turns += list(zip(accumulate(each.seconds for each in row), row, strict=True))
-    return [each for _, each in sorted(turns, key=lambda turn: turn[0])]
+def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list[Seen]:
+    """The trials that pass and that it would infect; for one in a table, all that use its file.
+
+    Many a mistake infects all and shows in few. So first come those in which the code around it
+    goes rare ways, and other ones than in the trials before; the mistakes nearby tell the ways.
+    """
+    is_in_a_table = mutation.id in surveyed[0].infected
+    lines = _uses(mutation, root) if is_in_a_table else [mutation.line]
+    weights = {
+        each.id: 1 / (NEAR + min(abs(each.line - line) for line in lines))
+        for each in all_of(mutation.file, root)
+    }
+    passing = [each for each in surveyed[1:] if not each.alarm]
+    trials = [each for each in passing if is_in_a_table or mutation.id in each.infected]
+    by_ways: dict[frozenset[str], list[Seen]] = {}
+    for each in sorted(trials, key=lambda each: crc32(each.trial[-200:])):
+        by_ways.setdefault(each.infected.intersection(weights), []).append(each)
+    for id, count in Counter(id for ways in by_ways for id in ways).items():
+        weights[id] /= count**0.5
+    if len(by_ways) > 1:
+        by_ways.pop(frozenset(), None)
+
+    def worth(ways: frozenset[str]) -> float:
+        return fsum(map(weights.__getitem__, ways)) / sqrt(by_ways[ways][-1].seconds + 0.02)
+
+    chosen: list[Seen] = []
+    best = [(-worth(ways), place, ways) for place, ways in enumerate(by_ways)]
+    heapify(best)
+    while best and len(chosen) < CHOSEN:
+        was, place, ways = heappop(best)
+        if -was == worth(ways):
+            chosen.append(by_ways[ways].pop())
+            weights.update({id: weights[id] / 3 for id in ways})
+        if by_ways[ways]:
+            heappush(best, (-worth(ways), place, ways))
+    return chosen + [each for left in by_ways.values() for each in left]
+
+
+def _uses(mutation: Mutation, root: Path) -> list[int]:
+    """The lines with the name that the statement of the mistake defines."""
+    text = (root / mutation.file).read_text(encoding="utf-8")
+    names = re.findall(r"^(?:def |class )?(\w+)", text[: mutation.start], re.MULTILINE)
+    lines = enumerate(text.splitlines(), 1)
+    return [mutation.line, *(number for number, line in lines if names and names[-1] in line)]
