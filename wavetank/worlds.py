@@ -127,6 +127,7 @@ OF_KUBE = (
     "wavetank.invariants.kube.beliefs_of_workloads",
     "wavetank.invariants.kube.beliefs_of_clusters",
     "wavetank.invariants.kube.restarts",
+    "wavetank.invariants.kube.recommendations",
     "wavetank.invariants.kube.machines",
     "wavetank.invariants.kube.kubelets",
     "wavetank.invariants.kube.owners",
@@ -208,6 +209,7 @@ SHIPPED = (
         "wavetank.views.kube",
         has_controllers=True,
         variants="wavetank.hunts.kube_variants:VARIANTS",
+        swarm="wavetank.hunts.kube_swarm:drawn",
     ),
     World(
         "network",

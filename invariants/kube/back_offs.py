@@ -86,12 +86,12 @@ def goes_on(pod: Pod, run: ContainerRun) -> bool:
 def back_offs(known: BackOffs, before: ControlPlane, seen: None, after: ControlPlane) -> BackOffs:
     """How long each container waits that was started again, and since when."""
     for _, sandbox, run, was in begun(before, after):
-        if was is None or was.finished_at is None:
+        if was is None or run.finished_at is None:  # it may have ended within this very step
             continue
         name, now = f"{sandbox.uid}/{run.name}", run.started_at or 0
         seconds, since, _ = known.get(name, (0, 0, 0))
-        again = seconds and was.finished_at - since <= FORGOTTEN_AFTER
-        early = max(0, runs_again_from(known, name, was) - now)
+        again = seconds and run.finished_at - since <= FORGOTTEN_AFTER
+        early = max(0, runs_again_from(known, name, run) - now)
         known = known.set(name, (min(2 * seconds, LONGEST) if again else FIRST, now, early))
     return known
 
@@ -124,10 +124,14 @@ def containers_are_started_in_their_turn(
         last = was or _as_told(pod, run.name)
         if not goes_on(pod, last):
             yield f"{name} has ended with {last.exit_code}, and runs again"
+        if was is None:
+            yield from _after_a_loss(pod, run, name)
         early = known.get(f"{sandbox.uid}/{run.name}", (0, 0, 0))[2]
         if early and not forgets and was is not None and was.finished_at is not None:
             yield f"{name} runs again {early} seconds before its time"
-        if was is not None and run.restarts != was.restarts + (was.exit_code is not None):
+        if was is not None and run.restarts != was.restarts + (
+            was.state == "running" or was.exit_code is not None
+        ):
             yield f"{name} has run {run.restarts} times before, it is said, and {was.restarts} then"
         for container in pod.spec.init_containers:
             if container.name == run.name:
@@ -136,6 +140,16 @@ def containers_are_started_in_their_turn(
             is_helper = container.restart_policy == "Always"
             if first.started_at is None if is_helper else first.exit_code != 0:
                 yield f"{name} is started before {first.name} has done its work"
+
+
+def _after_a_loss(pod: Pod, run: ContainerRun, name: str) -> Iterator[str]:
+    """A container that the machine has lost has failed, and is counted."""
+    for told in pod.status.container_statuses:
+        if told.name == run.name and told.state.running is not None:
+            if pod.spec.restart_policy == "Never":
+                yield f"{name} was lost, is never to be restarted, and runs again"
+            elif run.restarts != told.restart_count + 1:
+                yield f"{name} was lost after {told.restart_count} restarts, and has {run.restarts}"
 
 
 def _as_told(pod: Pod, name: str) -> ContainerRun:

@@ -39,7 +39,7 @@ LEFT_AFTER_HOOK = 2
 """Seconds that a container has for SIGTERM however long its hook took."""
 
 Look = tuple[str, str, int]
-"""The process and the key that somebody began to look at last, and when, on the cluster's clock."""
+"""The process and the key that somebody began to look at last, and when, on its own clock."""
 
 
 @ghost("kube", start=lambda plane: ("", "", 0), sees=(ReconcileBegan,))
@@ -47,7 +47,14 @@ def last_look(look: Look, before: ControlPlane, seen: ReconcileBegan, after: Con
     """Which kubelet began to look at which pod last, and when."""
     if seen.process[:8] != KUBELET:
         return look
-    return seen.process, str(seen.key), after.clock
+    return seen.process, str(seen.key), seen.view.now
+
+
+def is_just_now(look: Look, plane: ControlPlane, process: str, key: object) -> bool:
+    """Whether the last look is that of this process at this key, and its clock has not moved."""
+    return look[:2] == (process, key) and look[2] == plane.now(
+        plane.processes[ProcessName(process)]
+    )
 
 
 @frozen
@@ -95,7 +102,7 @@ def _looked(
     ``deleted``: of those that somebody has.
     """
     for seen in observed:
-        if seen.process[:8] != KUBELET or look != (seen.process, seen.key, plane.clock):
+        if not is_just_now(look, plane, seen.process, seen.key):
             continue
         node = seen.process[8:]
         process, machine = plane.processes[seen.process], plane.machines[node]
@@ -131,7 +138,7 @@ def probes_are_heeded(
         return
     for done in _looked(after, observed, look):
         for run, life in done.lives:
-            if run.started_at == done.now:
+            if run.started_at == done.now and (not run.ready or life.is_ready(done.now)):
                 continue  # it was started after its probes were looked at
             name = f"container {run.name} of {done.sandbox and done.sandbox.key}"
             if run.ready != life.is_ready(done.now):

@@ -12,15 +12,21 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.back_offs import begun
 from wavetank.invariants.kube.patience import rounds_to_rest
+from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.probing import container_of
 from wavetank.invariants.kube.terminations import known_pod
 from wavetank.invariants.kube.views import machines
-from wavetank.invariants.kube.wellness import needs_of
+from wavetank.invariants.kube.wellness import has_key, needs_of
 from wavetank.model.api.kinds import store_key
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod, PodSpec
+from wavetank.model.apiserver.requests import Delete, Get
+from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action
+
+MIRROR = "kubernetes.io/config.mirror"
 
 
 @transition(
@@ -89,4 +95,55 @@ def mounted_config_is_that_of_the_api(plane: ControlPlane) -> Iterator[str]:
 def _sees_single_files(pod: Pod) -> bool:
     both = (*pod.spec.init_containers, *pod.spec.containers)
     mounts = [mount for each in both for mount in each.rest.get("volumeMounts") or ()]
-    return any(each.get("subPath") for each in mounts)
+    whole = {each.get("name") for each in mounts if not each.get("subPath")}
+    return any(each.get("name") not in whole for each in mounts)
+
+
+@eventually(
+    "kube", source="Kubernetes documentation: ConfigMaps; Secrets [KUB-5]", within=rounds_to_rest
+)
+def who_has_what_it_needs_starts(plane: ControlPlane) -> Iterator[str]:
+    """A container is held up only while its pod lacks an image, or a ConfigMap, a Secret or a key
+    that is not optional. Claims are left to ``volumes_find_their_places``."""
+    for node, machine in plane.machines.items():
+        for sandbox in machine.pods.values():
+            held = [run for run in sandbox.containers if run.held_up_by]
+            pod = known_pod(plane, node, sandbox) if held and sandbox.state == "running" else None
+            if pod is None or any(_claims(pod.spec)):
+                continue
+            space, containers = (
+                pod.metadata.namespace,
+                pod.spec.init_containers + pod.spec.containers,
+            )
+            if all(each.image not in plane.config.missing_images for each in containers) and all(
+                f"{kind} {space}/{name}" in plane.config.granted
+                or has_key(plane, kind, space, name, key)
+                for kind, name, key in needs_of(pod.spec)
+            ):
+                yield f"{sandbox.key} has all that it needs, and waits: {held[0].held_up_by}"
+
+
+@transition(
+    "kube",
+    source="Kubernetes documentation: ConfigMaps, subPath; Static Pods [CM-1]",
+    sees=(Asked,),
+    by=("kubelet-",),
+)
+def kubelets_ask_for_a_reason(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
+) -> Iterator[str]:
+    """A kubelet deletes no pod that is well and wanted, be it a mirror; and it does not read again
+    what running containers have only by ``subPath``."""
+    for seen in observed:
+        request = seen.request
+        if isinstance(request, Delete):
+            pod = seen.view.get(Pod, request.key)
+            is_own = pod and (MIRROR in pod.metadata.annotations or not after.config.static_pods)
+            if pod and is_own and not is_deleting(pod) and not has_ended(pod):
+                yield f"{seen.sentence()}, and nobody wants it to go"
+        elif isinstance(request, Get) and request.kind in ("ConfigMap", "Secret"):
+            pod = seen.view.get(Pod, str(seen.key))
+            if pod and len(pod.spec.rest.get("volumes") or ()) == 1 and _sees_single_files(pod):
+                sandbox = after.machines[pod.spec.node_name].pods.get(pod.metadata.uid)
+                if sandbox and all(run.state == "running" for run in sandbox.containers):
+                    yield f"{seen.sentence()}, which {sandbox.key} has by subPath alone"

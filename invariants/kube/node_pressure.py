@@ -12,10 +12,11 @@ from collections.abc import Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.back_offs import has_struck, is_static
-from wavetank.invariants.kube.kubelet_work import Look, last_look
+from wavetank.invariants.kube.kubelet_work import Look, is_just_now, last_look
 from wavetank.invariants.kube.pods import asks_for, has_ended
 from wavetank.invariants.kube.views import machines
 from wavetank.model.api.coordination import Lease
+from wavetank.model.api.kinds import store_key
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Update, UpdateStatus
@@ -73,13 +74,22 @@ def _cached(plane: ControlPlane, node: NodeName, kind: str, key: str) -> object:
 
 Shortages = FrozenMap[str, int]
 """When a node was short at a heartbeat last, by its name and the condition; by its name alone when
-its last heartbeat began. On the node's clock."""
+its last heartbeat began, on its own clock; with ``version``, that of its object as it knew it."""
 
 
-NEVER_SHORT: Shortages = FrozenMap()
+def _from_the_warm_up(plane: ControlPlane) -> Shortages:
+    """Of what was before the run began, the kubelets' word is taken."""
+    return FrozenMap(
+        {
+            f"{node} {name}": last.since
+            for node in (plane.machines if plane.config.behaviours else ())
+            for name, last in plane.processes[ProcessName(KUBELET + node)].memory.back_offs.items()
+            if name in CONDITIONS
+        }
+    )
 
 
-@ghost("kube", start=lambda plane: NEVER_SHORT, sees=(ReconcileBegan, Answered))
+@ghost("kube", start=_from_the_warm_up, sees=(ReconcileBegan, Answered))
 def last_shortages(
     known: Shortages, before: ControlPlane, seen: ReconcileBegan | Answered, after: ControlPlane
 ) -> Shortages:
@@ -91,7 +101,9 @@ def last_shortages(
         return known
     node = seen.process[8:]
     if isinstance(seen, ReconcileBegan):
-        return known.set(node, seen.view.now) if seen.key == HEARTBEAT else known
+        shown = seen.view.cache(Node).objects.get(node)
+        begun = {node: seen.view.now, f"{node} version": shown.resource_version if shown else 0}
+        return known.update(begun) if seen.key == HEARTBEAT else known
     if isinstance(seen.request, Update) and isinstance(seen.request.obj, Lease):
         for name, resource in CONDITIONS.items():
             if is_short(before.machines[node], resource, known[node]):
@@ -123,9 +135,10 @@ def a_node_says_what_it_is_short_of(
         if isinstance(seen, Asked):
             node = seen.request.obj if isinstance(seen.request, UpdateStatus) else None
         else:
-            node = after.object(Node.kind, name) if seen.key == HEARTBEAT else None
-            if was_refused or node is not _cached(after, NodeName(name), Node.kind, name):
-                continue  # it could not tell, or does not know what is told
+            stored = after.store.keys.get(store_key(Node.kind, name))
+            if was_refused or not stored or stored.mod_revision != known.get(f"{name} version"):
+                continue  # it could not tell, or did not know what is told
+            node = stored.value if seen.key == HEARTBEAT else None
         if not isinstance(node, Node):
             continue
         true = {each.type for each in node.status.conditions if each.status == "True"}
@@ -152,7 +165,7 @@ def who_uses_most_beyond_its_request_goes_first(
         was = before.machines.get(node)
         if was is None or machine.pods is was.pods:
             continue
-        if look != (KUBELET + node, HEARTBEAT, after.clock):
+        if not is_just_now(look, after, KUBELET + node, HEARTBEAT):
             continue
         now = after.now(after.processes[ProcessName(KUBELET + node)])
         for uid, sandbox in machine.pods.items():
@@ -201,7 +214,7 @@ def a_node_that_is_short_evicts(
     if not after.config.behaviours:
         return
     for seen in observed:
-        if seen.key != HEARTBEAT or look != (seen.process, HEARTBEAT, after.clock):
+        if seen.key != HEARTBEAT or not is_just_now(look, after, seen.process, HEARTBEAT):
             continue
         node = NodeName(seen.process[8:])
         machine, now = after.machines[node], after.now(after.processes[seen.process])

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.back_offs import goes_on, is_static
 from wavetank.invariants.kube.pods import has_ended, is_ready
+from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
@@ -60,6 +61,25 @@ def _differences(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
         run = runs[each.name]
         if (each.restart_count, each.ready, _state(each.state)) != _told(run):
             yield f"container {each.name} is {_state(each.state)}, and it is {_told(run)}"
+        elif _why(each) != _real_why(run):
+            yield f"container {each.name} tells {_why(each)}, and it is {_real_why(run)}"
+
+
+def _why(told: ContainerStatus) -> tuple[str, int | None, int | None]:
+    """The reason of its state, when it has begun, and the exit code of its run before."""
+    state, last = told.state, told.last_state.terminated
+    reason = getattr(state.waiting or state.terminated, "reason", "")
+    began = getattr(state.running or state.terminated, "started_at", None)
+    return reason, began, None if last is None else last.exit_code
+
+
+def _real_why(run: ContainerRun) -> tuple[str, int | None, int | None]:
+    if run.state == "ended":
+        return run.ends_for or ("Error" if run.exit_code else "Completed"), run.started_at, None
+    if run.state == "running":
+        return "", run.started_at, run.exit_code
+    usual = "PodInitializing" if run.exit_code is None else "CrashLoopBackOff"
+    return run.held_up_by.split(":")[0] or usual, None, run.exit_code
 
 
 def _state(said: object) -> tuple[str, int | None]:

@@ -18,6 +18,7 @@ from wavetank.invariants.own.alone import started_anew
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
 from wavetank.model.worlds.kube import ON_REQUEST, STOCK
 
@@ -34,6 +35,7 @@ LEVEL_TRIGGERED = (
     "daemonset-controller",
     "database-operator",
     "deployment-controller",
+    "disruption-controller",
     "endpointslice-controller",
     "garbage-collector",
     "job-controller",
@@ -42,11 +44,23 @@ LEVEL_TRIGGERED = (
     "replicaset-controller",
     "serviceaccount-controller",
     "sets-garbage-collector",
+    "statefulset-controller",
     "ttl-after-finished-controller",
 )
-"""Those that events wake. The others look again and again anyway, or read what they do not watch,
-as the disruption controller does; or miss something in real clusters too, as that of StatefulSets
-(anomaly C10)."""
+"""Those that events wake; the others look again and again anyway."""
+
+
+def _is_missed_by_real_ones(plane: ControlPlane, name: str, first: ApiEvent) -> bool:
+    """The disruption controller reads the sizes of workloads and does not watch them; that of
+    StatefulSets is not woken by claims (anomaly C10)."""
+    if name == "disruption-controller":
+        was, now = first.before.status, first.obj.status
+        is_seen = was.observed_generation == now.observed_generation
+        return bool(is_seen and was.expected_pods != now.expected_pods)
+    if name != "statefulset-controller":
+        return False
+    has_claims = any(each.spec.volume_claim_templates for each in plane.objects("StatefulSet"))
+    return has_claims and (first.kind == "PersistentVolumeClaim" or first.verb == "created")
 
 
 def _means_to_look(plane: ControlPlane, process: Process) -> bool:
@@ -99,5 +113,7 @@ def a_restart_finds_nothing_undone(
         ):
             changes = started_anew(each, before, turns=1).changes
             for seen in changes[:1] if all(c.kind != WAKES_NOBODY for c in changes) else ():
+                if _is_missed_by_real_ones(before, each.name, seen):
+                    continue
                 deed = f"{seen.kind} {seen.key} {seen.verb}"
                 yield f"{each.name} does nothing more, and would if it started again: {deed}"

@@ -12,7 +12,7 @@ from collections.abc import Generator
 from attrs import frozen
 
 from wavetank.invariants.invariant import history
-from wavetank.model.apiserver.requests import Request
+from wavetank.model.apiserver.requests import Delete, Request
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
@@ -38,6 +38,19 @@ CONTROLLERS = (
     "ttl-after-finished-controller",
 )
 """Whose syncs are judged; the scheduler has queues of its own, and users try again themselves."""
+
+TAKE_GONE_FOR_DONE = (
+    "cronjob-controller",
+    "daemonset-controller",
+    "job-controller",
+    "namespace-controller",
+    "replicaset-controller",
+    "ttl-after-finished-controller",
+)
+"""For whom it is no failure when what they delete is gone already."""
+
+SOON, PATIENT = 15, ("cronjob-controller", "namespace-controller")
+"""Seconds within which a failed sync is made again; and who leaves some errors to its next look."""
 
 SERVER_ERROR = 500
 
@@ -74,6 +87,12 @@ def who_was_refused_tries_again(
         sync, response = syncs.get(process, AS_IT_SHOULD), seen.response
         if response.code >= SERVER_ERROR:
             return syncs.set(process, Sync(seen.request, seen.sentence(), refused=True))
+        if (
+            response.code == 404
+            and process in TAKE_GONE_FOR_DONE
+            and isinstance(seen.request, Delete)
+        ):
+            return syncs
         if not response.ok:
             return syncs.set(process, Sync(sync.vain, sync.said, refused=True))
         return syncs.set(process, Sync(refused=True)) if sync.vain == seen.request else syncs
@@ -81,6 +100,8 @@ def who_was_refused_tries_again(
         sync = syncs.get(process, AS_IT_SHOULD)
         if sync.vain is not None and seen.requeue_after is None:
             yield f"{sync.said}; {seen.sentence()}, and never looks again"
+        elif sync.vain is not None and (seen.requeue_after or 0) > SOON and process not in PATIENT:
+            yield f"{sync.said}; {seen.sentence()}, and sleeps for {seen.requeue_after} s"
         is_behind = seen.note.startswith("Conflict")  # it has read that its cache is
         if not sync.refused and not is_behind and seen.requeue_after == 0:
             yield f"{seen.sentence()}: it looks again at once, and nothing was refused"

@@ -164,9 +164,17 @@ def _due(
     for zone, there in zones.items():
         waiting = [each for each in there if _condition(each) in OURS and not _is_emptied(each)]
         last = book.emptied.get(zone)
-        is_free = last is None or view.now - last >= SECONDS_BETWEEN
-        if waiting and is_free and not book.is_cut_off and not _is_partly_lost(there, lost):
+        pause = _pause(view, there, lost) if waiting and not book.is_cut_off else None
+        if pause is not None and (last is None or view.now - last >= pause):
             yield f"eviction from zone {zone}", "a node of it is lost, and its pods may stay"
+
+
+def _pause(view: View, nodes: list[Node], lost: set[str]) -> int | None:
+    """Seconds between two nodes of this zone that are emptied; None where none may be."""
+    if not _is_partly_lost(nodes, lost):
+        return SECONDS_BETWEEN
+    is_large = len(nodes) > view.flags.get("large-cluster-size-threshold", LARGE)
+    return 10 * SECONDS_BETWEEN if is_large else None
 
 
 def _is_partly_lost(nodes: list[Node], lost: set[str]) -> bool:
@@ -200,12 +208,13 @@ def _asked(book: Book, seen: Asked) -> Generator[str, None, Book]:
     last = book.emptied.get(zone)
     if book.is_cut_off:
         yield f"{seen.sentence()}: its pods have to leave, though no node at all is heard of"
-    if last is not None and now - last < SECONDS_BETWEEN:
-        yield f"{seen.sentence()}: its pods have to leave {now - last} s after those of another"
     there = [each for each in view.list(Node) if _zone(each) == zone]
     lost = {n.metadata.name for n in there if _condition(n) != "True"} | book.silent
-    if len(there) <= LARGE and _is_partly_lost(there, lost):
+    pause = _pause(view, there, lost)
+    if pause is None:
         yield f"{seen.sentence()}: its pods have to leave, though most of its zone is lost at once"
+    elif last is not None and now - last < pause:
+        yield f"{seen.sentence()}: its pods have to leave {now - last} s after those of another"
     return _done(evolve(book, emptied=book.emptied.set(zone, now)), f"eviction from zone {zone}")
 
 
@@ -215,7 +224,7 @@ def _done(book: Book, what: str) -> Book:
 
 @history(
     "kube",
-    source="Kubernetes documentation: Nodes, Taints and Tolerations [NL-1 to NL-4, TAINT-1]",
+    source="Kubernetes documentation: Nodes; Taints [NL-1 to NL-4, TAINT-1, TAINT-2]",
     start=FrozenMap(),
     sees=(ReconcileBegan, Asked, ReconcileRan),
     by=(CONTROLLER,),

@@ -37,7 +37,7 @@ def stay_well(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     if not all(_may_have_a_volume(plane, namespace, volume) for volume in _volumes(spec)):
         return False
     return all(
-        f"{kind} {namespace}/{name}" in config.granted or _has(plane, kind, namespace, name, key)
+        f"{kind} {namespace}/{name}" in config.granted or has_key(plane, kind, namespace, name, key)
         for kind, name, key in needs_of(spec)
     )
 
@@ -124,7 +124,8 @@ def needs_of(spec: PodSpec) -> Iterator[tuple[str, str, str]]:
                     yield kind, said["name"], said["key"]
 
 
-def _has(plane: ControlPlane, kind: str, namespace: str, name: str, key: str) -> bool:
+def has_key(plane: ControlPlane, kind: str, namespace: str, name: str, key: str) -> bool:
+    """Whether there is such an object, with this key unless that is ""."""
     found = plane.object(kind, f"{namespace}/{name}")
     if found is None:
         return False

@@ -19,6 +19,7 @@ from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Create, Delete, Get, Update
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
+from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.frozen_map import FrozenMap
 
 DEPLOYMENTS = "deployment-controller"
@@ -185,7 +186,7 @@ def who_takes_in_orphans_is_there(
         return found
     owner = controller_of(request.obj)
     kind, key = request.obj.kind, f"{request.obj.metadata.namespace}/{request.obj.metadata.name}"
-    if owner is None or kind not in seen.view.kinds:
+    if owner is None or kind not in seen.view.kinds or name == KUBECTL:  # users read live
         return found
     before = seen.view.get(kind, key)
     if before is not None and controller_of(before) is None and found.get(name) != owner.uid:

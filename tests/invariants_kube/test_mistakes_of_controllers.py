@@ -26,6 +26,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.rare_wishes import SwitchOff
 from wavetank.model.cluster.users import Apply, DeleteObject, DeletePod, RollOut, Scale
 from wavetank.model.evolve import evolve
+from wavetank.model.kubelet.references import Reference
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
 
@@ -57,6 +58,24 @@ def always_holds_none(right):
 
 
 MISTAKES = {
+    "kubelets_ask_for_a_reason": (
+        "needs",
+        "api.pod.is_terminal",
+        lambda right: lambda pod: pod.metadata.name == "proxy-n1",
+        PassTime(),
+    ),
+    "an_autoscaler_follows_its_metrics": (
+        "metrics",
+        "controllers.autoscaling.replicas.is_within_tolerance",
+        gives(False),
+        Crash("horizontal-pod-autoscaler"),
+    ),
+    "who_has_what_it_needs_starts": (
+        "needs",
+        "kubelet.references.in_environment",
+        gives([Reference("Secret", "default/unasked")]),
+        PassTime(),
+    ),
     "a_restart_finds_nothing_undone": (
         "daemons",
         "client.controller.owner_key",

@@ -24,17 +24,21 @@ FAULTS = FrozenMap({**DEFAULT_FAULTS, "crash process": 4, "lose answer": 2, "ref
 """Kubelets start again more often than in the plain world, and are told less."""
 
 
-def _read(kind: str, name: str, **said: Any) -> Any:
-    """An object of this kind; ``labels`` are of its metadata."""
+def object_of(kind: str, name: str, **said: Any) -> Any:
+    """An object of this kind; ``labels`` and ``annotations`` are of its metadata."""
     row = KINDS[kind]
-    metadata = {"name": name, "labels": said.pop("labels", {})}
+    metadata: dict[str, Any] = {"name": name} | {
+        key: said.pop(key, {}) for key in ("labels", "annotations")
+    }
     if row.namespaced:
         metadata["namespace"] = "default"
     return filled(decode(row.cls, {"metadata": metadata, **said}))
 
 
 def _pod(name: str, *containers: Mapping[str, Any], **spec: Any) -> Pod:
-    pod: Pod = _read("Pod", name, labels={"app": name}, spec={"containers": [*containers], **spec})
+    pod: Pod = object_of(
+        "Pod", name, labels={"app": name}, spec={"containers": [*containers], **spec}
+    )
     return pod
 
 
@@ -136,9 +140,9 @@ def needs() -> KubeConfig:
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
         controllers=("scheduler", "persistentvolume-binder-controller", "attachdetach-controller"),
         objects=(
-            _read("ConfigMap", "site", data={"colour": "red"}),
-            _read("StorageClass", "fast", provisioner="disks.example.com"),
-            _read("PersistentVolumeClaim", "data", spec=claim),
+            object_of("ConfigMap", "site", data={"colour": "red"}),
+            object_of("StorageClass", "fast", provisioner="disks.example.com"),
+            object_of("PersistentVolumeClaim", "data", spec=claim),
             _pod("db", {"name": "db", "image": "db:1", "lifecycle": flushes}, volumes=[volume]),
             _pod("web", reads),
             _pod("show", shows, volumes=[site, roots]),
@@ -146,11 +150,11 @@ def needs() -> KubeConfig:
             _pod("new", {"name": "new", "image": "web:missing"}),
         ),
         edits=(
-            _read("Secret", "key", data={"kay": "c2VjcmV0"}),
-            _read("Secret", "key", data={"key": "c2VjcmV0"}),
-            _read("ConfigMap", "site", data={"colour": "blue"}),
-            _read("ConfigMap", "more", data={"size": "1"}),
-            _read("PersistentVolumeClaim", "later", spec=claim),
+            object_of("Secret", "key", data={"kay": "c2VjcmV0"}),
+            object_of("Secret", "key", data={"key": "c2VjcmV0"}),
+            object_of("ConfigMap", "site", data={"colour": "blue"}),
+            object_of("ConfigMap", "more", data={"size": "1"}),
+            object_of("PersistentVolumeClaim", "later", spec=claim),
         ),
         granted=("ConfigMap default/given",),
         missing_images=("web:missing",),

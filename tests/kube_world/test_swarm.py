@@ -1,0 +1,19 @@
+"""Worlds that are drawn: the API server takes their objects, and a trace can hold them."""
+
+from random import Random
+
+import pytest
+
+from wavetank.hunts.kube_swarm import drawn, subjects
+from wavetank.model.worlds.kube import KUBE
+from wavetank.traces.trace import Trace
+from wavetank.traces.trace_file import dump_trace, load_trace
+
+
+@pytest.mark.parametrize("subject", subjects())
+def test_a_drawn_world_starts_and_is_the_same_when_read_again(subject: str) -> None:
+    configs = [drawn(Random(seed), subject) for seed in range(3)]
+    assert len(set(configs)) > 1
+    for config in configs:
+        text = dump_trace(Trace("kube", config, (), "every_step_ends", ("none",)))
+        assert KUBE.start(load_trace(text, subject).config) == KUBE.start(config)
