@@ -192,7 +192,8 @@ def read_locally(server: Server, call: Call) -> Server:
     """The server with a read answered from what its store has now."""
     _, reply = apply_call(server.store, call)
     if server.lessor and isinstance(reply, LeaseTimeToLiveReply) and reply.id in server.lessor:
-        reply = evolve(reply, ttl=server.lessor[reply.id].left)
+        is_there = reply.id in server.store.leases  # the lessor hears of a revocation after this
+        reply = evolve(reply, ttl=server.lessor[reply.id].left) if is_there else reply
     return evolve(server, answers=(*server.answers, (call, reply)))
 
 
