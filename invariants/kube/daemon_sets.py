@@ -187,7 +187,7 @@ def daemons_are_replaced_within_bounds(
     if node_of(pod) in nodes and len(waiting) >= most:
         names = ", ".join(sorted(waiting))
         yield f"{seen.sentence()}: {most} may wait for their new one, and {names} do already"
-    return (*gone, node_of(pod))
+    return (*gone, node_of(pod)) if node_of(pod) in nodes else gone
 
 
 Removals = FrozenMap[str, tuple[int, int]]

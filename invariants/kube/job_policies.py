@@ -16,8 +16,8 @@ from wavetank.invariants.kube.jobs import JOBS, TRACKING, told
 from wavetank.model.api.batch import Job, JobStatus, PodFailurePolicyRule
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import Create, UpdateStatus
-from wavetank.model.client.observed import Asked, ReconcileBegan
+from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 
@@ -77,11 +77,27 @@ def _over(status: JobStatus) -> tuple[str, str] | None:
 @history(
     "kube",
     source=f"{DOCS}, termination and cleanup, pod failure policy, success policy [JOB-6, JOB-7]",
-    sees=(Asked,),
+    start=frozenset(),
+    sees=(ReconcileBegan, Asked, Answered),
     by=(JOBS,),
 )
-def a_job_is_over_by_its_policies(nothing: None, seen: Asked) -> Generator[str, None, None]:
-    """A Job tells that it is over for a reason that is so, and does not go on when it is."""
+def a_job_is_over_by_its_policies(
+    refused: frozenset[str], seen: ReconcileBegan | Asked | Answered
+) -> Generator[str, None, frozenset[str]]:
+    """A Job tells that it is over for a reason that is so, and does not go on when it is.
+
+    Who could not delete one of its pods tells that at the next look (``syncJob``).
+    """
+    if isinstance(seen, ReconcileBegan):
+        return refused - {seen.process} if refused else refused
+    if isinstance(seen, Asked):
+        yield from _wrong_ends(seen, may_go_on=seen.process in refused)
+    elif isinstance(seen.request, Delete) and not seen.response.ok and seen.response.code != 404:
+        return refused | {seen.process}
+    return refused
+
+
+def _wrong_ends(seen: Asked, *, may_go_on: bool) -> Iterator[str]:
     request = seen.request
     if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Job):
         return
@@ -91,7 +107,7 @@ def a_job_is_over_by_its_policies(nothing: None, seen: Asked) -> Generator[str, 
     pods, now, said = seen.view.managed_by(Pod, job.metadata.uid), seen.view.now, seen.sentence()
     holds, over = dict(_reasons(was, pods, now)), _over(job.status)
     if over is None:
-        for reason in holds:
+        for reason in () if may_go_on else holds:
             yield f"{said}: it goes on, though it is over: {reason}, {holds[reason]}"
     elif over[1] in KNOWN and over[1] not in holds:
         yield f"{said}: it is {over[0]} for {over[1]}, which is not so"
