@@ -61,6 +61,8 @@ def test_a_node_where_no_budget_breaks_is_better() -> None:
     )
     assert best(asked(*there).candidates()) == ("n1",), "the less important victim"
     assert best(asked(*there, budgets=(budget,)).candidates()) == ("n2",)
+    counted = evolve(budget, status=evolve(budget.status, disrupted_pods=FrozenMap({"a": 0})))
+    assert best(asked(*there, budgets=(counted,)).candidates()) == ("n1",), "evicted already"
 
 
 def test_room_that_is_being_made_for_another_is_not_taken() -> None:

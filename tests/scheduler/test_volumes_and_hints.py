@@ -39,6 +39,7 @@ def test_a_claim_that_is_being_deleted_takes_no_pod() -> None:
     [
         ({ZONE: "b__a"}, "n1"),
         ({ZONE: "b"}, ""),
+        ({"failure-domain.beta.kubernetes.io/zone": "a"}, "n1"),
         ({ZONE: "a", "topology.kubernetes.io/region": "r"}, ""),
     ],
 )
