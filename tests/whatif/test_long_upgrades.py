@@ -74,3 +74,10 @@ def test_a_log_has_progress_too(capsys: Any) -> None:
         with logged_status("reading", every) as tell:
             tell(f"every {every}")
     assert capsys.readouterr().err == "0 s: every 0\n"
+
+
+def test_of_a_blocked_wave_only_the_node_at_fault_is_run(monkeypatch: Any) -> None:
+    monkeypatch.setattr("wavetank.whatif.drains.RUN_TO_ITS_END", 0)
+    items = [node("n3", 10), *pods("log", "n2 n2"), *pods("web", "n3 n3", 5), ONE_MAY_GO]
+    answer = ask("upgrade n2 n3", cluster(*TWO, *items), wave="2")
+    assert answer.verdict == "fails" and str(answer.run).startswith("1 eviction in")

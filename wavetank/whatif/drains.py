@@ -17,7 +17,7 @@ from wavetank.whatif.ahead import look_ahead
 from wavetank.whatif.answer import Step, some
 from wavetank.whatif.cluster import Cluster
 from wavetank.whatif.facts import Owner
-from wavetank.whatif.inquiry import AGAIN_MOST, LONG, Inquiry, played
+from wavetank.whatif.inquiry import AGAIN_MOST, LONG, Event, Inquiry, played
 from wavetank.whatif.pace import Pace
 from wavetank.whatif.problems import goes_well, problems, stranded, unmanaged
 
@@ -92,7 +92,7 @@ def _figures(steps: Sequence[Step], after: Cluster) -> str:
 class _Upgrade:
     """How far it has come: the ``cluster`` after its ``waves``, with their ``steps`` and
     ``outages``. ``blocked``: waves that do not go well from there; ``put_off``: ever did not.
-    ``first_stop``: the cluster after the first of those."""
+    ``stop``: the cluster after the first that is blocked."""
 
     cluster: Cluster
     waves: list[list[str]] = field(factory=list)
@@ -100,7 +100,7 @@ class _Upgrade:
     outages: list[Owner] = field(factory=list)
     blocked: list[list[str]] = field(factory=list)
     put_off: list[str] = field(factory=list)
-    first_stop: Cluster | None = None
+    stop: Cluster | None = None
 
 
 def _cut(names: Sequence[str], size: int) -> list[list[str]]:
@@ -126,9 +126,9 @@ def _in_waves(
                 so_far.steps += after.steps
                 so_far.outages += after.outages
             else:
+                so_far.stop = so_far.stop if so_far.blocked else after
                 so_far.blocked.append(wave)
                 so_far.put_off += wave
-                so_far.first_stop = so_far.first_stop or after
     return so_far
 
 
@@ -155,8 +155,8 @@ def _telling(inquiry: Inquiry, names: Sequence[str], how: str) -> Callable[[_Upg
         nonlocal why
         answer.waves = so_far.waves if how == "run" else []
         answer.figures = f"{_come(so_far, names)} {how}"
-        if so_far.first_stop is not None:
-            why = why or next(problems(base, so_far.first_stop)).title
+        if so_far.stop is not None:
+            why = why or next(problems(base, so_far.stop)).title
             answer.figures += f", put off: {some(so_far.put_off)} ({why})"
         inquiry.tell(answer.figures)
         if tried := {*chain.from_iterable(so_far.waves), *so_far.put_off}:
@@ -231,8 +231,8 @@ def upgrade(inquiry: Inquiry, names: Sequence[str], size: int, surge: int) -> No
     answer.plan = "fails" if found.blocked else "works"
     answer.figures, answer.seconds_lacking = f"{_come(found, names)} planned", 0
     if inquiry.runs and moves > LONG:
-        stops = [played(found.cluster, partial(events.wave, w, surge)) for w in found.blocked[:1]]
-        inquiry.expect("looking ahead through all waves", (*stops, found.cluster)[0])
+        end = found.stop if found.blocked else None
+        inquiry.expect("looking ahead through all waves", end or found.cluster)
     if inquiry.runs and moves > RUN_TO_ITS_END and _fails_at_once(inquiry, found, surge):
         return
     put_off = found.put_off
@@ -266,12 +266,12 @@ def _fails_at_once(inquiry: Inquiry, plan: _Upgrade, surge: int) -> bool:
     """Tell a wave that the plan gets through at no time, if the run fails in it as the first."""
     if not plan.blocked:
         return False
-    base, answer, event = inquiry.base, inquiry.answer, partial(events.wave, plan.blocked[0], surge)
+    base, answer, event = inquiry.base, inquiry.answer, _narrowed(inquiry.base, plan, surge)
     after = played(inquiry.running(), event)
     if goes_well(base, after):
         return False
     left = [name for wave in plan.blocked for name in wave]
-    answer.figures = f"{counted(len(left), 'node')} blocked"
+    answer.figures = f"{counted(len(plan.blocked), 'wave')} blocked"
     inquiry.judge(base, after, event)
     inquiry.conclude(after.steps, after.outages)
     inquiry.has_run(after)
@@ -280,6 +280,19 @@ def _fails_at_once(inquiry: Inquiry, plan: _Upgrade, surge: int) -> bool:
         look_ahead(inquiry, after)
     inquiry.record(after)
     return True
+
+
+def _narrowed(base: Cluster, plan: _Upgrade, surge: int) -> Event:
+    """The first wave that is blocked; one node of it, where that comes to the same problem."""
+    assert plan.stop is not None
+    wave, problem = plan.blocked[0], next(problems(base, plan.stop))
+    name = base.facts.pods[problem.pods[0]].spec.node_name
+    if name in wave:
+        alone = partial(events.wave, [name], int(name in wave[:surge]))
+        found = ((each.about, each.why) for each in problems(base, played(base, alone)))
+        if (problem.about, problem.why) in found:
+            return alone
+    return partial(events.wave, wave, surge)
 
 
 def _stopped(inquiry: Inquiry, found: _Upgrade, wave: Sequence[str], surge: int) -> Cluster:
