@@ -260,15 +260,25 @@ def a_node_takes_what_it_has_room_for(
         elif seen.reason == "Evicted":
             if not short:
                 yield f"{seen.sentence()}, which is short of nothing that matters to it"
-        elif seen.reason != "NodeAffinity" and not _is_full(after.machines[node], pod):
+        elif seen.reason != "NodeAffinity" and not _is_full(after, node, pod):
             yield f"{seen.sentence()}, and there is room"
 
 
-def _is_full(machine: Machine, pod: Pod) -> bool:
-    """Whether the pod finds too little of something beside those that run."""
+def _is_full(plane: ControlPlane, node: NodeName, pod: Pod) -> bool:
+    """Whether the pod finds too little of something beside those that run, or came no later."""
+    machine, born = plane.machines[node], pod.metadata.creation_timestamp
+    cache = plane.informers[f"Pod@{node}"][ProcessName(KUBELET + node)].objects
+    ahead = [
+        asks_for(other)
+        for other in (cached.obj for _, cached in cache.items())
+        if other.metadata.uid not in (pod.metadata.uid, *machine.pods)
+        and other.metadata.creation_timestamp <= born
+        and not has_ended(other)
+    ]
     there = [each for each in machine.pods.values() if each.state != "stopped"]
     for resource, amount in asks_for(pod).items():
         taken = sum(1 if resource == "pods" else each.requests.get(resource, 0) for each in there)
+        taken += sum(each.get(resource, 0) for each in ahead)
         if amount and taken + amount > machine.node.status.allocatable.get(resource, 0):
             return True
     return False

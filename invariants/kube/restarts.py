@@ -52,13 +52,15 @@ LEVEL_TRIGGERED = (
 
 def _is_missed_by_real_ones(plane: ControlPlane, name: str, first: ApiEvent) -> bool:
     """The disruption controller reads the sizes of workloads and does not watch them; that of
-    StatefulSets is not woken by claims (anomaly C10)."""
+    StatefulSets is not woken by claims (anomaly C10), nor by revisions that are orphaned."""
     if name == "disruption-controller":
         was, now = first.before.status, first.obj.status
         is_seen = was.observed_generation == now.observed_generation
         return bool(is_seen and was.expected_pods != now.expected_pods)
     if name != "statefulset-controller":
         return False
+    if first.kind == "StatefulSet" and first.obj.metadata.deletion_timestamp is not None:
+        return True
     has_claims = any(each.spec.volume_claim_templates for each in plane.objects("StatefulSet"))
     return has_claims and (first.kind == "PersistentVolumeClaim" or first.verb == "created")
 
