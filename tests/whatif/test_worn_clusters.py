@@ -9,6 +9,7 @@ from tests.whatif.dumps import (
     HOST,
     apart,
     ask,
+    budget,
     cluster,
     disks,
     node,
@@ -106,3 +107,21 @@ def test_who_waited_before_gets_the_room_first() -> None:
 def test_only_replicas_make_up_for_each_other(owner: str, verdict: str) -> None:
     answer = ask("upgrade", cluster(node("n1"), *pods("db", "n1 -", 4, owner)))
     assert answer.plan == answer.verdict == verdict
+
+
+@pytest.mark.parametrize("runs", [False, True])
+def test_the_daemon_of_a_new_node_counts_for_its_budget(runs: bool) -> None:
+    both = (*pods("web", "n1 n2"), *pods("log", "n1 n2", owner="DaemonSet"))
+    base = cluster(*TWO, *both, budget("all", selector={}, minAvailable=3))
+    assert ask("upgrade", base, runs=runs, surge="1").verdict == "works"
+
+
+@pytest.mark.parametrize("versions", ["aa", "ab"])
+def test_it_is_said_that_a_rollout_stands_still(versions: str) -> None:
+    both = pods("web", "n1 n2")
+    for pod, version in zip(both, versions, strict=True):
+        said = pod["metadata"]
+        said["labels"] = {"pod-template-hash": version}
+        said["ownerReferences"] = [{**said["ownerReferences"][0], "name": f"web-{version}"}]
+    assumed = cluster(*TWO, *both).facts.assumptions
+    assert any("rollout" in each for each in assumed) == (versions == "ab")

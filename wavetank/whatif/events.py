@@ -165,15 +165,19 @@ def add(likes: Sequence[str], cluster: Cluster) -> None:
         names = (f"{like}-new" + (f"-{number}" if number > 1 else "") for number in count(1))
         name = next(each for each in names if cluster.snapshot.named(each) is None)
         model, storage = cluster.node(like), cluster.snapshot.storage
+        there = (*model.pods, *_waiting_for(cluster, like))
+        copied = [pod for pod in there if cluster.facts.stays(key_of(pod))]
         daemons = [
             evolve(
                 pod,
                 metadata=evolve(pod.metadata, name=f"{pod.metadata.name}-{name}"),
                 spec=evolve(pod.spec, node_name=name),
             )
-            for pod in (*model.pods, *_waiting_for(cluster, like))
-            if cluster.facts.stays(key_of(pod))
+            for pod in copied
         ]
+        for pod in copied:
+            if pod.status.ready:
+                cluster.healthy.update(cluster.facts.guards.get(key_of(pod), ()))
         info = with_pods(NodeInfo(new_node(model.node, name)), daemons)
         if storage is not None and like in storage.limits:
             limits = FrozenMap(storage.limits).set(name, storage.limits[like])

@@ -59,6 +59,7 @@ def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Clust
         _take_in(facts, pod, nodes)
     running = [pod for pod in facts.pods.values() if pod.spec.node_name]
     waiting = [pod for pod in facts.pods.values() if not pod.spec.node_name]
+    _note_rollouts(facts)
     daemons, replicas = _missing(facts, nodes)
     facts.count_budgets()
     snapshot = snapshot_of_objects((*nodes.values(), *running, *others))
@@ -72,6 +73,13 @@ def cluster_of(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Clust
     _note_the_rest(cluster)
     cluster.replaced.clear()
     return cluster.fork()
+
+
+def _note_rollouts(facts: Facts) -> None:
+    for owner, keys in facts.members.items():
+        versions = {facts.pods[key].metadata.labels.get("pod-template-hash") for key in keys}
+        if owner.kind == "Deployment" and len(versions) > 1:
+            facts.assume("a rollout that is under way stands still meanwhile", str(owner))
 
 
 def _named(obj: Any) -> Owner:
