@@ -17,9 +17,10 @@ from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.asks import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
+from wavetank.model.controllers.noticed import Noticed
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
-from wavetank.model.sorts import Moment, ProcessName
+from wavetank.model.sorts import ProcessName
 
 LOOK = "volumes"
 
@@ -29,7 +30,7 @@ LONGEST_UNMOUNT = 360
 SEVERAL_NODES = frozenset({"ReadOnlyMany", "ReadWriteMany"})
 """Access modes with which a volume may be on several nodes."""
 
-Unwanted = FrozenMap[str, Moment]
+Unwanted = FrozenMap[str, Noticed]
 """Since when a volume is wanted no longer on a node that has it, by ``node/volume``."""
 
 
@@ -40,16 +41,16 @@ def reconcile(view: View, key: str) -> Reconciling:
     nodes = {node.metadata.name: node for node in view.list(Node)}
     wanted = _wanted(view)
     has = {name: set(attached_to(node)) for name, node in nodes.items()}
-    unwanted: dict[str, int] = {}
+    unwanted: dict[str, Noticed] = {}
     for name, node in nodes.items():
         for volume in attached_to(node):
             if volume in wanted.get(name, ()):
                 continue
-            began = since.get(f"{name}/{volume}", view.now)
+            began = since.get(f"{name}/{volume}", Noticed(view.now)).at
             if may_detach(node, volume, view.now - began):
                 has[name].discard(volume)
             else:
-                unwanted[f"{name}/{volume}"] = began
+                unwanted[f"{name}/{volume}"] = Noticed(began)
     for name, volumes in wanted.items():
         for volume in volumes if name in nodes else ():
             others = {n for n, node in nodes.items() if n != name and volume in attached_to(node)}
@@ -64,7 +65,7 @@ def reconcile(view: View, key: str) -> Reconciling:
             refused |= not answer.ok
     if refused:
         return Reconciled(1)
-    waits = [began + LONGEST_UNMOUNT - view.now for began in unwanted.values()]
+    waits = [each.at + LONGEST_UNMOUNT - view.now for each in unwanted.values()]
     return Reconciled(max(1, min(waits))) if waits else None
 
 

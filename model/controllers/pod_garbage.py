@@ -16,10 +16,11 @@ from wavetank.model.apiserver.requests import Delete, Get, Response, UpdateStatu
 from wavetank.model.client.asks import Ask, Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
+from wavetank.model.controllers.noticed import Noticed
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
-from wavetank.model.sorts import Moment, NodeName, ProcessName
+from wavetank.model.sorts import NodeName, ProcessName
 
 SWEEP = "sweep"
 SWEEP_SECONDS = 20
@@ -30,7 +31,7 @@ QUARANTINE_SECONDS = 40
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 """The taint by which somebody says that a node is switched off, and will stay so."""
 
-Missing = FrozenMap[NodeName, Moment]
+Missing = FrozenMap[NodeName, Noticed]
 """The nodes that pods are bound to and that are not there, and since when."""
 
 
@@ -41,12 +42,16 @@ def reconcile(view: View, key: str) -> Reconciling:
     named = {pod.spec.node_name for pod in pods if pod.spec.node_name}
     known: Missing = yield Recall()
     missing = FrozenMap(
-        {name: known.get(name, now) for name in sorted(named) if view.get(Node, name) is None}
+        {
+            name: known.get(name, Noticed(now))
+            for name in sorted(named)
+            if view.get(Node, name) is None
+        }
     )
     yield Remember(missing)
     gone = set()
     for name, since in missing.items():
-        if now - since >= QUARANTINE_SECONDS:
+        if now - since.at >= QUARANTINE_SECONDS:
             live: Response = yield Get(Node.kind, name)
             if live.code == 404:
                 gone.add(name)
