@@ -85,6 +85,10 @@ def mounted_config_is_that_of_the_api(plane: ControlPlane) -> Iterator[str]:
             pod = known_pod(plane, node, sandbox) if sandbox.mounted else None
             if pod is None or sandbox.state != "running" or _sees_single_files(pod):
                 continue
+            needs = needs_of(evolve(pod.spec, init_containers=(), containers=()))
+            space = pod.metadata.namespace
+            if not all(has_key(plane, kind, space, of, key) for kind, of, key in needs if key):
+                continue  # a volume that cannot be filled stays as it was
             for name, version in sandbox.mounted.items():
                 kind, _, key = name.partition(" ")
                 found = plane.store.keys.get(store_key(kind, key))

@@ -13,6 +13,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.invariants.invariant import history
+from wavetank.invariants.kube.pods import counts_for
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
@@ -151,8 +152,8 @@ def pods_that_serve_go_last(
         return gone
     gone = (*gone, pod.metadata.name)
     for other in seen.view.managed_by(Pod, rs.metadata.uid):
-        stays = other.metadata.name not in gone and other.status.phase not in _ENDED
-        if stays and not is_deleting(other) and _serves(other) < _serves(pod):
+        stays = other.metadata.name not in gone and counts_for(rs, other)
+        if stays and _serves(other) < _serves(pod):
             yield f"{seen.sentence()}, though {other.metadata.name} is of less use"
     return gone
 
