@@ -15,6 +15,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.own.alone import started_anew
+from wavetank.model.api.meta import controller_of
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
@@ -56,13 +57,22 @@ def _is_missed_by_real_ones(plane: ControlPlane, name: str, first: ApiEvent) -> 
     if name == "disruption-controller":
         was, now = first.before.status, first.obj.status
         is_seen = was.observed_generation == now.observed_generation
-        return bool(is_seen and was.expected_pods != now.expected_pods)
+        fails_safe = not now.disruptions_allowed and _a_workload_is_gone(plane)
+        return bool(fails_safe or (is_seen and was.expected_pods != now.expected_pods))
     if name != "statefulset-controller":
         return False
     if first.kind == "StatefulSet" and first.obj.metadata.deletion_timestamp is not None:
         return True
     has_claims = any(each.spec.volume_claim_templates for each in plane.objects("StatefulSet"))
     return has_claims and (first.kind == "PersistentVolumeClaim" or first.verb == "created")
+
+
+def _a_workload_is_gone(plane: ControlPlane) -> bool:
+    """Whether a pod or ReplicaSet has outlived its Deployment or StatefulSet."""
+    kinds = ("Deployment", "StatefulSet")
+    there = {each.metadata.uid for kind in kinds for each in plane.objects(kind)}
+    owners = map(controller_of, (*plane.objects("ReplicaSet"), *plane.objects("Pod")))
+    return any(owner and owner.kind in kinds and owner.uid not in there for owner in owners)
 
 
 def _means_to_look(plane: ControlPlane, process: Process) -> bool:

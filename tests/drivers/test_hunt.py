@@ -20,8 +20,8 @@ def hunt_for(name: str, seed: int = 0, budget: Budget = STEPS):
     return Order.of(defect=name, seed=seed, budget=str(budget.steps)).carry_out()
 
 
-FOUND = {"R2": 0, "R3": 0, "R6": 0, "R7": 0, "R13": 4, "R20": 0, "R25": 1, "R26": 0, "R28": 0}
-FOUND |= {"E5": 3, "E20": 6}
+FOUND = {"R2": 0, "R3": 0, "R6": 0, "R7": 0, "R13": 7, "R20": 0, "R25": 5, "R26": 0, "R28": 0}
+FOUND |= {"E5": 0, "E20": 6}
 """Planted bugs, each with a seed from which it is found soon."""
 
 
