@@ -72,13 +72,27 @@ def a_time_has_one_job(
 ) -> Iterator[str]:
     """A CronJob starts no second Job for the same time, not even when the first is gone.
 
-    Of one that is gone itself, and still shown, a controller knows no better.
+    Of one that is gone itself, and still shown, a controller knows no better. Nor of one that keeps
+    no history, where its cache shows the end of a Job before its own note of the start.
     """
     for seen in observed:
         time = _time_of(seen)
-        if time is not None and started[time] > 1 and _is_there(after, seen):
+        if (
+            time is not None
+            and started[time] > 1
+            and _is_there(after, seen)
+            and _keeps_history(after, seen)
+        ):
             at = seen.obj.metadata.annotations[SCHEDULED]
             yield f"{seen.sentence()}: it is Job number {started[time]} for {at}"
+
+
+def _keeps_history(plane: ControlPlane, seen: ApiEvent) -> bool:
+    owners = {each.uid for each in seen.obj.metadata.owner_references}
+    specs = (each.spec for each in plane.objects(CronJob.kind) if each.metadata.uid in owners)
+    return all(
+        spec.successful_jobs_history_limit and spec.failed_jobs_history_limit for spec in specs
+    )
 
 
 def _is_there(plane: ControlPlane, seen: ApiEvent) -> bool:

@@ -138,7 +138,8 @@ def probes_are_heeded(
         return
     for done in _looked(after, observed, look):
         for run, life in done.lives:
-            if run.started_at == done.now and (not run.ready or life.is_ready(done.now)):
+            may_be_ready = life.is_ready(done.now) or life.is_over(done.now)
+            if run.started_at == done.now and (not run.ready or may_be_ready):
                 continue  # it was started after its probes were looked at
             name = f"container {run.name} of {done.sandbox and done.sandbox.key}"
             if run.ready != life.is_ready(done.now):

@@ -220,10 +220,9 @@ def a_node_that_is_short_evicts(
         machine, now = after.machines[node], after.now(after.processes[seen.process])
         if machine.attaches or any(each.evicted for each in machine.pods.values()):
             continue
-        for resource in CONDITIONS.values():
-            if is_short(machine, resource, now) and dict(
-                _ranks(after, node, machine, resource, now)
-            ):
+        short = [each for each in CONDITIONS.values() if is_short(machine, each, now)]
+        for resource in short[:1]:  # one at a time, memory first
+            if dict(_ranks(after, node, machine, resource, now)):
                 yield f"{node} is short of {resource}, and evicts nobody"
 
 

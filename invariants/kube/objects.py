@@ -27,6 +27,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.machines.observed import PodStopped
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
@@ -144,18 +145,39 @@ def deletion_is_not_taken_back(
                 yield f"{kind} {key_of(now)}: deletion_timestamp went from {old} to {new}"
 
 
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(PodStopped,))
+def ends_that_were_forgotten(
+    uids: frozenset[str], before: ControlPlane, seen: PodStopped, after: ControlPlane
+) -> frozenset[str]:
+    """The uids of pods whose node lost power after their end, before all API servers knew of it."""
+    if after.processes[ProcessName(f"kubelet-{seen.node}")].up:
+        return uids
+    pod = after.object(Pod.kind, seen.pod)
+    is_news = pod is not None and has_ended(pod) and any(map(after.is_behind, after.servers))
+    return uids | {seen.uid} if is_news else uids
+
+
 @transition(
     "kube",
     source="Pod lifecycle: Succeeded and Failed are final [POD-1]",
+    ghosts=(ends_that_were_forgotten,),
     sees=(ApiEvent,),
     of=("Pod",),
 )
 def a_pod_that_has_ended_stays_so(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    forgotten: frozenset[str],
 ) -> Iterator[str]:
-    """A pod's phase never leaves Succeeded or Failed."""
+    """A pod's phase never leaves Succeeded or Failed.
+
+    But a node that boots knows only what it lists, which may be old (kubernetes issue 59848).
+    """
     for was, now in written(observed, "Pod"):
         same = was is not None and now is not None and was.metadata.uid == now.metadata.uid
+        same = same and was.metadata.uid not in forgotten
         if same and has_ended(was) and was.status.phase != now.status.phase:
             yield f"pod {key_of(now)} went from {was.status.phase} to {now.status.phase}"
 

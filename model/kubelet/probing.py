@@ -74,12 +74,13 @@ def look_again(pod: Pod, done: Reconciled | None, now: int) -> Program[Ask, Any,
     sandbox = machine.pods.get(pod.metadata.uid)
     if sandbox is None:
         return done
-    turns = [
-        verdict(container_named(pod, run.name), run, now).next_change
-        for run in sandbox.containers
-        if _is_asked(run)
-    ]
-    waits = [when - now for when in turns if when is not None]
+    waits = []
+    for run in filter(_is_asked, sandbox.containers):
+        said = verdict(container_named(pod, run.name), run, now)
+        if said.failed and not run.stopped_for:  # at its very start
+            waits.append(1)
+        elif said.next_change is not None:
+            waits.append(said.next_change - now)
     if follows(pod):
         waits.append(SYNC_SECONDS)
     if done is not None and done.requeue_after is not None:
