@@ -30,7 +30,12 @@ BackOffs = FrozenMap[str, tuple[int, int, int]]
 """By uid and container: how long it waits when it ends again, when it was started again, and how
 many seconds too early that was."""
 
-NOTHING_KNOWN: BackOffs = FrozenMap()
+
+def _from_the_warm_up(plane: ControlPlane) -> BackOffs:
+    """Of what was before the run began, the kubelets' word is taken."""
+    kubelets = (plane.processes[ProcessName(KUBELET + node)] for node in plane.machines)
+    known = (pair for each in kubelets for pair in each.memory.back_offs.items())
+    return FrozenMap({name: (last.seconds, last.since, 0) for name, last in known})
 
 
 def begun(
@@ -82,7 +87,7 @@ def goes_on(pod: Pod, run: ContainerRun) -> bool:
     return policy == "Always"
 
 
-@ghost("kube", start=lambda plane: NOTHING_KNOWN, when=machines)
+@ghost("kube", start=_from_the_warm_up, when=machines)
 def back_offs(known: BackOffs, before: ControlPlane, seen: None, after: ControlPlane) -> BackOffs:
     """How long each container waits that was started again, and since when."""
     for _, sandbox, run, was in begun(before, after):

@@ -168,7 +168,8 @@ def evictions_are_not_forgotten(
             pod = after.object(Pod.kind, f"{seen.obj.metadata.namespace}/{name}")
             if name in kept or pod is None or is_deleting(pod) or now - at > AWAITED_SECONDS:
                 continue
-            if pod.metadata.creation_timestamp <= at:
+            is_its = selects(seen.obj.spec.selector, pod.metadata.labels)
+            if is_its and pod.metadata.creation_timestamp <= at:
                 yield f"{seen.sentence()}, and forgets that {name} was evicted {now - at} s ago"
 
 

@@ -22,7 +22,7 @@ from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.client.index import ORPHANS
 from wavetank.model.client.observed import Asked, ReconcileBegan
@@ -219,6 +219,9 @@ def failed_daemons_are_replaced_ever_more_slowly(
     owner = None if pod is None else controller_of(pod)
     if pod is None or owner is None or pod.status.phase != "Failed":
         return gone
+    wanted = seen.view.get(DaemonSet, str(seen.key))
+    if wanted is None or _images(wanted.spec.template) != _images(pod):
+        return gone  # an update replaces it at once
     place, now = f"{seen.process} {owner.uid} {node_of(pod)}", seen.view.now
     last, times = gone.get(place, (0, 0))
     if now - last > FORGOTTEN_AFTER:
@@ -227,6 +230,10 @@ def failed_daemons_are_replaced_ever_more_slowly(
     if now - last < least:
         yield f"{seen.sentence()} {now - last} s after the last one that failed, not {least}"
     return gone.set(place, (now, times + 1))
+
+
+def _images(of: Pod | PodTemplate) -> list[str]:
+    return [each.image for each in of.spec.containers]
 
 
 def _count(pods: Iterable[Pod], node: str) -> int:

@@ -17,7 +17,7 @@ from wavetank.invariants.kube.rollouts import bounds_of, is_of_its_template, own
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.apiserver.requests import Create, Delete, Update, UpdateStatus
+from wavetank.model.apiserver.requests import Bind, Create, Delete, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.observed import ApiEvent, Corrupted
 from wavetank.model.frozen_map import FrozenMap
@@ -240,9 +240,13 @@ def delete_removes_the_observed_uid(
 
 @history("kube", source="API server: delete preconditions", sees=(ApiEvent,))
 def preconditions_are_kept(nothing: None, seen: Observation) -> Generator[str, None, None]:
-    """A deletion with a uid as precondition never takes effect on another object."""
+    """A deletion or a binding with a uid as precondition never takes effect on another object."""
     if isinstance(seen, ApiEvent) and isinstance(seen.request, Delete):
         uid = seen.request.uid
         about_it = seen.request.kind == seen.kind and seen.request.key == seen.key
         if about_it and uid is not None and uid != seen.uid:
             yield f"{seen.sentence()}: only uid {uid} was to be deleted, not {seen.uid}"
+    elif isinstance(seen, ApiEvent) and isinstance(seen.request, Bind):
+        uid = seen.request.uid
+        if uid not in (None, seen.uid):
+            yield f"{seen.sentence()}: only uid {uid} was to be bound, not {seen.uid}"

@@ -93,12 +93,21 @@ def missed_at_a_restart(
     return uids | {p.metadata.uid for p in after.objects(Pod.kind) if p.spec.node_name} - shown
 
 
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(Bound,))
+def bound_unawares(
+    uids: frozenset[str], before: ControlPlane, seen: Bound, after: ControlPlane
+) -> frozenset[str]:
+    """The uids of the pods whose binding took effect while its answer was lost."""
+    is_lost = before.faults.left.get("lose answer") != after.faults.left.get("lose answer")
+    return uids | {seen.uid} if is_lost else uids
+
+
 @transition(
     "kube",
     source="Kubernetes documentation: Kubernetes Scheduler, PodFitsResources; Assigning Pods to "
     "Nodes, nodeName [NODE-1]",
     sees=(Bound,),
-    ghosts=(placed_by_hand, missed_at_a_restart),
+    ghosts=(placed_by_hand, missed_at_a_restart, bound_unawares),
 )
 def node_is_not_overcommitted(
     before: ControlPlane,
@@ -107,13 +116,15 @@ def node_is_not_overcommitted(
     observed: tuple[Bound, ...],
     by_hand: frozenset[str],
     missed: frozenset[str],
+    unawares: frozenset[str],
 ) -> Iterator[str]:
     """With one scheduler, the pods that it has bound to a node never request more than it has.
 
     Pods that were created with a node (static pods, a nodeName set by hand) never met it: they are
     not counted. Where they leave no room the kubelet turns pods away. Schedulers of which one
     leads after the other do not know at first what the one before has bound; nor does one that
-    starts again at an API server that lags (kubernetes/kubernetes issue 59848).
+    starts again at an API server that lags (kubernetes/kubernetes issue 59848), or one that takes
+    a binding without an answer for failed, and gives its room to the next.
     """
     if after.config.controller_replicas > 1 or len(after.config.schedulers) > 1:
         return
@@ -123,7 +134,9 @@ def node_is_not_overcommitted(
             continue
         there = [pod for pod in after.objects("Pod") if pod.spec.node_name == name]
         total = in_all(
-            pod for pod in there if not has_ended(pod) and pod.metadata.uid not in by_hand | missed
+            pod
+            for pod in there
+            if not has_ended(pod) and pod.metadata.uid not in by_hand | missed | unawares
         )
         for resource, amount in sorted(total.items()):
             has = node.status.allocatable.get(resource, 0)

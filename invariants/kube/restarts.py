@@ -14,6 +14,7 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.scheduling import nodes_for, wants_a_node
 from wavetank.invariants.own.alone import started_anew
 from wavetank.model.api.meta import controller_of
 from wavetank.model.client.controller import Controller
@@ -22,6 +23,8 @@ from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.world import Action
 from wavetank.model.worlds.kube import ON_REQUEST, STOCK
+
+SCHEDULER = next(each for each in STOCK if each.name == "scheduler")
 
 SECONDS = 30
 """It is asked once in so long a time."""
@@ -55,10 +58,7 @@ def _is_missed_by_real_ones(plane: ControlPlane, name: str, first: ApiEvent) -> 
     """The disruption controller reads the sizes of workloads and does not watch them; that of
     StatefulSets is not woken by claims (anomaly C10), nor by revisions that are orphaned."""
     if name == "disruption-controller":
-        was, now = first.before.status, first.obj.status
-        is_seen = was.observed_generation == now.observed_generation
-        fails_safe = not now.disruptions_allowed and _a_workload_is_gone(plane)
-        return bool(fails_safe or (is_seen and was.expected_pods != now.expected_pods))
+        return not isinstance(first.obj.spec.min_available, int)
     if name != "statefulset-controller":
         return False
     if first.kind == "StatefulSet" and first.obj.metadata.deletion_timestamp is not None:
@@ -77,6 +77,8 @@ def _a_workload_is_gone(plane: ControlPlane) -> bool:
 
 def _means_to_look(plane: ControlPlane, process: Process) -> bool:
     """Whether it has set itself a time; not the one by which it gives up what it has got since."""
+    if process.name == SCHEDULER.name:  # the flush does not count
+        return any(each.is_error for each in process.memory.failed.values())
     if process.name not in ("replicaset-controller", "daemonset-controller"):
         return bool(process.later)
     memory: Any = process.memory
@@ -129,3 +131,26 @@ def a_restart_finds_nothing_undone(
                     continue
                 deed = f"{seen.kind} {seen.key} {seen.verb}"
                 yield f"{each.name} does nothing more, and would if it started again: {deed}"
+
+
+@transition(
+    "kube", source="scheduling_queue.go: queueing hints [SCHED-LIVE]", when=attrgetter("clock")
+)
+def no_pod_has_to_wait_for_the_flush(
+    before: ControlPlane, action: Action, after: ControlPlane
+) -> Iterator[str]:
+    """A scheduler that has seen all and has nothing to do has refused no pod that fits by now:
+    what makes room wakes the pod, minutes before all of them are tried again."""
+    process = before.processes.get(SCHEDULER.name) if before.config.rare_wishes else None
+    if process is None or not process.memory.failed or not _is_idle(before, SCHEDULER):
+        return
+    memory = process.memory
+    if memory.nominated or memory.config or memory.plugins:
+        return
+    if any(each.waits_for for each in memory.assumed.values()):
+        return
+    for key in memory.failed:
+        pod = before.object("Pod", key)
+        is_plain = pod is not None and wants_a_node(pod) and not pod.spec.rest.get("volumes")
+        if is_plain and (fitting := nodes_for(before, pod)):
+            yield f"pod {key} fits on {fitting[0]}, and nothing has woken it"

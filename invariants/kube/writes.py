@@ -124,7 +124,13 @@ def _content(obj: Any) -> Any:
 def spec_and_status_are_written_apart(
     before: ControlPlane, action: Action, after: ControlPlane, observed: Events
 ) -> Iterator[str]:
-    """Who updates the status changes no spec, and who updates an object not its status."""
+    """Who updates the status changes no spec, and who updates an object not its status.
+
+    A pod begins as Pending, whatever it brings.
+    """
+    for event in observed:
+        if event.verb == "created" and event.kind == "Pod" and event.obj.status.phase != "Pending":
+            yield f"{event.sentence()}: it begins as {event.obj.status.phase}"
     for event, was, now in _updated(observed):
         written, kept = _PARTS.get(type(event.request), ("", ""))
         if kept and getattr(was, kept, None) != getattr(now, kept, None):

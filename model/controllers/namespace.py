@@ -81,7 +81,9 @@ def reconcile(view: View, key: str) -> Reconciling:
             yield view.update_status(evolve(namespace, status=status))
         return Reconciled(seconds_for(left) // 2 + 1, f"{', '.join(left)} are left in it")
     finalizers = tuple(name for name in namespace.spec.finalizers if name != FINALIZER)
-    yield Finalize(key, finalizers)
+    answer: Response = yield Finalize(key, finalizers)
+    if not answer.ok and answer.code != 404:
+        return try_again(f"{answer.reason}: {answer.message}")
     return Reconciled(note="it is empty")
 
 

@@ -57,7 +57,16 @@ def always_holds_none(right):
     return lambda found, owners: right(found, ())
 
 
+CROWDED = quiet(web_deployment(5), controllers=ROLLING, nodes=1, rare_wishes=True)
+WORLDS = {**VARIANTS, "crowded": CROWDED}
+
 MISTAKES = {
+    "no_pod_has_to_wait_for_the_flush": (
+        "crowded",
+        "scheduler.hints.a_pod_leaves",
+        gives(False),
+        DeletePod("default/web-1-1"),
+    ),
     "kubelets_ask_for_a_reason": (
         "needs",
         "api.pod.is_terminal",
@@ -187,7 +196,7 @@ def test_a_mistake_is_told(name: str) -> None:
     defect = Defect(
         id="X1", name="", title="", source="", layer="kube", breaks=(), replaces=(replacement,)
     )
-    start = Run(KUBE, VARIANTS[world], Checker.of(KUBE, (invariant_named(KUBE, name),)))
+    start = Run(KUBE, WORLDS[world], Checker.of(KUBE, (invariant_named(KUBE, name),)))
     assert broken(start, action) == []
     with put_back(defect):
         assert broken(start, action) == [name]

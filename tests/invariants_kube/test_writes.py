@@ -58,7 +58,11 @@ class Steps:
 
 
 def named(pod: Any, name: str, uid: str) -> Any:
-    return evolve(pod, metadata=evolve(pod.metadata, name=name, uid=uid))
+    return evolve(
+        pod,
+        metadata=evolve(pod.metadata, name=name, uid=uid),
+        status=evolve(pod.status, phase="Pending"),
+    )
 
 
 def test_a_pod_that_moves() -> None:

@@ -206,7 +206,7 @@ placements:
 
 priorities:
   zones: !or [a, ab]
-  controllers: [scheduler, disruption-controller]
+  controllers: [scheduler, disruption-controller, garbage-collector]
   objects:
     - {kind: PriorityClass, name: mid, value: 1}
     - {kind: PriorityClass, name: high, value: 2, preemptionPolicy: !or [omit, omit, omit, Never]}
@@ -219,3 +219,26 @@ priorities:
     - {<<: *greater, name: e}
     - {<<: *greater, name: f}
   warm_up: 1
+
+rollouts:
+  zones: a
+  controllers: !or [[deployment-controller, replicaset-controller, scheduler], [deployment-controller, replicaset-controller, scheduler, garbage-collector]]
+  objects:
+    - &deployment
+      kind: Deployment
+      name: web
+      spec:
+        {replicas: !or [1, 3], selector: *web, template: *template, paused: !or [false, false, true], minReadySeconds: *ripe, revisionHistoryLimit: *kept,
+         strategy: !or [omit, {type: Recreate}, {rollingUpdate: {maxSurge: !or [0, 2], maxUnavailable: *few}}]}
+  edits: [*deployment]
+
+endpoints:
+  zones: a
+  controllers: [endpointslice-controller, disruption-controller, scheduler]
+  objects:
+    - {kind: Service, name: web, spec: {selector: {app: web}, ports: [{port: 80}], publishNotReadyAddresses: !or [false, false, true]}}
+    - {kind: PodDisruptionBudget, name: web, spec: {selector: *web, minAvailable: 1}}
+    - &server {kind: Pod, name: a, labels: {app: web}, spec: {restartPolicy: *policy, containers: [{<<: *c, image: !or ["web:1", "web:1", "web:bad"]}]}}
+    - {<<: *server, name: b}
+  edits: [{<<: *server, name: c, status: {phase: Running}}]
+  warm_up: !or [0, 1]

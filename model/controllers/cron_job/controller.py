@@ -41,8 +41,12 @@ def reconcile(view: View, key: str) -> Reconciling:
         return Reconciled(note="it is gone")
     jobs = view.managed_by(Job, cron.metadata.uid)
     for old in too_old(cron, jobs):
-        yield view.delete(old)
+        cleared: Response = yield view.delete(old)
+        if not cleared.ok and cleared.code != 404:
+            return try_again(f"{cleared.reason}: {cleared.message}")
     status = yield from _noted(cron, jobs)
+    if isinstance(status, Response):
+        return try_again(f"{status.reason}: {status.message}")
     zone, deadline = zone_named(cron.spec.time_zone), cron.spec.starting_deadline_seconds
     if is_deleting(cron) or cron.spec.suspend:
         return (yield from _say(view, cron, status, None, "it is suspended"))
@@ -106,7 +110,7 @@ def _say(
     return Reconciled(again, note)
 
 
-def _noted(cron: CronJob, jobs: Iterable[Job]) -> Program[Ask, Any, CronJobStatus]:
+def _noted(cron: CronJob, jobs: Iterable[Job]) -> Program[Ask, Any, CronJobStatus | Response]:
     """The status without the Jobs that run no more, and with the last that has succeeded."""
     by_uid = {job.metadata.uid: job for job in jobs}
     status, active = cron.status, []
@@ -116,6 +120,8 @@ def _noted(cron: CronJob, jobs: Iterable[Job]) -> Program[Ask, Any, CronJobStatu
             live: Response = yield Get(Job.kind, f"{each.namespace}/{each.name}")
             if live.code == 404 or (live.ok and live.obj.metadata.uid != each.uid):
                 continue
+            if not live.ok:
+                return live
         elif is_finished(job):
             continue
         active.append(each)
