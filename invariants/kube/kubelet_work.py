@@ -25,7 +25,7 @@ from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.probing import Life, container_of, life_of
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.observed import ReconcileBegan, ReconcileRan
+from wavetank.model.client.observed import Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.container import ContainerRun
@@ -42,9 +42,13 @@ Look = tuple[str, str, int]
 """The process and the key that somebody began to look at last, and when, on its own clock."""
 
 
-@ghost("kube", start=lambda plane: ("", "", 0), sees=(ReconcileBegan,))
-def last_look(look: Look, before: ControlPlane, seen: ReconcileBegan, after: ControlPlane) -> Look:
-    """Which kubelet began to look at which pod last, and when."""
+@ghost("kube", start=lambda plane: ("", "", 0), sees=(ReconcileBegan, Notified))
+def last_look(
+    look: Look, before: ControlPlane, seen: ReconcileBegan | Notified, after: ControlPlane
+) -> Look:
+    """Which kubelet began to look at which pod last, and when; none once it has had news of pods."""
+    if isinstance(seen, Notified):
+        return ("", "", 0) if seen.process == look[0] and seen.stream[:3] == "Pod" else look
     if seen.process[:8] != KUBELET:
         return look
     return seen.process, str(seen.key), seen.view.now

@@ -129,6 +129,9 @@ def own_claims(
         }:
             continue
         others = tuple(reference for reference in owners if reference.uid not in ours)
+        names = {(it.kind, it.metadata.name) for it in (owner, pod)}
+        if any((reference.kind, reference.name) in names for reference in others):
+            continue  # it goes with a predecessor (``hasStaleOwnerRef``)
         metadata = evolve(claim.metadata, owner_references=(*others, *wanted))
         answer: Response = yield view.update(evolve(claim, metadata=metadata))
         if not answer.ok:
