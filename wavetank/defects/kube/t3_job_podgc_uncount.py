@@ -11,7 +11,7 @@ DEFECT = Defect(
     title="Who removes a pod that has succeeded takes it out of the Job's count.",
     source="kubernetes/kubernetes issue 78721",
     layer="kube",
-    breaks=("what_a_job_has_counted_stays_counted",),
+    breaks=("what_a_job_has_counted_stays_counted", "a_job_pod_has_work_of_its_own"),
     faults="none: a user deletes a pod that has ended",
     replaces=(Replacement("wavetank.model.controllers.job.controller", "sync", sync_untracked),),
     config=KubeConfig(objects=(batch_job(JobSpec(parallelism=1, completions=2)),)),
