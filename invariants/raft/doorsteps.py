@@ -223,3 +223,16 @@ def a_rejection_is_overtaken(group: RaftGroup) -> bool:
         for message, node in _on_the_way(group, MessageType.APP_RESP)
         if message.reject
     )
+
+
+@sometimes("raft", source="Raft paper, figure 8 (b)", needs=_with("transfers"), when=members_of)
+def an_overruled_member_could_lead_again(group: RaftGroup) -> bool:
+    """A leader alone has written its own entry where another has an older one; a term is left.
+
+    It is sought in the wide worlds, those with transfers too, where many situations compete.
+    """
+    for leader, node, at in _conflicts(group):
+        terms = [each.disk.written.log.term_at(at) for each in group.members.values()]
+        if terms.count(leader.term) == 1 and node.term <= leader.term < group.config.terms:
+            return True
+    return False
