@@ -12,7 +12,7 @@ from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE, Node, Role
-from wavetank.model.sorts import MemberId
+from wavetank.model.sorts import Index, MemberId
 
 OFTEN = 4
 """A run that may compact or reorder so many times is one for the long stories about that."""
@@ -157,7 +157,7 @@ def a_snapshot_is_outdated_on_its_way(group: RaftGroup) -> bool:
     )
 
 
-def _conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, int]]:
+def _conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, Index]]:
     """A leader, a member with an entry of an older term where the leader has another; the index."""
     nodes = nodes_of(group.members)
     for leader in nodes:
