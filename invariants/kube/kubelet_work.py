@@ -46,7 +46,7 @@ Look = tuple[str, str, int]
 def last_look(
     look: Look, before: ControlPlane, seen: ReconcileBegan | Notified, after: ControlPlane
 ) -> Look:
-    """Which kubelet began to look at which pod last, and when; none once it has had news of pods."""
+    """Which kubelet began to look at which pod last, and when; none after news of pods."""
     if isinstance(seen, Notified):
         return ("", "", 0) if seen.process == look[0] and seen.stream[:3] == "Pod" else look
     if seen.process[:8] != KUBELET:

@@ -13,6 +13,7 @@ from wavetank.invariants.feasibility import Feasible, feasible, problem_of
 from wavetank.invariants.feasibility.solve import first_fit
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.claims import allowed_by_claims
+from wavetank.invariants.kube.objects import bound_unawares, missed_at_a_restart
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.scheduling import is_owed_a_node
@@ -41,9 +42,16 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
 
 
 @eventually(
-    "kube", source="Kubernetes scheduler filters; z3 [NODE-1, AFF-1, AFF-2]", within=rounds_to_rest
+    "kube",
+    source="Kubernetes scheduler filters; z3 [NODE-1, AFF-1, AFF-2]",
+    within=rounds_to_rest,
+    ghosts=(bound_unawares, missed_at_a_restart),
 )
-def what_is_bound_is_a_placement(plane: ControlPlane) -> Iterator[str]:
+def what_is_bound_is_a_placement(
+    plane: ControlPlane,
+    unawares: frozenset[str] = frozenset(),
+    missed: frozenset[str] = frozenset(),
+) -> Iterator[str]:
     """The pods that the scheduler has bound could be placed together: z3 finds a placement."""
     if plane.config.controller_replicas > 1 or len(plane.config.schedulers) > 1:
         return  # each knows only what it has bound itself
@@ -59,7 +67,9 @@ def what_is_bound_is_a_placement(plane: ControlPlane) -> Iterator[str]:
     there = [
         evolve(pod, spec=evolve(pod.spec, node_name=""))
         for pod in plane.objects("Pod")
-        if pod.spec.node_name in names and not has_ended(pod)
+        if pod.spec.node_name in names
+        and not has_ended(pod)
+        and pod.metadata.uid not in unawares | missed
     ]
     open_nodes = [
         evolve(node, spec=evolve(node.spec, unschedulable=False, taints=())) for node in nodes

@@ -16,7 +16,6 @@ from typing import Any
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.scheduling import nodes_for, wants_a_node
 from wavetank.invariants.own.alone import started_anew
-from wavetank.model.api.meta import controller_of
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
@@ -65,14 +64,6 @@ def _is_missed_by_real_ones(plane: ControlPlane, name: str, first: ApiEvent) -> 
         return True
     has_claims = any(each.spec.volume_claim_templates for each in plane.objects("StatefulSet"))
     return has_claims and (first.kind == "PersistentVolumeClaim" or first.verb == "created")
-
-
-def _a_workload_is_gone(plane: ControlPlane) -> bool:
-    """Whether a pod or ReplicaSet has outlived its Deployment or StatefulSet."""
-    kinds = ("Deployment", "StatefulSet")
-    there = {each.metadata.uid for kind in kinds for each in plane.objects(kind)}
-    owners = map(controller_of, (*plane.objects("ReplicaSet"), *plane.objects("Pod")))
-    return any(owner and owner.kind in kinds and owner.uid not in there for owner in owners)
 
 
 def _means_to_look(plane: ControlPlane, process: Process) -> bool:

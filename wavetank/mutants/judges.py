@@ -12,6 +12,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from importlib import import_module
 from pathlib import Path
 
 from attrs import evolve
@@ -163,9 +164,11 @@ def _tested(case: Case, files: Sequence[Path], mutation: Mutation | None) -> Ite
 
     failures = Failures()
     try:
+        if mutation is not None:  # before pytest, which compiles the modules of plugins itself
+            import_module(module_of(mutation.file))
         if files:
             pytest.main(["-x", "-q", "-p", "no:cacheprovider", *map(str, files)], [failures])
-    except Exception as error:  # our plugin imports the model
+    except Exception as error:
         yield Verdict(f"{type(error).__name__}: {error}", loads=False)
     else:
         yield Verdict(failures.first, seconds=round(time.process_time(), 2))
