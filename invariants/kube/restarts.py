@@ -58,6 +58,11 @@ def _is_missed_by_real_ones(plane: ControlPlane, name: str, first: ApiEvent) -> 
     StatefulSets is not woken by claims (anomaly C10), nor by revisions that are orphaned."""
     if name == "disruption-controller":
         return not isinstance(first.obj.spec.min_available, int)
+    if name == "daemonset-controller" and first.kind == "DaemonSet":
+        # A node that goes, and was none for it, wakes nobody; the end of the pod there will.
+        places = {pod.spec.node_name for pod in plane.objects("Pod")} - {""}
+        is_fewer = first.obj.status.number_misscheduled < first.before.status.number_misscheduled
+        return bool(is_fewer) and any(plane.object("Node", each) is None for each in places)
     if name != "statefulset-controller":
         return False
     if first.kind == "StatefulSet" and first.obj.metadata.deletion_timestamp is not None:

@@ -72,7 +72,8 @@ def stateful_pods_come_and_go_in_order(nothing: None, seen: Asked) -> Generator[
                 yield f"{seen.sentence()}, though {owner.metadata.name}-{before} is not up"
     elif seen.request.kind == Pod.kind:
         number = _number(seen.request.key)
-        behind = [each for each in pods if each > number]
+        own = seen.view.managed_by(Pod, owner.metadata.uid)
+        behind = [each for each, pod in pods.items() if each > number and pod in own]
         if behind and number >= first + owner.spec.replicas:
             yield f"{seen.sentence()}, though {owner.metadata.name}-{max(behind)} is still there"
 
