@@ -192,9 +192,11 @@ def a_failed_pod_is_made_again_later(
     per_index = job.spec.backoff_limit_per_index is not None
     failed = [pod for pod in _failures(pods) if not per_index or _number(pod) == number]
     if not per_index:  # what was counted before a restart is forgotten (backoff_utils.go)
-        failed = [
-            p for p in failed if TRACKING in p.metadata.finalizers or _ended_at(p) > known_since
+        noted = job.status.uncounted_terminated_pods.failed
+        new = [
+            p for p in failed if TRACKING in p.metadata.finalizers and p.metadata.uid not in noted
         ]
+        failed = [p for p in failed if p in new or _ended_at(p) > known_since]
     last = max((_ended_at(pod) for pod in failed), default=None)
     well = (_ended_at(pod) for pod in pods if pod.status.phase == "Succeeded")
     if last is not None and max(well, default=-1) < last and 0 <= now - last < FIRST_BACK_OFF:

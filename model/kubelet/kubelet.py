@@ -18,7 +18,7 @@ from wavetank.model.api.node import READY as NODE_READY
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.apiserver.requests import Create, Response, Update, UpdateStatus
-from wavetank.model.client.asks import Ask, Reconciled, Reconciling, Tell
+from wavetank.model.client.asks import Ask, Enqueue, Reconciled, Reconciling, Tell
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -90,7 +90,7 @@ def heartbeat(view: View) -> Program[Ask, Any, Reconciled]:
     name = machine.node.metadata.name
     for static in machine.static:
         if static.metadata.uid not in machine.pods:
-            yield from run_pod(view, (yield from mirrored(view, machine, static)))
+            yield Enqueue((key_of(static),))  # one worker a pod, or an old status could win
         elif view.get(Pod, key_of(static)) is None:  # once it is there, its own key tells the rest
             yield from mirrored(view, machine, static)
     for sandbox in machine.pods.values():
