@@ -192,7 +192,8 @@ def a_failed_pod_is_made_again_later(
     per_index = job.spec.backoff_limit_per_index is not None
     failed = [pod for pod in _failures(pods) if not per_index or _number(pod) == number]
     if not per_index:  # what was counted before a restart is forgotten (backoff_utils.go)
-        noted = job.status.uncounted_terminated_pods.failed
+        uncounted = job.status.uncounted_terminated_pods
+        noted = () if uncounted is None else uncounted.failed
         new = [
             p for p in failed if TRACKING in p.metadata.finalizers and p.metadata.uid not in noted
         ]
