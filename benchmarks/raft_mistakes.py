@@ -55,4 +55,6 @@ def main(seconds: str = "20", *names: str) -> None:
 
 
 if __name__ == "__main__":
+    if not all(seconds.isdecimal() for seconds in sys.argv[1:2]):
+        sys.exit(__doc__)
     main(*sys.argv[1:])

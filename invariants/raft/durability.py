@@ -7,6 +7,7 @@ from operator import attrgetter
 
 from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import always, transition
+from wavetank.invariants.raft.inputs import sent
 from wavetank.invariants.raft.majorities import (
     Members,
     every_quorum_meets,
@@ -18,7 +19,6 @@ from wavetank.invariants.raft.majorities import (
     nodes_changed,
     nodes_of,
 )
-from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.observed import Handled, Promised
 from wavetank.model.raft.log import data_size, payload_size
@@ -228,17 +228,22 @@ def the_whole_log_is_written(member_id: MemberId, member: Member) -> Iterator[st
 @transition(
     "raft",
     source="Raft paper, figure 2: persistent state",
+    reads=members_of,
     sees=(Handled,),
     of=tuple(
         each.value for each in (MessageType.HUP, MessageType.PRE_VOTE_RESP, MessageType.TIMEOUT_NOW)
     ),
 )
 def a_candidate_asks_once_its_term_is_durable(
-    before: RaftGroup, action: Action, after: RaftGroup, observed: tuple[Handled, ...]
+    before: Members, action: Action, after: Members, observed: tuple[Handled, ...]
 ) -> Iterator[str]:
     """No request for votes is on its way for a term that a crash would make its sender forget."""
-    for queue in after.network.queues.values():
-        for message in queue:
-            is_request = message.type is MessageType.VOTE
-            if is_request and message.term > after.members[message.source].disk.synced.term:
+    for seen in observed:
+        member = after[seen.after.id]
+        memory = member.memory
+        if memory is None:
+            return
+        held = [*memory.node.outbox, *(m for write in memory.writes for m in write.messages)]
+        for message in sent(seen.before, seen.after, MessageType.VOTE):
+            if message.term > member.disk.synced.term and message not in held:
                 yield f"{message.sentence()}: that term is not on the disk of its sender yet"

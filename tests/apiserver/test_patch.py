@@ -180,7 +180,7 @@ def test_retain_keys_drops_the_rest_of_a_union() -> None:
     patch = {"spec": {"strategy": {"$retainKeys": ["type"], "rollingUpdate": {}}}}
     with pytest.raises(Unpatchable, match="invalid patch format of retainKeys") as refused:
         strategic_merge_patch(WEB, patch, "apps/v1/Deployment")
-    assert refused.value.code == 422
+    assert refused.value.code == 400
 
 
 def test_directives_delete_and_replace() -> None:
