@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import always, eventually, history, transition
+from wavetank.invariants.kube.objects import bound_unawares, missed_at_a_restart
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import NO_ROOM, TOO_MANY, TOO_NEAR, counts, has_ended, why_not_on
 from wavetank.invariants.kube.scheduling import wants_a_node
@@ -50,13 +51,25 @@ def _bound_though(plane: ControlPlane, observed: tuple[Bound, ...], reason: str)
             yield f"{seen.sentence()}, though {reason}"
 
 
-@transition("kube", source="Assigning Pods to Nodes [SCHED-2, AFF-2]", sees=(Bound,))
+@transition(
+    "kube",
+    source="Assigning Pods to Nodes [SCHED-2, AFF-2]",
+    sees=(Bound,),
+    ghosts=(missed_at_a_restart, bound_unawares),
+)
 def one_scheduler_keeps_pods_apart(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Bound, ...]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Bound, ...],
+    missed: frozenset[str],
+    unawares: frozenset[str],
 ) -> Iterator[str]:
     """Required anti-affinity holds in the API too, while one process places all pods and nobody
-    changes labels."""
+    changes labels; and it knows of all its bindings."""
     config = after.config
+    if missed or unawares:
+        return
     if config.controller_replicas > 1 or len(config.schedulers) > 1 or config.rare_wishes:
         return
     by_hand = config.static_pods or any(each.kind in ("Pod", "Node") for each in config.edits)
