@@ -9,7 +9,7 @@ READY := $(VENV)/.ready
 
 .PHONY: hunt test check clean
 
-hunt: $(READY)  ## hunt the shipped worlds, clean and with real bugs put back (about 2 minutes)
+hunt: $(READY)  ## hunt the shipped worlds, clean and with real bugs put back (about a minute)
 	$(BIN)/wavetank hunt --tour
 
 test: export PYTHONDONTWRITEBYTECODE =  # else each process of the suite compiles the model anew

@@ -69,7 +69,7 @@ class Stop:
             return f"  {mark} {self.order.name:<18} {what} {steps}"
         return (
             f"  {mark} {self.order.name:<18} {traces[0].invariant}: found after "
-            f"{after[0]:,} steps, {after[1]:.1f} s; shrunk to {len(traces[0].actions)}"
+            f"{counted(after[0], 'step')}, {after[1]:.1f} s; shrunk to {len(traces[0].actions)}"
         )
 
 
