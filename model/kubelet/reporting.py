@@ -10,7 +10,7 @@ from typing import Any
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.apiserver.requests import Delete, UpdateStatus
+from wavetank.model.apiserver.requests import Delete, Get, UpdateStatus
 from wavetank.model.client.asks import Ask
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.static_pods import told
@@ -36,6 +36,12 @@ def remove(pod: Pod, sandbox: Sandbox | None, now: int) -> Program[Ask, Any, Non
     on the machine, None for nothing.
     """
     if pod.metadata.deletion_timestamp is not None:
-        if pod.metadata.finalizers and not is_terminal(pod):
+        is_owed = bool(pod.metadata.finalizers) and not is_terminal(pod)
+        if is_owed and sandbox is None:  # it may have told so already, and the cache is behind
+            live = yield Get(Pod.kind, key_of(pod))
+            if not live.ok:
+                return
+            is_owed = not is_terminal(live.obj)
+        if is_owed:
             yield UpdateStatus(evolve(pod, status=last_status(pod, sandbox, now)))
         yield Delete(Pod.kind, key_of(pod), uid=pod.metadata.uid, grace_period_seconds=0)
