@@ -10,13 +10,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import always, eventually
+from wavetank.invariants.kube.needs import sees_single_files
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import counts
 from wavetank.invariants.kube.views import machines
+from wavetank.invariants.kube.wellness import has_key, needs_of
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.evolve import evolve
 from wavetank.model.machines.machine import Sandbox
 
 
@@ -29,19 +32,17 @@ def _mounting(plane: ControlPlane) -> Iterator[tuple[str, Sandbox, Pod]]:
                 yield node, sandbox, pod
 
 
-def _sees_single_files(pod: Pod) -> bool:
-    """Whether some container mounts a file of a volume by itself, which never changes."""
-    both = (*pod.spec.init_containers, *pod.spec.containers)
-    return any(m.get("subPath") for each in both for m in each.rest.get("volumeMounts") or ())
-
-
 @eventually(
     "kube", source="Kubernetes documentation: ConfigMaps, volumes [CM-1]", within=rounds_to_rest
 )
 def mounted_configuration_is_followed(plane: ControlPlane) -> Iterator[str]:
     """What is in a pod's volumes is the newest version of the object that they are filled from."""
     for node, sandbox, pod in _mounting(plane):
-        for name, version in sandbox.mounted.items() if not _sees_single_files(pod) else ():
+        needs = needs_of(evolve(pod.spec, init_containers=(), containers=()))
+        space = pod.metadata.namespace
+        if not all(has_key(plane, kind, space, of, key) for kind, of, key in needs if key):
+            continue  # a volume that cannot be filled stays as it was
+        for name, version in sandbox.mounted.items() if not sees_single_files(pod) else ():
             now = plane.store.get(store_key(*name.split(" ", 1)))
             if now is not None and now.mod_revision != version:
                 yield (

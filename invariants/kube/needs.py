@@ -73,30 +73,8 @@ def _claims(spec: PodSpec) -> Iterator[str]:
             yield volume["persistentVolumeClaim"]["claimName"]
 
 
-@eventually(
-    "kube",
-    source="Kubernetes documentation: ConfigMaps, mounted ones are updated [CM-1]",
-    within=rounds_to_rest,
-)
-def mounted_config_is_that_of_the_api(plane: ControlPlane) -> Iterator[str]:
-    """What a pod has in its volumes becomes what the API has, where it sees whole volumes."""
-    for node, machine in plane.machines.items():
-        for sandbox in machine.pods.values():
-            pod = known_pod(plane, node, sandbox) if sandbox.mounted else None
-            if pod is None or sandbox.state != "running" or _sees_single_files(pod):
-                continue
-            needs = needs_of(evolve(pod.spec, init_containers=(), containers=()))
-            space = pod.metadata.namespace
-            if not all(has_key(plane, kind, space, of, key) for kind, of, key in needs if key):
-                continue  # a volume that cannot be filled stays as it was
-            for name, version in sandbox.mounted.items():
-                kind, _, key = name.partition(" ")
-                found = plane.store.keys.get(store_key(kind, key))
-                if found is not None and found.mod_revision != version:
-                    yield f"{sandbox.key} has {name} as of {version}, it is of {found.mod_revision}"
-
-
-def _sees_single_files(pod: Pod) -> bool:
+def sees_single_files(pod: Pod) -> bool:
+    """Whether it has some volume by ``subPath`` alone."""
     both = (*pod.spec.init_containers, *pod.spec.containers)
     mounts = [mount for each in both for mount in each.rest.get("volumeMounts") or ()]
     whole = {each.get("name") for each in mounts if not each.get("subPath")}
@@ -147,7 +125,7 @@ def kubelets_ask_for_a_reason(
                 yield f"{seen.sentence()}, and nobody wants it to go"
         elif isinstance(request, Get) and request.kind in ("ConfigMap", "Secret"):
             pod = seen.view.get(Pod, str(seen.key))
-            if pod and len(pod.spec.rest.get("volumes") or ()) == 1 and _sees_single_files(pod):
+            if pod and len(pod.spec.rest.get("volumes") or ()) == 1 and sees_single_files(pod):
                 sandbox = after.machines[pod.spec.node_name].pods.get(pod.metadata.uid)
                 if sandbox and all(run.state == "running" for run in sandbox.containers):
                     yield f"{seen.sentence()}, which {sandbox.key} has by subPath alone"

@@ -131,7 +131,7 @@ _verdict = probes.verdict
         ("deleted_pods_stop_in_time", "needs", stopping.terminate, nobody_stops_it),
         ("nothing_is_killed_before_its_time", "needs", stopping.terminate, killed_at_once),
         ("containers_start_with_what_they_need", "needs", references.read, nothing_missing),
-        ("mounted_config_is_that_of_the_api", "needs", references.follows, never),
+        ("mounted_configuration_is_followed", "needs", references.follows, never),
         (
             "who_uses_most_beyond_its_request_goes_first",
             "shortages",

@@ -1,5 +1,6 @@
 """A run asks after every small step, and a step that throws or hangs is a counterexample."""
 
+import gc
 import time
 from collections.abc import Iterator
 from typing import Any
@@ -272,6 +273,7 @@ def test_nor_does_it_in_the_calm() -> None:
 
 def test_what_is_slow_but_makes_steps_does_not_hang() -> None:
     run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
+    gc.collect()  # not in the middle of a step: what other tests have left takes too long
     until = time.monotonic() + 0.2
     with watched(seconds=0.05):
         while time.monotonic() < until:
