@@ -77,29 +77,19 @@ def a_time_has_one_job(
     """
     for seen in observed:
         time = _time_of(seen)
-        if (
-            time is not None
-            and started[time] > 1
-            and _is_there(after, seen)
-            and _keeps_history(after, seen)
-        ):
+        if time is not None and started[time] > 1 and _keeps_history(after, seen):
             at = seen.obj.metadata.annotations[SCHEDULED]
             yield f"{seen.sentence()}: it is Job number {started[time]} for {at}"
 
 
 def _keeps_history(plane: ControlPlane, seen: ApiEvent) -> bool:
-    owners = {each.uid for each in seen.obj.metadata.owner_references}
-    specs = (each.spec for each in plane.objects(CronJob.kind) if each.metadata.uid in owners)
-    return all(
-        spec.successful_jobs_history_limit and spec.failed_jobs_history_limit for spec in specs
-    )
-
-
-def _is_there(plane: ControlPlane, seen: ApiEvent) -> bool:
-    """Whether the CronJob of a new Job is there."""
+    """Whether the CronJob of a new Job is there, and keeps some that have ended, well or not."""
     owner = controller_of(seen.obj)
-    uids = (each.metadata.uid for each in plane.objects(CronJob.kind))
-    return owner is not None and owner.uid in uids
+    return owner is not None and any(
+        each.spec.successful_jobs_history_limit and each.spec.failed_jobs_history_limit
+        for each in plane.objects(CronJob.kind)
+        if each.metadata.uid == owner.uid
+    )
 
 
 @history("kube", source=f"{DOCS}, concurrency policy [CRON-2]", sees=(Asked,), by=(CRON_JOBS,))

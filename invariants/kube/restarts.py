@@ -21,10 +21,9 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.world import Action
 from wavetank.model.worlds.kube import ON_REQUEST, STOCK
-
-SCHEDULER = next(each for each in STOCK if each.name == "scheduler")
 
 SECONDS = 30
 """It is asked once in so long a time."""
