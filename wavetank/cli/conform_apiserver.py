@@ -13,7 +13,7 @@ from rich.table import Table
 from rich.text import Text
 
 from wavetank.bad_input import BadInput, nearest, shortened
-from wavetank.cli.record_apiserver import add_record_options, record
+from wavetank.cli.record_apiserver import add_record_options, record, write_baseline
 from wavetank.cli.scorecard import show_scorecard
 from wavetank.cli.terminal import say, show_table
 from wavetank.conform.kubernetes.apiserver import Outcome, run_sequence
@@ -93,6 +93,11 @@ def run(options: argparse.Namespace) -> int:
         record(options)
     began = time.perf_counter()
     sequences = tuple(each for path in options.paths for each in read_recording(path))
+    if options.baseline is not None:
+        write_baseline(
+            options.paths, options.baseline, lambda name: said or _release(name or V1_20.name)
+        )
+    known = sum(step.differs for sequence in sequences for step in sequence.steps)
     ask = _over_http() if options.http else run_sequence
     outcomes = [
         each
@@ -102,11 +107,13 @@ def run(options: argparse.Namespace) -> int:
     seconds = time.perf_counter() - began
     differing = [outcome for outcome in outcomes if not outcome.agrees]
     if options.json:
-        print(json.dumps(_as_data(outcomes, len(sequences), seconds), indent=2))
+        print(json.dumps(_as_data(outcomes, len(sequences), seconds) | {"known": known}, indent=2))
         return 1 if differing else 0
     _show_table(outcomes)
     for outcome in differing[: max(options.differences, 0)]:
         say(outcome.difference())
+    if known:
+        say(f"not compared: {counted(known, 'request')} marked as known to differ")
     agree = f"{len(outcomes) - len(differing):,} of " if differing else ""
     say(
         f"{agree}{counted(len(outcomes), 'request')} in {counted(len(sequences), 'sequence')} "

@@ -4,10 +4,15 @@ from __future__ import annotations
 
 import argparse
 import gzip
+import json
+from collections.abc import Callable
 from pathlib import Path
 
 from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.cli.terminal import status
+from wavetank.conform.json_lines import json_lines
+from wavetank.conform.kubernetes.baseline import mark
+from wavetank.model.apiserver.release import Release
 
 
 def add_record_options(parser: argparse.ArgumentParser) -> None:
@@ -25,12 +30,22 @@ def add_record_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--etcd", metavar="PROGRAM", help="over this etcd; the theme watches needs 3.5.13 or later"
     )
+    group.add_argument(
+        "--cases", type=Path, metavar="YAML", help="ask what is written there, instead of themes"
+    )
+    group.add_argument(
+        "--baseline",
+        type=Path,
+        metavar="NEW",
+        help="write a copy of FILE that marks equal messages and known differences",
+    )
     group.add_argument("--sequences", type=int, default=60, metavar="N", help="(default: 60)")
     group.add_argument("--seed", type=int, default=0, metavar="N", help="(default: 0)")
 
 
 def record(options: argparse.Namespace) -> None:
     """Write the file; after an interrupt it has the sequences that were complete."""
+    from wavetank.conform.kubernetes.record.cases import read_cases, recorded_cases
     from wavetank.conform.kubernetes.record.real_server import release_of, running
     from wavetank.conform.kubernetes.record.themes import THEMES, recorded
 
@@ -51,11 +66,24 @@ def record(options: argparse.Namespace) -> None:
         if set(options.theme or ()) - {"lives"}:
             raise BadInput("--theme: 1.20 lacks kinds of all themes but lives")
         themes = ["lives"]
+    cases = read_cases(options.cases) if options.cases else {}
     with (
         status("kube-apiserver starts") as tell,
         running(options.record, options.etcd) as server,
         gzip.open(path, "xb") if path.suffix == ".gz" else path.open("xb") as file,
     ):
-        for done, line in enumerate(recorded(server, themes, options.seed, options.sequences), 1):
+        lines = recorded(server, themes, options.seed, options.sequences)
+        for done, line in enumerate(recorded_cases(server, cases) if options.cases else lines, 1):
             file.write(line.encode())
-            tell(f"{done} of {options.sequences} sequences recorded, seed {options.seed}")
+            tell(f"{done} of {len(cases) or options.sequences} sequences, seed {options.seed}")
+
+
+def write_baseline(paths: list[Path], new: Path, release_named: Callable[[str], Release]) -> None:
+    """Write the sequences of these recordings, with the marks of a baseline."""
+    if new.exists() or not new.parent.is_dir():
+        raise BadInput(f"{new}: --baseline writes a new file, in a folder that is there")
+    lines = [data for path in paths for _, data in json_lines(path, "one recorded sequence")]
+    for data in lines:
+        mark(data, release_named(data.get("release", "")))
+    text = "".join(json.dumps(data, separators=(",", ":")) + "\n" for data in lines).encode()
+    new.write_bytes(gzip.compress(text, mtime=0) if new.suffix == ".gz" else text)

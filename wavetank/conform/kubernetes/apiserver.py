@@ -168,7 +168,8 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
         if is_managed:
             expected, ours = _by_manager(expected), _by_manager(ours)
         verb, kind = verb_and_kind(step.method, step.path)
-        outcomes.append(Outcome(sequence.name, number + 1, verb, kind, expected, ours))
+        if not step.differs:
+            outcomes.append(Outcome(sequence.name, number + 1, verb, kind, expected, ours))
     return tuple(outcomes)
 
 

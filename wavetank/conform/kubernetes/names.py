@@ -73,7 +73,7 @@ class Names:
 
     def _renamed(self, value: Any, is_sent: bool, key: str = "") -> Any:
         if isinstance(value, dict):
-            kept = (name for name in value if name not in self.left_out)
+            kept = (name for name in value if is_sent or name not in self.left_out)
             return {name: self._renamed(value[name], is_sent, name) for name in kept}
         if isinstance(value, list):
             return [self._renamed(item, is_sent, key) for item in value]

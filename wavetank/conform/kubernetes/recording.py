@@ -25,7 +25,8 @@ OTHERS = "OTHERS"
 class Step:
     """A request and its answer: ``method``, ``path``, ``params``, ``body`` (None: without one),
     ``content_type``; then ``code``, ``answer`` and, for a watch, ``events``; ``warnings``: what
-    they were about, None where that was not recorded; ``verbatim``: its message counts too."""
+    they were about, None where that was not recorded; ``verbatim``: its message counts too;
+    ``differs``: the model is known to answer otherwise."""
 
     method: str
     path: str
@@ -37,6 +38,7 @@ class Step:
     events: tuple[Any, ...]
     warnings: list[str] | None = None
     verbatim: bool = False
+    differs: bool = False
 
 
 def warned_of(header: str) -> list[str]:
@@ -61,10 +63,11 @@ class Sequence:
 def read_recording(path: Path) -> Iterator[Sequence]:
     """The sequences of a file. Raises :class:`BadInput` with the line that is none."""
     for number, data in json_lines(path, "one recorded sequence"):
-        yield _sequence(data, f"{path}:{number}", number)
+        yield sequence_of(data, f"{path}:{number}", number)
 
 
-def _sequence(data: Any, at: str, number: int) -> Sequence:
+def sequence_of(data: Any, at: str = "", number: int = 1) -> Sequence:
+    """A line of a recording. Raises :class:`BadInput`, which says that it is ``at``."""
     if not isinstance(data, dict) or not isinstance(data.get("steps"), list):
         raise BadInput(f"{at}: expected an object with id and steps")
     steps = tuple(_step(step, f"{at}: steps[{place}]") for place, step in enumerate(data["steps"]))
@@ -95,4 +98,5 @@ def _step(data: Any, at: str) -> Step:
         tuple(events),
         response.get("warnings"),
         response.get("verbatim") is True,
+        response.get("differs") is True,
     )

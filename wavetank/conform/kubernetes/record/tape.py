@@ -62,7 +62,7 @@ class Tape:
         self, method: str, target: str, body: Any = None, type: str = JSON
     ) -> tuple[int, Any]:
         """Code and body of an answer; None for a body that is no JSON."""
-        text = None if body is None else json.dumps(body)
+        text = None if body is None else json.dumps(body, separators=(",", ":"))
         self._connection.request(method, target, text, self.server.headers | {"Content-Type": type})
         response = self._connection.getresponse()
         answer, self._warned = response.read(), response.getheader("Warning", "")
@@ -136,7 +136,7 @@ class Tape:
 
     def _renamed(self, value: Any, is_sent: bool, key: str = "") -> Any:
         if isinstance(value, dict):
-            kept = (name for name in value if name not in self._left_out)
+            kept = (name for name in value if is_sent or name not in self._left_out)
             return {name: self._renamed(value[name], is_sent, name) for name in kept}
         if isinstance(value, list):
             return [self._renamed(item, is_sent) for item in value]

@@ -13,6 +13,7 @@ from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Any
+from uuid import uuid4
 
 from wavetank.choices import chosen, with_choices
 from wavetank.conform.kubernetes.record.client import Client, collection_of, to_send_again
@@ -20,6 +21,7 @@ from wavetank.conform.kubernetes.record.real_server import RealApiServer
 from wavetank.conform.kubernetes.record.tape import Tape
 from wavetank.conform.kubernetes.record.variants import samples, varied, ways
 from wavetank.conform.kubernetes.record.webhook_server import webhooks_for
+from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
 
 STEPS = 25
@@ -159,15 +161,14 @@ def oddities(tape: Tape, random: Random) -> None:
         if obj["kind"] in ("Pod", "ConfigMap", "Deployment"):
             tape.ask("POST", collection_of(obj, tape.namespace), obj)
     for request in random.sample(samples("odd", tape.namespace), 2 * STEPS):
-        _send(tape, *request, dryRun="All")
+        send(tape, *request, dryRun="All")
 
 
-def _send(tape: Tape, line: str, body: Any = None, type: str = "json", **of_writes: str) -> Any:
+def send(tape: Tape, line: str, body: Any = None, type: str = "json", **of_writes: str) -> Any:
     """The answer to ``METHOD target``; a target without a slash in front is in the namespace."""
     method, target = line.split(" ", 1)
     path, _, query = target.partition("?")
-    group = _GROUPS.get(path.partition("/")[0], "api")
-    path = path if path[0] == "/" else f"/{group}/v1/namespaces/{tape.namespace}/{path}"
+    path = path_of(tape, path)
     params = dict(each.split("=", 1) for each in query.split("&") if each)
     if method == "WATCH":
         return tape.watch(path, **params)
@@ -175,11 +176,18 @@ def _send(tape: Tape, line: str, body: Any = None, type: str = "json", **of_writ
     return tape.ask(method, path, body, f"application/{type}", **params)
 
 
-_GROUPS = {
-    "daemonsets": "apis/apps",
-    "deployments": "apis/apps",
-    "poddisruptionbudgets": "apis/policy",
-}
+def path_of(tape: Tape, target: str) -> str:
+    """The whole path of ``pods/x`` or ``nodes``."""
+    if target.startswith("/"):
+        return target
+    plural, slash, rest = target.partition("/")
+    row = next((row for row in KINDS.values() if row.plural == plural), None)
+    if row is None:
+        return f"/api/v1/namespaces/{tape.namespace}/{target}"
+    obj = {"kind": row.kind, "apiVersion": row.api_version}
+    return f"{collection_of(obj, tape.namespace)}{slash}{rest}"
+
+
 SCRIPTS = with_choices(Path(__file__).with_name("scripts.yaml"))
 """The themes that are data, by name."""
 
@@ -194,7 +202,7 @@ def scripted(name: str, tape: Tape, random: Random) -> None:
             words |= {"NAMESPACE": tape.namespace, "VERSION": random.choice(versions[-2:])}
             for word, meant in words.items():
                 text = text.replace(word, meant)
-            told = (_send(tape, *json.loads(text)) or {}).get("metadata", {}).get("resourceVersion")
+            told = (send(tape, *json.loads(text)) or {}).get("metadata", {}).get("resourceVersion")
             if told and "dryRun" not in text and not text.startswith('["GET'):
                 versions.append(told)
                 if name in ("definitions", "conversions"):
@@ -211,17 +219,26 @@ THEMES: Mapping[str, Callable[[Tape, Random], None]] = {
 
 def recorded(server: RealApiServer, themes: Sequence[str], seed: int, count: int) -> Iterator[str]:
     """The lines of so many sequences, whose themes take turns."""
-    for gag in samples("gag", ""):
-        first = Tape(server, f"before-{themes[0]}-{seed}", managed=False)
-        first.unrecorded("POST", collection_of(gag, ""), gag)
-        first.let_others_write()
-    waiting: deque[Tape] = deque()  # for the end of their watches
-    for number in range(count):
+
+    def asked(number: int) -> Tape:
         theme = themes[number % len(themes)]
         name = f"{theme}-{seed}-{number}"
         managed = theme in ("kinds", "custom") or "managed" in SCRIPTS.get(theme, ())
         tape = Tape(server, name, managed=managed)
         THEMES[theme](tape, Random(name))
+        return tape
+
+    return lines_of(server, map(asked, range(count)))
+
+
+def lines_of(server: RealApiServer, tapes: Iterator[Tape]) -> Iterator[str]:
+    """The lines of sequences that are asked as they are drawn from ``tapes``."""
+    first = Tape(server, f"before-{uuid4()}", managed=False)
+    for gag in samples("gag", ""):
+        first.unrecorded("POST", collection_of(gag, ""), gag)
+    first.let_others_write()
+    waiting: deque[Tape] = deque()  # for the end of their watches
+    for tape in tapes:
         tape.clean_up()
         waiting.append(tape)
         if len(waiting) > 20:

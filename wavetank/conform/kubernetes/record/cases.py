@@ -1,0 +1,128 @@
+"""Cases: sequences of requests that somebody has written down in YAML, without their answers.
+
+The form is told in docs/conform.md. Rules of this file: nothing is left to chance, and nothing is
+expected of the server.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from collections.abc import Iterator
+from itertools import product
+from pathlib import Path
+from typing import Any
+
+import yaml
+from attrs import frozen
+
+from wavetank.bad_input import BadInput, shown
+from wavetank.conform.kubernetes.record.client import to_send_again
+from wavetank.conform.kubernetes.record.real_server import RealApiServer
+from wavetank.conform.kubernetes.record.tape import Tape
+from wavetank.conform.kubernetes.record.themes import lines_of, path_of, send
+from wavetank.conform.kubernetes.record.webhook_server import webhooks_for
+
+_NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
+_TOLD = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")
+_REPEATED = re.compile(r"<([^<>*\"]+)\*(\d+)>")
+_SHORT = {"rv": "metadata.resourceVersion", "uid": "metadata.uid", "continue": "metadata.continue"}
+_WORDS = ("MANAGED", "WARNINGS", "WAIT", "OTHERS")
+
+
+@frozen
+class _Each:
+    among: list[Any]
+
+
+class _Loader(yaml.SafeLoader):
+    pass
+
+
+_Loader.add_constructor("!each", lambda of, node: _Each(of.construct_sequence(node, deep=True)))
+
+
+def read_cases(path: Path) -> dict[str, list[list[Any]]]:
+    """The steps of each case, by its name. Raises ``BadInput`` for what is no such file."""
+    try:
+        data = yaml.load(path.read_text(encoding="utf-8"), _Loader)
+    except (OSError, ValueError, yaml.YAMLError) as error:
+        raise BadInput(f"{path}: {' '.join(str(error).split())}") from None
+    if not isinstance(data, dict):
+        raise BadInput(f"{path}: expected cases by name, each a list of requests")
+    cases = {}
+    for name, steps in data.items():
+        if not _NAME.fullmatch(str(name)) or not isinstance(steps, list):
+            raise BadInput(f"{path}: {shown(name)}: expected a namespace's name, and a list")
+        if name != "parts":
+            every = (each for step in steps for each in _variants(step))
+            cases[str(name)] = [_step(each, f"{path}: {name}") for each in every]
+    return cases
+
+
+def _step(data: Any, at: str) -> list[Any]:
+    step = data if isinstance(data, list) else [data]
+    line = step[0] if 1 <= len(step) <= 3 else None
+    if isinstance(line, list):
+        line = "".join(map(str, line))
+    if not isinstance(line, str) or not (line in _WORDS or re.match(r"[A-Z]+ \S", line)):
+        raise BadInput(f"{at}: expected [METHOD target, body, type], found {shown(data)}")
+    return [line, *step[1:]]
+
+
+def _variants(data: Any) -> list[Any]:
+    """One for every way to take a value of each ``!each``; fields that are ``omit`` go."""
+    if isinstance(data, _Each):
+        return [each for value in data.among for each in _variants(value)]
+    if isinstance(data, dict):
+        return [
+            {key: value for key, value in zip(data, values, strict=True) if value != "omit"}
+            for values in _variants(list(data.values()))
+        ]
+    return [*map(list, product(*map(_variants, data)))] if isinstance(data, list) else [data]
+
+
+def recorded_cases(server: RealApiServer, cases: dict[str, list[list[Any]]]) -> Iterator[str]:
+    """A line of a recording for each."""
+    with webhooks_for(server) as words:
+        yield from lines_of(server, (_asked(server, name, cases[name], words) for name in cases))
+
+
+def _asked(server: RealApiServer, name: str, steps: list[list[Any]], words: dict[str, str]) -> Tape:
+    tape = Tape(server, name, managed=["MANAGED"] in steps)
+    tape.keeps_warnings = ["WARNINGS"] in steps
+    told: dict[str, Any] = {}
+    for step in steps:
+        text = _REPEATED.sub(lambda found: found[1] * int(found[2]), json.dumps(step, default=str))
+        for word, meant in (words | {"NAMESPACE": name}).items():
+            text = text.replace(word, meant)
+        line, *more = json.loads(_TOLD.sub(lambda found: _field(told, found), text))
+        word, _, target = line.partition(" ")
+        if word == "AS":
+            told[target] = told.get("last")
+        elif word == "WAIT":
+            time.sleep(float(target or 0.3))
+        elif word == "OTHERS":
+            tape.let_others_write()
+        elif word == "EDIT":
+            found = tape.unrecorded("GET", path_of(tape, target.partition("?")[0]))[1]
+            told["last"] = send(tape, f"PUT {target}", _edited(to_send_again(found), *more[:1]))
+        elif word not in _WORDS:
+            told["last"] = send(tape, line, *more)
+    return tape
+
+
+def _field(told: dict[str, Any], found: re.Match[str]) -> str:
+    """Of an earlier answer; nothing where that lacks it."""
+    value, way = told.get(found[1]), found[2][1:]
+    for key in _SHORT.get(way, way).split("."):
+        value = value.get(key) if isinstance(value, dict) else None
+    return str(value or "")
+
+
+def _edited(obj: Any, changes: Any = ...) -> Any:
+    if not isinstance(changes, dict) or not isinstance(obj, dict):
+        return obj if changes is ... else changes
+    merged = obj | {key: _edited(obj.get(key), value) for key, value in changes.items()}
+    return {key: value for key, value in merged.items() if value is not None}
