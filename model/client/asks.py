@@ -12,7 +12,7 @@ from typing import Any, TypeAlias
 
 from attrs import field, frozen
 
-from wavetank.model.apiserver.requests import Request
+from wavetank.model.apiserver.requests import Request, Response
 from wavetank.model.client.candidacy import Candidacy
 from wavetank.model.digest import digest
 from wavetank.model.machines.commands import MachineCommand
@@ -100,6 +100,16 @@ that it had was an error, its key is tried again."""
 def try_again(note: str = "") -> Reconciled:
     """The reconcile has failed: look at the key again."""
     return Reconciled(requeue_after=0, note=note)
+
+
+def again_after(answer: Response) -> Reconciled:
+    """The reconcile has failed by this answer."""
+    return try_again(f"{answer.reason}: {answer.message}")
+
+
+def has_failed(answer: Response) -> bool:
+    """Whether a request was refused, and not just for an object that is gone."""
+    return not answer.ok and answer.code != 404
 
 
 def is_value(memory: Any) -> bool:

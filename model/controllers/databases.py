@@ -19,7 +19,14 @@ from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec
 from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.requests import Create, Delete, List, Request, Response, Update
-from wavetank.model.client.asks import Ask, Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import (
+    Ask,
+    Reconciled,
+    Reconciling,
+    again_after,
+    has_failed,
+    try_again,
+)
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -123,7 +130,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     for request in steps(view, it):
         answer = yield request
         if not answer.ok and answer.reason not in ("AlreadyExists", "NotFound"):
-            return try_again(f"{answer.reason}: {answer.message}")
+            return again_after(answer)
     return None
 
 
@@ -162,7 +169,7 @@ def _let_go(view: View, it: CustomResource) -> Reconciling:
         if owner is not None and owner.uid == it.metadata.uid and not is_deleting(obj):
             answer: Response = yield deletion_of(view, obj)
             if not answer.ok and answer.code not in (404, 409):
-                return try_again(f"{answer.reason}: {answer.message}")
+                return again_after(answer)
     for kind in (Pod.kind, PersistentVolumeClaim.kind):
         left: Response = yield List(kind, f"{it.metadata.namespace}/")
         if not left.ok:
@@ -172,7 +179,7 @@ def _let_go(view: View, it: CustomResource) -> Reconciling:
             return Reconciled(LOOK_AGAIN, "something of it is left")
     finalizers = tuple(each for each in it.metadata.finalizers if each != VOLUMES)
     answer = yield view.update(evolve(it, metadata=evolve(it.metadata, finalizers=finalizers)))
-    return None if answer.ok or answer.code == 404 else try_again(answer.reason)
+    return again_after(answer) if has_failed(answer) else None
 
 
 LOOK_AGAIN = 10

@@ -20,7 +20,12 @@ from wavetank.model.api.policy import (
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Get, Response
-from wavetank.model.client.asks import Ask, Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import (
+    Ask,
+    Reconciled,
+    Reconciling,
+    again_after,
+)
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.controllers.budget import Budget, Guarded, budget_status
@@ -82,7 +87,7 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
     if counted is None or status != pdb.status:  # what cannot be counted is always said
         answer = yield from write(view, pdb, status)
         if not answer.ok:
-            return try_again(f"{answer.reason}: {answer.message}")
+            return again_after(answer)
     return Reconciled(requeue_after=again)
 
 

@@ -26,7 +26,7 @@ from wavetank.model.api.service import (
 )
 from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.apiserver.requests import Create, Request, Response
-from wavetank.model.client.asks import Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import Reconciled, Reconciling, again_after, has_failed
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.controllers.hints import with_hints
@@ -144,8 +144,8 @@ def reconcile(view: View, key: str) -> Reconciling:
     writes.extend(view.delete(each) for each in (*plan.deletes, *foreign))
     for write in writes:
         answer: Response = yield write
-        if not answer.ok and answer.code != 404:
-            return try_again(f"{answer.reason}: {answer.message}")
+        if has_failed(answer):
+            return again_after(answer)
     return Reconciled()
 
 

@@ -26,7 +26,13 @@ from wavetank.model.api.rows import KINDS, ROWS
 from wavetank.model.apiserver.deletion import FOREGROUND, ORPHAN
 from wavetank.model.apiserver.requests import Delete, Get, Response, Update
 from wavetank.model.apiserver.watch_cache import EVERYTHING, Cached
-from wavetank.model.client.asks import Ask, Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import (
+    Ask,
+    Reconciled,
+    Reconciling,
+    again_after,
+    has_failed,
+)
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -165,7 +171,7 @@ def reconcile(view: View, item: Dependent) -> Reconciling:
     for owner in owners:
         state = yield from looked_up(view, obj, owner)
         if isinstance(state, Response):
-            return _again(state)
+            return again_after(state)
         states.append(state)
     if HOLDS in states or UNSEEN in states:
         held = tuple(o for o, s in zip(owners, states, strict=True) if s in (HOLDS, UNSEEN))
@@ -195,16 +201,12 @@ def _delete(found: Cached, policy: str) -> Reconciling:
     if gone.code == 409:
         live: Response = yield Get(kind, key)
         if not live.ok or live.obj.metadata.uid != uid:
-            return _again(live) if live.code not in (200, 404) else None
+            return again_after(live) if live.code not in (200, 404) else None
         if live.obj.metadata.owner_references == obj.metadata.owner_references:
             gone = yield Delete(kind, key, uid, live.resource_version, propagation=policy)
-    if not gone.ok and gone.code != 404:
-        return _again(gone)
+    if has_failed(gone):
+        return again_after(gone)
     return Reconciled(note="none of its owners holds it")
-
-
-def _again(answer: Response) -> Reconciled:
-    return try_again(f"{answer.reason}: {answer.message}")
 
 
 def _policy_of(obj: KubeObject) -> str:
@@ -254,7 +256,7 @@ def _rewrite(found: Cached, metadata: ObjectMeta) -> Reconciling:
     """Write an object's metadata; None when that is done, or the object gone."""
     obj = evolve(found.obj, metadata=metadata)
     answer: Response = yield Update(obj, found.resource_version)
-    return None if answer.ok or answer.code == 404 else _again(answer)
+    return again_after(answer) if has_failed(answer) else None
 
 
 # -- what an event brings -----------------------------------------------------------------------

@@ -20,7 +20,13 @@ from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.rows import ROWS
 from wavetank.model.apiserver.requests import Delete, Finalize, List, Response
-from wavetank.model.client.asks import Ask, Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import (
+    Ask,
+    Reconciled,
+    Reconciling,
+    again_after,
+    has_failed,
+)
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -50,7 +56,7 @@ def empty(kind: str, namespace: str) -> Program[Ask, Any, tuple[Any, ...] | Resp
     for obj in (found.value for found in there.obj):
         if not is_deleting(obj):
             gone: Response = yield Delete(kind, key_of(obj), uid=obj.metadata.uid)
-            if not gone.ok and gone.code != 404:
+            if has_failed(gone):
                 return gone
     left: Response = yield List(kind, f"{namespace}/")
     return tuple(found.value for found in left.obj) if left.ok else left
@@ -69,7 +75,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     for kind in (Pod.kind, *kinds):
         found = yield from empty(kind, key)
         if isinstance(found, Response):
-            return try_again(f"{found.reason}: {found.message}")
+            return again_after(found)
         if found:
             left[kind] = found
         if Pod.kind in left:
@@ -82,8 +88,8 @@ def reconcile(view: View, key: str) -> Reconciling:
         return Reconciled(seconds_for(left) // 2 + 1, f"{', '.join(left)} are left in it")
     finalizers = tuple(name for name in namespace.spec.finalizers if name != FINALIZER)
     answer: Response = yield Finalize(key, finalizers)
-    if not answer.ok and answer.code != 404:
-        return try_again(f"{answer.reason}: {answer.message}")
+    if has_failed(answer):
+        return again_after(answer)
     return Reconciled(note="it is empty")
 
 

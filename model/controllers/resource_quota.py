@@ -30,7 +30,7 @@ from wavetank.model.apiserver.admission.usage import (
     usage_of,
 )
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import Reconciled, Reconciling, again_after
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -86,7 +86,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         wanted = evolve(quota, status=evolve(quota.status, rest=status))
         answer: Response = yield view.update_status(wanted)
         if not answer.ok:
-            return try_again(f"{answer.reason}: {answer.message}")
+            return again_after(answer)
     return Reconciled(requeue_after=RESYNC_SECONDS)
 
 

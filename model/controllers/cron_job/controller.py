@@ -18,7 +18,13 @@ from wavetank.model.api.schedules import not_a_schedule
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.requests import Create, Delete, Get, Response
-from wavetank.model.client.asks import Ask, Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import (
+    Ask,
+    Reconciled,
+    Reconciling,
+    again_after,
+    has_failed,
+)
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
 from wavetank.model.client.view import View
 from wavetank.model.controllers.cron_job.clock import Zone, zone_named
@@ -42,11 +48,11 @@ def reconcile(view: View, key: str) -> Reconciling:
     jobs = view.managed_by(Job, cron.metadata.uid)
     for old in too_old(cron, jobs):
         cleared: Response = yield view.delete(old)
-        if not cleared.ok and cleared.code != 404:
-            return try_again(f"{cleared.reason}: {cleared.message}")
+        if has_failed(cleared):
+            return again_after(cleared)
     status = yield from _noted(cron, jobs)
     if isinstance(status, Response):
-        return try_again(f"{status.reason}: {status.message}")
+        return again_after(status)
     zone, deadline = zone_named(cron.spec.time_zone), cron.spec.starting_deadline_seconds
     if is_deleting(cron) or cron.spec.suspend:
         return (yield from _say(view, cron, status, None, "it is suspended"))
@@ -67,8 +73,8 @@ def reconcile(view: View, key: str) -> Reconciling:
     if status.active and cron.spec.concurrency_policy == "Replace":
         for each in status.active:
             gone: Response = yield Delete(Job.kind, f"{each.namespace}/{each.name}", uid=each.uid)
-            if not gone.ok and gone.code != 404:
-                return try_again(f"{gone.reason}: {gone.message}")
+            if has_failed(gone):
+                return again_after(gone)
         status = evolve(status, active=())
     made: Response = yield Create(job)
     if made.reason == "AlreadyExists":
@@ -77,7 +83,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         if owner is None or owner.uid != cron.metadata.uid:
             return (yield from _say(view, cron, status, again, "another Job has its name"))
     if not made.ok:
-        return try_again(f"{made.reason}: {made.message}")
+        return again_after(made)
     if not is_finished(made.obj):
         status = evolve(status, active=(*status.active, _reference(made.obj)))
     status = evolve(status, last_schedule_time=due)
@@ -105,8 +111,8 @@ def _say(
     """Write the status where it has changed."""
     if status != cron.status:
         answer: Response = yield view.update_status(evolve(cron, status=status))
-        if not answer.ok and answer.code != 404:
-            return try_again(f"{answer.reason}: {answer.message}")
+        if has_failed(answer):
+            return again_after(answer)
     return Reconciled(again, note)
 
 

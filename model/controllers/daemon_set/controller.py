@@ -18,7 +18,14 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, available_in
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import Ask, Recall, Reconciled, Reconciling, Remember, try_again
+from wavetank.model.client.asks import (
+    Ask,
+    Recall,
+    Reconciled,
+    Reconciling,
+    Remember,
+    again_after,
+)
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
@@ -73,11 +80,11 @@ def reconcile(view: View, key: str) -> Reconciling:
         return Reconciled(note="it is gone")
     versions = yield from versions_of(view, owner)
     if isinstance(versions, Response):
-        return try_again(f"{versions.reason}: {versions.message}")
+        return again_after(versions)
     hashed = versions.wanted.metadata.labels[HASH]
     claimed = yield from claim(view, owner, owner.spec.selector, Pod)
     if isinstance(claimed, Response):
-        return try_again(f"{claimed.reason}: {claimed.message}")
+        return again_after(claimed)
     nodes, pods = view.list(Node), by_node(claimed)
     failed, wait = None, None
     if (yield from _may_sync(owner, view.now)):
@@ -98,7 +105,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         failed = failed if answer.ok else answer
     failed = failed or forgotten
     if failed is not None:
-        return try_again(f"{failed.reason}: {failed.message}")
+        return again_after(failed)
     ripe = available_in(claimed, owner.spec.min_ready_seconds, view.now)
     waits = [each for each in (wait, ripe) if each]
     memory: Memory = yield Recall()
