@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import gzip
 import json
+import sys
 from collections import Counter
 from itertools import cycle, islice
 from pathlib import Path
@@ -21,6 +22,7 @@ examples:
   wavetank conform cluster stories.jsonl.gz                a table, and the first differences
   wavetank conform cluster new.jsonl --record k8s/bin      record a real control plane first
   wavetank conform cluster new.jsonl --record k8s/bin --theme jobs --stories 10
+  wavetank conform cluster new.jsonl --record k8s/bin --script jobs.yaml
 
 exit codes: 0 equal, 1 differences, 2 bad input
 """
@@ -46,6 +48,10 @@ def add_to(suites: Any) -> None:
         metavar="DIR",
         help="start the kube-apiserver, kube-controller-manager and kube-scheduler of this folder",
     )
+    group.add_argument(
+        "--script", type=Path, nargs="+", metavar="YAML", help="written stories, not random ones"
+    )
+    group.add_argument("--only", nargs="+", metavar="TEXT", help="those with that in their names")
     group.add_argument("--theme", action="append", metavar="T", help="jobs, say (default: all)")
     group.add_argument("--stories", type=int, default=60, metavar="N", help="(default: 60)")
     group.add_argument("--rounds", type=int, default=20, metavar="N", help="of 10 s (default: 20)")
@@ -87,11 +93,42 @@ def run(options: argparse.Namespace) -> int:
 def _record(options: argparse.Namespace) -> None:
     """Write the file; after an interrupt it has the rounds that were complete."""
     from wavetank.conform.cluster.real import control_plane, recorded
-    from wavetank.conform.cluster.themes import themes
 
-    path, known = options.path, themes()
+    path = options.path
     if path.exists() or not path.parent.is_dir():
         raise BadInput(f"{path}: --record writes a new file, in a folder that is there")
+    plots, stories = _written(options) if options.script else _drawn(options), []
+    rounds, seed = sum(each.rounds for each in plots), options.seed
+    with status("the control plane starts") as tell, control_plane(options.record) as proxy:
+        try:
+            for stories in recorded(proxy, plots):
+                done = sum(len(each["rounds"]) for each in stories)
+                tell(f"{done} of {rounds} rounds, seed {seed}")
+        finally:
+            with gzip.open(path, "xb") if path.suffix == ".gz" else path.open("xb") as file:
+                file.writelines(f"{json.dumps(each)}\n".encode() for each in stories)
+    for plot, story in zip(plots, stories, strict=True):
+        notes = [why for each in story["rounds"] for why in each["refused"] if options.script]
+        if len(story["rounds"]) < plot.rounds:
+            notes.append("it ends early, for the machine was too busy")
+        for note in notes:
+            print(f"{story['name']}: {note}", file=sys.stderr)
+
+
+def _written(options: argparse.Namespace) -> list[Any]:
+    from wavetank.conform.cluster.scripts import read_script
+
+    every = [plot for path in options.script for plot in read_script(path)]
+    plots = [each for each in every if any(text in each.name for text in options.only or [""])]
+    if not plots:
+        raise BadInput("--script: no story is left to record")
+    return sorted(plots, key=lambda each: -each.rounds)
+
+
+def _drawn(options: argparse.Namespace) -> list[Any]:
+    from wavetank.conform.cluster.themes import drawn, themes
+
+    known = themes()
     if min(options.stories, options.rounds) < 1 or not 0 <= options.seed < 2**32:
         raise BadInput("expected --stories and --rounds from 1, and a --seed from 0 to 2^32 - 1")
     for name in map(shortened, options.theme or ()):
@@ -99,12 +136,5 @@ def _record(options: argparse.Namespace) -> None:
             raise BadInput(
                 f"unknown theme {name!r}{nearest(name, known)}; known: {', '.join(known)}"
             )
-    about, stories = list(islice(cycle(options.theme or known), options.stories)), []
-    with status("the control plane starts") as tell, control_plane(options.record) as server:
-        try:
-            for stories in recorded(server, about, options.seed, options.rounds):
-                done = sum(len(each["rounds"]) for each in stories)
-                tell(f"{done} of {len(about) * options.rounds} rounds, seed {options.seed}")
-        finally:
-            with gzip.open(path, "xb") if path.suffix == ".gz" else path.open("xb") as file:
-                file.writelines(f"{json.dumps(each)}\n".encode() for each in stories)
+    about = islice(cycle(options.theme or known), options.stories)
+    return [drawn(theme, options.seed, at, options.rounds) for at, theme in enumerate(about)]

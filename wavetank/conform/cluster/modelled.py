@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
+from contextlib import suppress
 from functools import cache
+from itertools import islice
 from random import Random
 from typing import Any
 
+from wavetank.conform.cluster.gate import Gate
 from wavetank.conform.cluster.pictures import ROUND
 from wavetank.conform.cluster.stage import Stage
+from wavetank.conform.cluster.themes import Plot
 from wavetank.extensions import invariant_named
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.meta import ObjectMeta
@@ -16,17 +21,21 @@ from wavetank.model.api.service import Service, ServiceSpec
 from wavetank.model.api.storage import StorageClass
 from wavetank.model.api.times import format_time
 from wavetank.model.api.wire import Rest, thaw
+from wavetank.model.apiserver.requests import target_of
+from wavetank.model.client.process import free_keys
 from wavetank.model.cluster.clients import Call, Responded
 from wavetank.model.cluster.clock import PassTime, due_in
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import RefuseWrite
-from wavetank.model.cluster.work import CatchUp, Send
+from wavetank.model.cluster.servers import follow_etcd
+from wavetank.model.cluster.work import ASKING, CatchUp, Receive, Reconcile, Send
 from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import SchedulerConfig
+from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Layer, Transition
 from wavetank.model.worlds.served import FOR_CLIENTS, served_layer
 
@@ -48,8 +57,21 @@ REFUSED = 0.3
 ABOUT_FAILURES = ("who_was_refused_tries_again", "pods_are_made_slowly_at_first")
 """Invariants that hold without kubelets, too."""
 
+RETRIES = 5
+"""So many turns in a row may bring nothing but refusals."""
+
 TURNS = 60
 """After so many turns of all controllers within a second, time goes on."""
+
+_REQUESTS = {
+    "Create": "create {}",
+    "Update": "change {}",
+    "UpdateStatus": "change {}/status",
+    "Finalize": "change {}/finalize",
+    "Delete": "delete {}",
+    "Bind": "create {}/binding",
+    "Evict": "create {}/eviction",
+}
 
 
 @cache
@@ -68,7 +90,9 @@ class _Cluster:
     ``refused``: the share of their requests that fail. ``broken``: what invariants say of that.
     """
 
-    def __init__(self, begins: int, release: str, refused: float) -> None:
+    def __init__(self, story: Any, refused: float = 0) -> None:
+        begins, self._gate = story["begins"], Gate(story.get("counts", ()))
+        self.stage = Stage(self.send, story["name"], story["kinds"], begins, self._gate)
         config = KubeConfig(
             nodes=(),
             objects=(StorageClass(ObjectMeta("unused", ""), "example.com/disks"),),
@@ -79,7 +103,7 @@ class _Cluster:
             flags=FLAGS,
             faults=FrozenMap({"refuse write": 1_000_000}),
             begins=format_time(begins),
-            release=release,
+            release=story["release"],
         )
         self.plane = _layer().start(config)
         self.broken: list[str] = []
@@ -90,10 +114,13 @@ class _Cluster:
         text = "" if body is None else json.dumps(body)
         step = _layer().step(self.plane, Call("story", method, path, content_type=type, body=text))
         self.plane = step.world
-        if method != "GET":
-            self._catch_up()
         response = next(each.response for each in step.observed if isinstance(each, Responded))
         return response.code, thaw(response.body)
+
+    def move(self, move: Any) -> str:
+        refused = self.stage.move(*move)
+        self._catch_up()
+        return refused
 
     def wait(self, seconds: int) -> None:
         while seconds:
@@ -103,35 +130,69 @@ class _Cluster:
             self._catch_up()
 
     def _catch_up(self) -> None:
+        in_vain = 0
         for _ in range(TURNS):
-            before = self.plane.store.revision, self.plane.faults
+            revision, faults = self.plane.store.revision, self.plane.faults
             for action in map(CatchUp, self.plane.names):
                 if _layer().why_not(self.plane, action) is None:
                     self._work(action)
-            if before == (self.plane.store.revision, self.plane.faults):
+            in_vain = in_vain + 1 if revision == self.plane.store.revision else 0
+            if in_vain > (0 if faults == self.plane.faults else RETRIES):
                 return
 
     def _work(self, action: CatchUp) -> None:
-        if not self._refused:
+        if not self._refused and self._gate.is_idle:
             self.plane = _layer().step(self.plane, action).world
             return
-        for small, step in _layer().transitions(self.plane, action):
-            if isinstance(small, Send) and self._random.random() < self._refused:
+        for small in self._small_steps(action.process):
+            if isinstance(small, Send) and not self._passes(small):
                 refusal = RefuseWrite(small.process, small.key)
                 self._go(refusal, _layer().step(self.plane, refusal))
-                return
-            self._go(small, step)
+            else:
+                self._go(small, _layer().step(self.plane, small))
+
+    def _small_steps(self, name: ProcessName) -> Iterator[Action]:
+        """Those of catching up, but for the events that are held."""
+
+        def while_enabled(action: Action) -> Iterator[Action]:
+            while _layer().why_not(self.plane, action) is None:
+                yield action
+
+        following = follow_etcd(self.plane, self.plane.connections[name])
+        with suppress(StopIteration):
+            yield next(following)
+            while True:
+                yield following.send(self.plane)
+        for informer in self.plane.streams:
+            process, _, stream = informer.rpartition("/")
+            if process == name and stream.partition("@")[0] not in self._gate.held:
+                yield from while_enabled(Receive(informer))
+        for _ in free_keys(self.plane.processes[name]):
+            yield from islice(while_enabled(Reconcile(name)), 1)
+            yield from while_enabled(Send(name))
+
+    def _passes(self, send: Send) -> bool:
+        number = ASKING.number(self.plane, send)
+        assert number is not None
+        if self._random.random() < self._refused:
+            return False
+        if (send.process, number) in self.plane.server_of(send.process).handling:
+            return True
+        request = self.plane.processes[send.process].running[number].request
+        words = _REQUESTS.get(type(request).__name__, "get {}")
+        return self._gate.lets_pass(words.format(target_of(request)[0]))
 
     def _go(self, action: Action, step: Transition[ControlPlane]) -> None:
-        self._readings, found = _checker().read(self._readings, self.plane, action, step)
-        self.broken += [f"{each.invariant.name}: {each.evidence[0]}" for each in found]
+        if self._refused:
+            self._readings, found = _checker().read(self._readings, self.plane, action, step)
+            self.broken += [f"{each.invariant.name}: {each.evidence[0]}" for each in found]
         self.plane = step.world
 
 
 def first_difference(story: Any) -> dict[str, Any]:
     """The first ``round`` after which the model shows something else, its ``moves``, and the
     objects that only the ``recorded`` picture has and only the ``model``'s; empty if none does."""
-    return _lived(story, _Cluster(story["begins"], story["release"], 0))
+    return _lived(story, _Cluster(story))
 
 
 def broken_by_refusals(story: Any) -> list[str]:
@@ -140,20 +201,30 @@ def broken_by_refusals(story: Any) -> list[str]:
     The story serves as a way to rare code. Where the other order of things leads to another
     picture, which it may, it ends.
     """
-    cluster = _Cluster(story["begins"], story["release"], REFUSED)
+    cluster = _Cluster(story, REFUSED)
     _lived(story, cluster)
     return cluster.broken
 
 
+def rehearsed(plot: Plot) -> Iterator[tuple[list[str], list[Any]]]:
+    """For each round of the model alone: why moves were refused, and the picture."""
+    story = {"name": plot.name, "kinds": plot.kinds, "counts": plot.counts}
+    cluster = _Cluster(story | {"begins": 1_800_000_000, "release": "1.34"})
+    for number in range(plot.rounds):
+        refused = list(filter(None, map(cluster.move, plot.moves(cluster.stage, number))))
+        cluster.wait(ROUND - 1)
+        yield refused, cluster.stage.look()
+        cluster.wait(1)
+
+
 def _lived(story: Any, cluster: _Cluster) -> dict[str, Any]:
-    stage = Stage(cluster.send, story["name"], story["kinds"], story["begins"])
     recorded: list[Any] = []
     for number, each in enumerate(story["rounds"]):
         for move in each["moves"]:
-            stage.move(*move)
+            cluster.move(move)
         cluster.wait(ROUND - 1)
         recorded = [recorded[seen] if isinstance(seen, int) else seen for seen in each["seen"]]
-        ours = stage.look()
+        ours = cluster.stage.look()
         if ours != recorded:
             only = {"recorded": _without(recorded, ours), "model": _without(ours, recorded)}
             return {"round": number, "moves": each["moves"], **only}

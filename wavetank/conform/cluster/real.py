@@ -6,21 +6,23 @@ round for its moves, and is looked at just before the next.
 
 from __future__ import annotations
 
+import heapq
 import json
 import subprocess
 import time
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from random import Random
 from typing import Any
 
 from wavetank.bad_input import BadInput
+from wavetank.conform.cluster.gate import Gate
 from wavetank.conform.cluster.modelled import FLAGS
 from wavetank.conform.cluster.pictures import ROUND
+from wavetank.conform.cluster.proxy import Proxy, proxy_of
 from wavetank.conform.cluster.stage import Stage
-from wavetank.conform.cluster.themes import moves, themes
-from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, running
+from wavetank.conform.cluster.themes import Plot
+from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, running
 from wavetank.conform.kubernetes.record.tape import Tape
 
 CONTROLLERS = (
@@ -43,28 +45,30 @@ PROGRAMS = {
 }
 """What runs beside the API server, with its own options."""
 
-LATEST = 3
+APART = 0.2
+"""Seconds between two moves of a round, for controllers to answer; less if they are over ten."""
+
+STARTS = 2
+"""So many stories begin in a second: the first round is the most work."""
+
+LATEST = 2
 """Seconds: a story whose turn comes later than that, on a busy machine, ends there."""
 
 _OF_BOTH = ("--leader-elect=false", "--secure-port=0", "--kube-api-qps=500", "--kube-api-burst=500")
 
 
 @contextmanager
-def control_plane(folder: Path) -> Iterator[RealApiServer]:
+def control_plane(folder: Path) -> Iterator[Proxy]:
     """The programs of this folder at work, until the end of the block. Raises ``BadInput``."""
     for name in ("kube-apiserver", *PROGRAMS):
         if not (folder / name).is_file():
             raise BadInput(f"--record {folder}: expected a folder with the program {name}")
     with running(str(folder / "kube-apiserver"), None, GATES) as server, ExitStack() as started:
-        cluster = {
-            "server": f"https://127.0.0.1:{server.port}",
-            "certificate-authority": server.certificate,
-        }
+        proxy = started.enter_context(proxy_of(server))
         config = {
             "current-context": "it",
-            "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}],
-            "clusters": [{"name": "it", "cluster": cluster}],
-            "users": [{"name": "it", "user": {"token": server.token}}],
+            "contexts": [{"name": "it", "context": {"cluster": "it"}}],
+            "clusters": [{"name": "it", "cluster": {"server": proxy.address}}],
         }
         path = Path(server.certificate).with_name("kubeconfig")
         path.write_text(json.dumps(config))
@@ -73,7 +77,7 @@ def control_plane(folder: Path) -> Iterator[RealApiServer]:
             process = started.enter_context(subprocess.Popen(command, stderr=subprocess.DEVNULL))
             started.callback(process.kill)
         _wait_for_the_collector(Tape(server, "start", managed=False))
-        yield server
+        yield proxy
 
 
 def _wait_for_the_collector(tape: Tape) -> None:
@@ -88,41 +92,42 @@ def _wait_for_the_collector(tape: Tape) -> None:
     raise BadInput(f"kube-controller-manager does not work after {PATIENCE_S} s")
 
 
-def recorded(
-    server: RealApiServer, about: Sequence[str], seed: int, rounds: int
-) -> Iterator[list[Any]]:
-    """A story for each of these themes: all as far as they are, after each move and look.
+def recorded(proxy: Proxy, plots: Sequence[Plot]) -> Iterator[list[Any]]:
+    """A story for each plot: all as far as they are, after each move and look.
 
     An object that is as it was is written as its place in the picture before.
     """
-    send, start = Tape(server, f"seed-{seed}", managed=False).unrecorded, int(time.time()) + 2
+    server, start = proxy.behind, int(time.time()) + 2
+    send = Tape(server, f"from-{start}", managed=False).unrecorded
     stories, agenda = [], []
-    for place, theme in enumerate(about):
-        name, kinds = f"{theme}-{seed}-{place}", themes()[theme]["kinds"]
-        begins = start + place % (4 * ROUND)  # the first round is the most work
-        story = {"name": name, "release": server.release, "kinds": kinds, "begins": begins}
-        stories.append(story | {"rounds": (told := list[Any]())})
-        life = _life(Stage(send, name, kinds, begins), theme, told)
-        for number in range(rounds):
-            agenda += [(begins + ROUND * number + at, life) for at in (0, ROUND - 1)]
-    for when, life in sorted(agenda, key=lambda each: each[0]):
+    for place, plot in enumerate(plots):
+        name, begins = f"{plot.name}-{len(proxy.gates):04}", start + place // STARTS
+        gate = proxy.gates[name.encode()] = Gate(plot.counts)
+        story = {"name": name, "release": server.release, "kinds": plot.kinds, "begins": begins}
+        stories.append(story | {"counts": plot.counts, "rounds": (told := list[Any]())})
+        life = _life(Stage(send, name, plot.kinds, begins, gate), plot, told)
+        agenda.append((float(begins), place, life))
+    while agenda:
+        when, place, life = heapq.heappop(agenda)
         time.sleep(max(0, when - time.time()))
-        if time.time() > when + LATEST:
-            life.close()
-        next(life, None)
+        if time.time() <= when + LATEST and (again := next(life, None)):
+            heapq.heappush(agenda, (again, place, life))
+        proxy.release()
         yield stories
 
 
-def _life(stage: Stage, theme: str, rounds: list[Any]) -> Generator[None, None, None]:
-    """Moves and looks by turns, which are added to ``rounds``."""
-    random, before = Random(stage.name), list[Any]()
-    while True:
-        made = moves(theme, random, stage, len(rounds))
+def _life(stage: Stage, plot: Plot, rounds: list[Any]) -> Iterator[float]:
+    """Moves and looks by turns, which are added to ``rounds``; yields when it is to go on."""
+    before = list[Any]()
+    for number in range(plot.rounds):
+        made, refused = plot.moves(stage, number), []
         for move in made:
-            stage.move(*move)
-        yield
+            refused.append(stage.move(*move))
+            yield time.time() + APART * min(1, 10 / len(made))
+        ends = stage.begins + ROUND * (number + 1)
+        yield ends - 1
         now = stage.look()
         seen = [before.index(each) if each in before else each for each in now]
-        rounds.append({"moves": made, "seen": seen})
+        rounds.append({"moves": made, "seen": seen, "refused": list(filter(None, refused))})
         before = now
-        yield
+        yield ends

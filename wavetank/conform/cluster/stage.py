@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from wavetank.conform.cluster.gate import ORDERS, Gate
 from wavetank.conform.cluster.pictures import picture_of
 from wavetank.conform.kubernetes.record.client import collection_of
 from wavetank.model.api.rows import KINDS
@@ -30,7 +31,10 @@ class Stage:
     ``objects``: as they were at the last look, in the order of its picture.
     """
 
-    def __init__(self, send: Send, name: str, kinds: Sequence[str], begins: int) -> None:
+    def __init__(
+        self, send: Send, name: str, kinds: Sequence[str], begins: int, gate: Gate
+    ) -> None:
+        self.gate = gate
         self.send, self.name, self.kinds, self.begins = send, name, kinds, begins
         self.objects: list[Any] = []
         self._uids: dict[tuple[str, str], str] = {}
@@ -43,15 +47,20 @@ class Stage:
             own = "" if KINDS[kind].namespaced else f"?labelSelector={LABEL}%3D{self.name}"
             _, listed = self.send("GET", self._path(kind) + own, None, JSON)
             found += [each | {"kind": kind} for each in listed["items"]]
+        self._uids |= {(o["kind"], o["metadata"]["name"]): o["metadata"]["uid"] for o in found}
         seen = picture_of(found, self.begins, self._hashes)
         self.objects = [obj for _, obj in seen]
-        return [shown for shown, _ in seen]
+        return [shown for shown, _ in seen] + self.gate.look()
 
-    def move(self, method: str, what: str, which: int | str, body: Any) -> None:
+    def move(self, method: str, what: str, which: int | str, body: Any) -> str:
         """Send a request. ``what``: a kind, or ``Pod/status``; ``which``: a place, or a name.
 
-        In the body ``uid of Job work`` stands for that of the last one which the story has made.
+        In the body ``uid of Job work`` stands for that of the last one which the story has made,
+        or seen. Returns why the request was refused, "" if it was not.
         """
+        if method in ORDERS:
+            self.gate.obey(method, what, str(which), body)
+            return ""
         kind, _, part = what.partition("/")
         name = which if isinstance(which, str) else self.objects[which]["metadata"]["name"]
         text = _UID_OF.sub(lambda of: self._uids.get((of[1], of[2]), "nobody"), json.dumps(body))
@@ -66,6 +75,7 @@ class Stage:
         code, answer = self.send(method, path, body, MERGE_PATCH if method == "PATCH" else JSON)
         if is_new and code == 201:
             self._uids[kind, name] = answer["metadata"]["uid"]
+        return f"{method} {what} {name}: {(answer or {}).get('message')}" if code >= 400 else ""
 
     def _path(self, kind: str) -> str:
         return collection_of({"kind": kind, "apiVersion": KINDS[kind].api_version}, self.name)

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from functools import cache
+import re
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache, partial
 from pathlib import Path
 from random import Random
 from typing import Any
+
+from attrs import frozen
 
 from wavetank.choices import chosen, with_choices
 from wavetank.conform.cluster.pictures import ROUND
@@ -17,6 +20,21 @@ from wavetank.model.api.times import format_time
 DRAWS = 50
 """Of moves that concern nothing, before a round is left without any."""
 
+NAMESPACE = ["POST Namespace STORY", {}]
+STATES = ("deleting", "staying", "ended", "live", "ready", "unready", "bound", "unbound")
+
+
+@frozen
+class Plot:
+    """A story before it is lived: its ``name``, the ``kinds`` and the requests (``counts``) that
+    are looked at, how many ``rounds``, and the ``moves`` of the round of a number."""
+
+    name: str
+    kinds: Sequence[str]
+    rounds: int
+    moves: Callable[[Stage, int], list[Any]]
+    counts: Sequence[str] = ()
+
 
 @cache
 def themes() -> dict[str, Any]:
@@ -25,34 +43,59 @@ def themes() -> dict[str, Any]:
     return {name: theme for name, theme in data.items() if name != "parts"}
 
 
-def moves(theme: str, random: Random, stage: Stage, number: int) -> list[Any]:
-    """Those of the round of this number, as ``Stage.move`` takes them."""
-    said, now = themes()[theme], stage.begins + ROUND * number
-    words = {"STORY": stage.name, "NOW": format_time(now), "SOON": format_time(now + 3)}
+def drawn(theme: str, seed: int, place: int, rounds: int) -> Plot:
+    """The story at this place among those of a seed."""
+    said, random = themes()[theme], Random(f"{theme}-{seed}-{place}")
+    return Plot(f"{theme}-{seed}", said["kinds"], rounds, partial(_drawn, said, random))
 
+
+def _drawn(said: Any, random: Random, stage: Stage, number: int) -> list[Any]:
     def made(line: Any, is_sure: bool = False) -> Iterator[Any]:
         line = chosen(line, random)
         if isinstance(line[0], list):
             yield from (move for each in line for move in made(each, is_sure=True))
             return
-        text = json.dumps(line)
-        for word, meant in (words | {"ROUND": str(number)}).items():
-            text = text.replace(word, meant)
-        head, body = json.loads(text)
-        method, what, which, *states = head.split()
-        kind = what.partition("/")[0]
-        there = {at: obj for at, obj in enumerate(stage.objects) if obj["kind"] == kind}
-        if which in ("one", "all"):
-            places = [at for at, obj in there.items() if _states(obj).issuperset(states)]
-            for at in random.sample(places, 1) if places and which == "one" else places:
-                yield [method, what, at, json.loads(json.dumps(body).replace("PLACE", str(at + 1)))]
-        elif is_sure or (method == "POST") != any(which in _states(o) for o in there.values()):
-            yield [method, what, which, body]
+        there = [(obj["kind"], obj["metadata"]["name"]) for obj in stage.objects]
+        for method, what, which, body in moves_of(line, stage, number, random):
+            is_there = (what.partition("/")[0], which) in there
+            if is_sure or isinstance(which, int) or (method == "POST") != is_there:
+                yield [method, what, which, body]
 
     if not number:
-        return list(made([["POST Namespace STORY", {}], *said["first"]]))
-    drawn = (list(made(random.choice(said["moves"]))) for _ in range(DRAWS))
-    return next(filter(None, drawn), [])
+        return list(made([NAMESPACE, *said["first"]]))
+    draws = (list(made(random.choice(said["moves"]))) for _ in range(DRAWS))
+    return next(filter(None, draws), [])
+
+
+def moves_of(line: Any, stage: Stage, number: int, random: Random | None = None) -> list[Any]:
+    """What ``[head, body]`` means in the round of this number, as ``Stage.move`` takes it.
+
+    Without ``random``, ``one`` is the first that there is.
+    """
+    now, text = stage.begins + ROUND * number, json.dumps(line)
+    for word, meant in {"STORY": stage.name, "SOON": "NOW+3", "ROUND": str(number)}.items():
+        text = text.replace(word, meant)
+    text = re.sub(r"NOW([+-]\d+)?", lambda by: format_time(now + int(by[1] or 0)), text)
+    head, body = json.loads(text)
+    method, what, which, *states = head.split()
+    if which not in ("one", "all") and not which.isdecimal():
+        return [[method, what, which, body]]
+    places = [
+        at
+        for at, obj in enumerate(stage.objects)
+        if obj["kind"] == what.partition("/")[0] and all(_is(obj, each) for each in states)
+    ]
+    if places and which != "all":
+        nth = 0 if which == "one" else int(which)
+        places = random.sample(places, 1) if random else places[nth : nth + 1]
+    text = json.dumps(body)
+    return [[method, what, at, json.loads(text.replace("PLACE", str(at + 1)))] for at in places]
+
+
+def _is(obj: Any, state: str) -> bool:
+    if state.startswith("~"):
+        return state[1:] in json.dumps(obj, separators=(",", ":")).replace('"', "")
+    return state in _states(obj)
 
 
 def _states(obj: Any) -> set[str]:

@@ -1,0 +1,132 @@
+"""The gates of stories, in front of a real API server.
+
+Rules of this file: bytes are passed on as they are, JSON or protobuf. A request or an event belongs
+to the story whose name is in it. Only who knows the secret at the start of the path is served.
+"""
+
+from __future__ import annotations
+
+import re
+import secrets
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from http.client import HTTPException, HTTPResponse
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from threading import Lock, Thread
+from typing import Any
+
+from wavetank.conform.cluster.gate import VERBS, Gate
+from wavetank.conform.kubernetes.record.real_server import RealApiServer
+from wavetank.model.api.rows import KINDS
+
+_KIND_OF = {row.plural: kind for kind, row in KINDS.items()}
+_PATH = re.compile(
+    r"/(?:api|apis/[^/]+)/\w+(?:/namespaces/[^/]+(?!/status|/finalize))?/(\w+)(?:/[^/?]+(/\w+)?)?"
+)
+
+
+class Proxy(ThreadingHTTPServer):
+    """Passes on to ``behind`` what comes to ``address``. ``gates``: by the name of the story."""
+
+    request_queue_size = 512
+
+    def __init__(self, behind: RealApiServer) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.behind, self.secret = behind, f"/{secrets.token_hex()}"
+        self.address = f"http://127.0.0.1:{self.server_port}{self.secret}"
+        self.gates: dict[bytes, Gate] = {}
+        self._lock = Lock()
+        self._held: dict[tuple[Gate, str], list[tuple[Any, bytes]]] = {}
+
+    def lets_pass(self, request: str, text: bytes) -> bool:
+        """What the gate says that ``text`` belongs to."""
+        with self._lock:
+            return self._gate_of(text).lets_pass(request)
+
+    def tell(self, stream: Any, kind: str, event: bytes) -> None:
+        """Write the event to a watch, now or when its kind is freed."""
+        with self._lock:
+            gate = self._gate_of(event)
+            if kind in gate.held or (gate, kind) in self._held:
+                self._held.setdefault((gate, kind), []).append((stream, event))
+            else:
+                stream.write(event)
+
+    def release(self) -> None:
+        """Write the events that are held no more."""
+        with self._lock:
+            for key in [(gate, kind) for gate, kind in self._held if kind not in gate.held]:
+                for stream, event in self._held.pop(key):
+                    with suppress(OSError, ValueError):
+                        stream.write(event)
+
+    def _gate_of(self, text: bytes) -> Gate:
+        return next((gate for name, gate in list(self.gates.items()) if name in text), Gate())
+
+
+@contextmanager
+def proxy_of(server: RealApiServer) -> Iterator[Proxy]:
+    """One that works until the end of the block."""
+    with Proxy(server) as proxy:
+        Thread(target=proxy.serve_forever, daemon=True).start()
+        try:
+            yield proxy
+        finally:
+            proxy.shutdown()
+
+
+class _Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: Proxy
+
+    def handle(self) -> None:
+        self._behind = self.server.behind.connect()
+        self._behind.timeout = None
+        with suppress(OSError, HTTPException):
+            super().handle()
+        self._behind.close()
+
+    def _pass_on(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if not self.path.startswith(self.server.secret):
+            return self._answer(401)
+        # A watch that ends would lose the events that are held.
+        path = re.sub(r"timeoutSeconds=\d+", "timeoutSeconds=86400", self.path)
+        path = path.removeprefix(self.server.secret)
+        named = _PATH.match(path)
+        what = _KIND_OF.get(named[1], "") + (named[2] or "") if named else ""
+        if named and named[1] == "events" and body:  # nobody looks at them, and they are many
+            return self._answer(403)
+        if not self.server.lets_pass(f"{VERBS[self.command]} {what}", path.encode() + body):
+            return self._answer(503)
+        said = {key: self.headers[key] for key in ("Accept", "Content-Type") if key in self.headers}
+        self._behind.request(self.command, path, body, self.server.behind.headers | said)
+        response = self._behind.getresponse()
+        form = response.getheader("Content-Type", "")
+        if "watch=true" not in path or response.status != 200:
+            return self._answer(response.status, form, response.read())
+        self._answer(200, form, None)
+        while event := _next_event(response, form):
+            self.server.tell(self.wfile, what, event)
+        return None
+
+    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _pass_on  # noqa: N815
+
+    def _answer(self, code: int, form: str = "text/plain", body: bytes | None = b"") -> None:
+        """Without a body it is the head of a stream."""
+        self.send_response_only(code)
+        self.send_header("Content-Type", form)
+        if body is None:
+            self.send_header("Connection", "close")
+        else:
+            self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body or b"")
+
+
+def _next_event(response: HTTPResponse, form: str) -> bytes:
+    if "protobuf" not in form:
+        return response.readline()
+    length = response.read(4)
+    return length + response.read(int.from_bytes(length))

@@ -1,0 +1,127 @@
+"""Stories that are written down, move for move; docs/stories.md has the language.
+
+Rules of this file: a script says what is done, never what comes of it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from wavetank.bad_input import BadInput, shortened
+from wavetank.conform.cluster.gate import ORDERS, VERBS
+from wavetank.conform.cluster.stage import Stage
+from wavetank.conform.cluster.themes import NAMESPACE, STATES, Plot, moves_of
+from wavetank.model.api.rows import KINDS
+
+DEEPEST = 20
+"""Of words that stand for words."""
+
+_WORD = re.compile(r"([\w-]+)(?:\((.*)\))?", re.DOTALL)
+_FIELD = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
+
+
+def read_script(path: Path) -> list[Plot]:
+    """The stories of a file. Raises :class:`BadInput` with the story and the move that is none."""
+    try:
+        script = yaml.safe_load(path.read_text(encoding="utf-8"))
+    except (OSError, ValueError, yaml.YAMLError) as error:
+        raise BadInput(f"{path}: {error}") from error
+    match script:
+        case {"kinds": [*_], "words": {**words}, "stories": {**stories}}:
+            plots = []
+        case _:
+            raise BadInput(f"{path}: expected kinds (a list), words and stories (mappings)")
+    for name, story in stories.items():
+        said = script | (story if isinstance(story, dict) else {"rounds": story})
+        try:
+            plots.append(_plot(f"{path.stem}-{name}", said, words))
+        except (ValueError, TypeError, yaml.YAMLError) as error:
+            raise BadInput(f"{path}: story {name}: {error}") from error
+    return plots
+
+
+def _plot(name: str, said: Any, words: Any) -> Plot:
+    if not re.fullmatch(r"[a-z0-9-]{,54}", name):
+        raise ValueError(f"expected at most 54 of a-z, 0-9 and - in {name}")
+    if not isinstance(said.get("rounds"), str) or not set(said["kinds"]) <= set(KINDS):
+        raise ValueError("expected rounds as text, and built-in kinds")
+    text = " ".join(_spelled(said["rounds"], words, DEEPEST))
+    rounds = [
+        [_line(move) for move in _split(each, ";") if move.strip()] for each in _split(text, "|")
+    ]
+    rounds[0].insert(0, NAMESPACE)
+    return Plot(name, said["kinds"], len(rounds), partial(_moves, rounds), said.get("counts", []))
+
+
+def _moves(rounds: list[Any], stage: Stage, number: int) -> list[Any]:
+    return [move for line in rounds[number] for move in moves_of(line, stage, number)]
+
+
+def _split(text: str, at: str) -> list[str]:
+    """At these characters, but not within brackets or double quotes."""
+    parts, depth, is_quoted = [""], 0, False
+    for each in text:
+        is_quoted ^= each == '"'
+        depth += 0 if is_quoted else (each in "([{") - (each in ")]}")
+        if each in at and not depth and not is_quoted:
+            parts.append("")
+        else:
+            parts[-1] += each
+    return parts
+
+
+def _spelled(text: str, words: Any, depth: int) -> Iterator[str]:
+    """The pieces of the text, with what each word stands for in its place."""
+    if not depth:
+        raise ValueError(f"a word stands for itself in {shortened(text)}")
+    for mark in ";|":
+        text = f" {mark} ".join(_split(text, mark))
+    for piece in filter(None, _split(text, " \n")):
+        word = _WORD.fullmatch(piece)
+        if word is None or word[1] not in words:
+            yield piece
+            continue
+        meant = str(words[word[1]])
+        for number, given in enumerate(_split(word[2] or "", ","), 1):
+            meant = meant.replace(f"${number}", given.strip())
+        yield from _spelled(re.sub(r"\$\d", "", meant), words, depth - 1)
+
+
+def _line(move: str) -> list[Any]:
+    head, body = [], dict[str, Any]()
+    for piece in filter(None, _split(move, " ")):
+        if field := _FIELD.fullmatch(piece):
+            value = yaml.safe_load(field[2])
+            for key in reversed(field[1].split(".")):
+                value = {key: value}
+            body = _merged(body, value)
+        else:
+            head.append(piece)
+    match head:
+        case ["HOLD" | "FREE", kind] if kind in KINDS:
+            head.append("events")
+        case [method, what, which, *states] if (
+            method in (*VERBS, *ORDERS)
+            and what.partition("/")[0] in KINDS
+            and (method not in ORDERS or which in VERBS.values())
+            and all(each in STATES or each[0].isupper() or "~" in each for each in states)
+        ):
+            pass
+        case _:
+            raise ValueError(f"expected METHOD Kind WHICH [STATE...], not {' '.join(head)!r}")
+    return [" ".join(head), body]
+
+
+def _merged(old: Any, new: Any) -> Any:
+    """A number in a path is a place in a list that is there."""
+    if isinstance(old, list) and isinstance(new, dict):
+        return [_merged(x, new[str(n)]) if str(n) in new else x for n, x in enumerate(old)]
+    if isinstance(old, dict) and isinstance(new, dict):
+        return old | {key: _merged(old.get(key), value) for key, value in new.items()}
+    return new
