@@ -10,7 +10,6 @@ from itertools import islice
 from random import Random
 from typing import Any
 
-from wavetank.conform.cluster.gate import Gate
 from wavetank.conform.cluster.pictures import ROUND
 from wavetank.conform.cluster.stage import Stage
 from wavetank.conform.cluster.themes import Plot
@@ -91,8 +90,8 @@ class _Cluster:
     """
 
     def __init__(self, story: Any, refused: float = 0) -> None:
-        begins, self._gate = story["begins"], Gate(story.get("counts", ()))
-        self.stage = Stage(self.send, story["name"], story["kinds"], begins, self._gate)
+        self.stage = Stage(self.send, story)
+        begins, self._gate = self.stage.begins, self.stage.gate
         config = KubeConfig(
             nodes=(),
             objects=(StorageClass(ObjectMeta("unused", ""), "example.com/disks"),),
@@ -208,8 +207,7 @@ def broken_by_refusals(story: Any) -> list[str]:
 
 def rehearsed(plot: Plot) -> Iterator[tuple[list[str], list[Any]]]:
     """For each round of the model alone: why moves were refused, and the picture."""
-    story = {"name": plot.name, "kinds": plot.kinds, "counts": plot.counts}
-    cluster = _Cluster(story | {"begins": 1_800_000_000, "release": "1.34"})
+    cluster = _Cluster(plot.story(plot.name, "1.34", 1_800_000_000))
     for number in range(plot.rounds):
         refused = list(filter(None, map(cluster.move, plot.moves(cluster.stage, number))))
         cluster.wait(ROUND - 1)

@@ -57,10 +57,13 @@ _HASHED = {"ReplicaSet": "pod-template-hash", "ControllerRevision": "controller"
 _UNORDERED = ("endpoints", "subsets", "addresses", "notReadyAddresses", "ports", "tolerations")
 
 
-def picture_of(objects: list[Any], begins: int, hashes: dict[str, str]) -> list[tuple[Any, Any]]:
+def picture_of(
+    objects: list[Any], begins: int, hashes: dict[str, str], also: tuple[str, ...]
+) -> list[tuple[Any, Any]]:
     """(what is shown, the object) of each, in an order that follows from what is shown.
 
-    ``hashes``: what each stands for; those that are new are added.
+    ``hashes``: what each stands for; those that are new are added. ``also``: patterns of the
+    paths that count though they are named above.
     """
     words = {}
     for obj in objects:
@@ -87,7 +90,7 @@ def picture_of(objects: list[Any], begins: int, hashes: dict[str, str]) -> list[
         return hashes.get(name, name)
 
     def fields(value: Any, path: str, key: str) -> Iterator[tuple[str, Any]]:
-        if _is_left_out(path) or value is None:
+        if _is_left_out(path, also) or value is None:
             return
         if isinstance(value, list):
             if key == "tolerations":  # the model's own pods have these without saying so
@@ -115,8 +118,8 @@ def picture_of(objects: list[Any], begins: int, hashes: dict[str, str]) -> list[
 
 
 @lru_cache(maxsize=4096)
-def _is_left_out(path: str) -> bool:
-    return _LEFT_OUT.match(path) is not None
+def _is_left_out(path: str, also: tuple[str, ...]) -> bool:
+    return _LEFT_OUT.match(path) is not None and not any(re.match(each, path) for each in also)
 
 
 def _place(shown: Any) -> tuple[str, str, str]:

@@ -16,7 +16,6 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.bad_input import BadInput
-from wavetank.conform.cluster.gate import Gate
 from wavetank.conform.cluster.modelled import FLAGS
 from wavetank.conform.cluster.pictures import ROUND
 from wavetank.conform.cluster.proxy import Proxy, proxy_of
@@ -102,10 +101,10 @@ def recorded(proxy: Proxy, plots: Sequence[Plot]) -> Iterator[list[Any]]:
     stories, agenda = [], []
     for place, plot in enumerate(plots):
         name, begins = f"{plot.name}-{len(proxy.gates):04}", start + place // STARTS
-        gate = proxy.gates[name.encode()] = Gate(plot.counts)
-        story = {"name": name, "release": server.release, "kinds": plot.kinds, "begins": begins}
-        stories.append(story | {"counts": plot.counts, "rounds": (told := list[Any]())})
-        life = _life(Stage(send, name, plot.kinds, begins, gate), plot, told)
+        stories.append(story := plot.story(name, server.release, begins))
+        stage = Stage(send, story)
+        proxy.gates[name.encode()] = stage.gate
+        life = _life(stage, plot, story["rounds"])
         agenda.append((float(begins), place, life))
     while agenda:
         when, place, life = heapq.heappop(agenda)

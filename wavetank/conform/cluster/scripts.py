@@ -56,7 +56,8 @@ def _plot(name: str, said: Any, words: Any) -> Plot:
         [_line(move) for move in _split(each, ";") if move.strip()] for each in _split(text, "|")
     ]
     rounds[0].insert(0, NAMESPACE)
-    return Plot(name, said["kinds"], len(rounds), partial(_moves, rounds), said.get("counts", []))
+    looks = [list(map(str, said.get(each, []))) for each in ("counts", "also")]
+    return Plot(name, said["kinds"], len(rounds), partial(_moves, rounds), *looks)
 
 
 def _moves(rounds: list[Any], stage: Stage, number: int) -> list[Any]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any
 
 from wavetank.conform.cluster.gate import ORDERS, Gate
@@ -26,16 +26,15 @@ _UID_OF = re.compile(r"uid of (\w+) ([\w-]+)")
 
 
 class Stage:
-    """The story ``name``, which ``begins`` then (seconds since 1970) and looks at these ``kinds``.
+    """Of a story: its ``name``, when it ``begins`` (seconds since 1970), the ``kinds`` looked at.
 
     ``objects``: as they were at the last look, in the order of its picture.
     """
 
-    def __init__(
-        self, send: Send, name: str, kinds: Sequence[str], begins: int, gate: Gate
-    ) -> None:
-        self.gate = gate
-        self.send, self.name, self.kinds, self.begins = send, name, kinds, begins
+    def __init__(self, send: Send, story: Any) -> None:
+        self.send, self.gate = send, Gate(story.get("counts", ()))
+        self.name, self.kinds, self.begins = story["name"], story["kinds"], story["begins"]
+        self._also = tuple(story.get("also", ()))
         self.objects: list[Any] = []
         self._uids: dict[tuple[str, str], str] = {}
         self._hashes: dict[str, str] = {}
@@ -48,7 +47,7 @@ class Stage:
             _, listed = self.send("GET", self._path(kind) + own, None, JSON)
             found += [each | {"kind": kind} for each in listed["items"]]
         self._uids |= {(o["kind"], o["metadata"]["name"]): o["metadata"]["uid"] for o in found}
-        seen = picture_of(found, self.begins, self._hashes)
+        seen = picture_of(found, self.begins, self._hashes, self._also)
         self.objects = [obj for _, obj in seen]
         return [shown for shown, _ in seen] + self.gate.look()
 

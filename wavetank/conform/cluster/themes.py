@@ -27,13 +27,22 @@ STATES = ("deleting", "staying", "ended", "live", "ready", "unready", "bound", "
 @frozen
 class Plot:
     """A story before it is lived: its ``name``, the ``kinds`` and the requests (``counts``) that
-    are looked at, how many ``rounds``, and the ``moves`` of the round of a number."""
+    are looked at, how many ``rounds``, and the ``moves`` of the round of a number.
+
+    ``also``: patterns of fields that are compared here, though not as a rule.
+    """
 
     name: str
     kinds: Sequence[str]
     rounds: int
     moves: Callable[[Stage, int], list[Any]]
     counts: Sequence[str] = ()
+    also: Sequence[str] = ()
+
+    def story(self, name: str, release: str, begins: int) -> dict[str, Any]:
+        """As it is recorded, before its first round."""
+        looks = {"kinds": self.kinds, "counts": self.counts, "also": self.also}
+        return {"name": name, "release": release, "begins": begins, **looks, "rounds": []}
 
 
 @cache
