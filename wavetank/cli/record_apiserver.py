@@ -5,7 +5,8 @@ from __future__ import annotations
 import argparse
 import gzip
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import closing
 from pathlib import Path
 
 from wavetank.bad_input import BadInput, nearest, shortened
@@ -45,7 +46,7 @@ def add_record_options(parser: argparse.ArgumentParser) -> None:
 
 def record(options: argparse.Namespace) -> None:
     """Write the file; after an interrupt it has the sequences that were complete."""
-    from wavetank.conform.kubernetes.record.cases import read_cases, recorded_cases
+    from wavetank.conform.kubernetes.record.cases import by_plugins, read_cases, recorded_cases
     from wavetank.conform.kubernetes.record.real_server import release_of, running
     from wavetank.conform.kubernetes.record.themes import THEMES, recorded
 
@@ -67,14 +68,19 @@ def record(options: argparse.Namespace) -> None:
             raise BadInput("--theme: 1.20 lacks kinds of all themes but lives")
         themes = ["lives"]
     cases = read_cases(options.cases) if options.cases else {}
-    with (
-        status("kube-apiserver starts") as tell,
-        running(options.record, options.etcd) as server,
-        gzip.open(path, "xb") if path.suffix == ".gz" else path.open("xb") as file,
-    ):
-        lines = recorded(server, themes, options.seed, options.sequences)
-        for done, line in enumerate(recorded_cases(server, cases) if options.cases else lines, 1):
-            file.write(line.encode())
+
+    def lines() -> Generator[str, None, None]:
+        if not options.cases:
+            with running(options.record, options.etcd) as server:
+                yield from recorded(server, themes, options.seed, options.sequences)
+        for plugins, some in by_plugins(cases).items():
+            with running(options.record, options.etcd, plugins=plugins) as server:
+                yield from recorded_cases(server, some)
+
+    with status("kube-apiserver starts") as tell, closing(lines()) as told:
+        for done, line in enumerate(told, 1):
+            with path.open("ab") as file:
+                file.write(gzip.compress(line.encode()) if path.suffix == ".gz" else line.encode())
             tell(f"{done} of {len(cases) or options.sequences} sequences, seed {options.seed}")
 
 

@@ -18,7 +18,14 @@ from attrs import frozen
 from wavetank.cel_rules import cel_rules
 from wavetank.conform.kubernetes.api_server import OneApiServer
 from wavetank.conform.kubernetes.names import Names, as_recorded_event
-from wavetank.conform.kubernetes.recording import OTHERS, Sequence, Step, warned_of
+from wavetank.conform.kubernetes.recording import (
+    OTHERS,
+    Sequence,
+    Step,
+    plugins_in,
+    text_of_body,
+    warned_of,
+)
 from wavetank.conform.kubernetes.webhooks import WEBHOOKS
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.admission.config import Admission
@@ -80,7 +87,8 @@ def run_sequence(
     sequence: Sequence, release: Release = V1_20, server: Server | None = None
 ) -> tuple[Outcome, ...]:
     """Ask the model all of it, in order; or a ``server`` of this release, which must be new."""
-    model = OneApiServer(release, admission=Admission(webhooks=WEBHOOKS, rules=cel_rules()))
+    admission = Admission(plugins_in(sequence.plugins), WEBHOOKS, rules=cel_rules())
+    model = OneApiServer(release, admission=admission)
     outcomes, others = _asked(sequence, model, None), None
     first = next((each for each in outcomes if not each.agrees), None)
     if first is not None and not sequence.release and "resourceVersion" in first.difference():
@@ -125,7 +133,7 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             step.path,
             urlencode(_params(step, names)),
             step.content_type,
-            body="" if step.body is None else json.dumps(names.to_ours(step.body)),
+            body=text_of_body(names.to_ours(step.body)),
         )
         if step.method == "WATCH":
             seen = server.watch(request)

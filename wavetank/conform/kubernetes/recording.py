@@ -9,6 +9,7 @@ resourceVersion controllers within the real server have written.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -17,8 +18,18 @@ from attrs import frozen
 
 from wavetank.bad_input import BadInput, shown
 from wavetank.conform.json_lines import json_lines
+from wavetank.model.apiserver.admission.config import plugins
 
 OTHERS = "OTHERS"
+TEXT = "$text"
+"""The one key of a body that is sent as it is written there."""
+
+
+def text_of_body(body: Any) -> str:
+    """What is sent for the body of a step."""
+    if isinstance(body, dict) and TEXT in body:
+        return str(body[TEXT])
+    return "" if body is None else json.dumps(body, separators=(",", ":"))
 
 
 @frozen
@@ -52,12 +63,14 @@ class Sequence:
 
     ``name``: of the sequence. ``line``: where it stands in the file. ``steps``: in order.
     ``release``: of the server, where ``--record`` has made it; nobody else has written there.
+    ``plugins``: of admission, as far as it had others than by default.
     """
 
     name: str
     line: int
     steps: tuple[Step, ...]
     release: str = ""
+    plugins: str = ""
 
 
 def read_recording(path: Path) -> Iterator[Sequence]:
@@ -71,7 +84,18 @@ def sequence_of(data: Any, at: str = "", number: int = 1) -> Sequence:
     if not isinstance(data, dict) or not isinstance(data.get("steps"), list):
         raise BadInput(f"{at}: expected an object with id and steps")
     steps = tuple(_step(step, f"{at}: steps[{place}]") for place, step in enumerate(data["steps"]))
-    return Sequence(str(data.get("id", number)), number, steps, str(data.get("release", "")))
+    name, release = str(data.get("id", number)), str(data.get("release", ""))
+    plugins_in(said := str(data.get("plugins", "")), at)
+    return Sequence(name, number, steps, release, said)
+
+
+def plugins_in(said: str, at: str = "") -> tuple[str, ...]:
+    """The admission plugins by ``+ServiceAccount -Priority``. Raises :class:`BadInput`."""
+    on = [word.removeprefix("+") for word in said.split() if word[0] != "-"]
+    try:
+        return plugins(on, [word[1:] for word in said.split() if word[0] == "-"])
+    except ValueError as error:
+        raise BadInput(f"{at}: {error}") from None
 
 
 def _step(data: Any, at: str) -> Step:

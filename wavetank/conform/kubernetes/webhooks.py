@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 from attrs import frozen
 
 from wavetank.model.api.wire import freeze
-from wavetank.model.apiserver.admission.behaviour import Answers, Verdict
+from wavetank.model.apiserver.admission.behaviour import Answers, Slow, Verdict
 from wavetank.model.frozen_map import FrozenMap
 
 
@@ -28,6 +29,16 @@ class Signs:
         return Verdict(patch=freeze(patch))
 
 
+@frozen
+class Obeys:
+    """Answers what the object's annotation ``verdict`` says: the fields of one, as JSON."""
+
+    def answer(self, review: Any) -> Verdict:
+        """Allowed, where it says nothing."""
+        about = (review["object"] or review["oldObject"])["metadata"]
+        return Verdict(**freeze(json.loads(about.get("annotations", {}).get("verdict", "{}"))))
+
+
 def _patches(**operation: Any) -> Answers:
     return Answers(Verdict(patch=freeze([operation])))
 
@@ -38,6 +49,9 @@ WEBHOOKS = FrozenMap[str, Any](
         "b.example.com": Signs("b"),
         "allows.example.com": Answers(),
         "denies.example.com": Answers(Verdict(False, "no", "Forbidden", 403)),
+        "obeys.example.com": Obeys(),
+        "slow.example.com": Slow(2),
+        "sleeps.example.com": Slow(30),
         "curt.example.com": Answers(Verdict(False)),
         "spoils.example.com": _patches(op="remove", path="/nothing"),
         "injects.example.com": _patches(

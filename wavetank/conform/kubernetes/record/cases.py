@@ -23,12 +23,13 @@ from wavetank.conform.kubernetes.record.real_server import RealApiServer
 from wavetank.conform.kubernetes.record.tape import Tape
 from wavetank.conform.kubernetes.record.themes import lines_of, path_of, send
 from wavetank.conform.kubernetes.record.webhook_server import webhooks_for
+from wavetank.conform.kubernetes.recording import TEXT, plugins_in
 
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 _TOLD = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")
 _REPEATED = re.compile(r"<([^<>*\"]+)\*(\d+)>")
 _SHORT = {"rv": "metadata.resourceVersion", "uid": "metadata.uid", "continue": "metadata.continue"}
-_WORDS = ("MANAGED", "WARNINGS", "WAIT", "OTHERS")
+_WORDS = ("MANAGED", "WARNINGS", "WAIT", "OTHERS", "PLUGINS")
 
 
 @frozen
@@ -41,6 +42,7 @@ class _Loader(yaml.SafeLoader):
 
 
 _Loader.add_constructor("!each", lambda of, node: _Each(of.construct_sequence(node, deep=True)))
+_Loader.add_constructor("!text", lambda of, node: {TEXT: of.construct_scalar(node)})
 
 
 def read_cases(path: Path) -> dict[str, list[list[Any]]]:
@@ -68,7 +70,18 @@ def _step(data: Any, at: str) -> list[Any]:
         line = "".join(map(str, line))
     if not isinstance(line, str) or not (line in _WORDS or re.match(r"[A-Z]+ \S", line)):
         raise BadInput(f"{at}: expected [METHOD target, body, type], found {shown(data)}")
+    if line.startswith("PLUGINS"):
+        plugins_in(line.partition(" ")[2], at)
     return [line, *step[1:]]
+
+
+def by_plugins(cases: dict[str, list[list[Any]]]) -> dict[str, dict[str, list[list[Any]]]]:
+    """The cases for each server, by what their step ``PLUGINS`` says."""
+    found: dict[str, dict[str, list[list[Any]]]] = {}
+    for name, steps in cases.items():
+        said = (line.partition(" ")[2] for line, *_ in steps if line.startswith("PLUGINS"))
+        found.setdefault(" ".join(said), {})[name] = steps
+    return found
 
 
 def _variants(data: Any) -> list[Any]:

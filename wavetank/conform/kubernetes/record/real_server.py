@@ -22,6 +22,8 @@ from attrs import frozen
 
 from wavetank.bad_input import BadInput, shortened
 from wavetank.conform.etcd import real_server as etcd
+from wavetank.conform.kubernetes.recording import plugins_in
+from wavetank.model.apiserver.admission.config import PLUGINS
 from wavetank.model.apiserver.ranges import NETWORKS
 
 PATIENCE_S = 120
@@ -30,12 +32,13 @@ PATIENCE_S = 120
 @frozen
 class RealApiServer:
     """A server that runs: its ``port``, the ``token`` of its administrator, the file with its
-    ``certificate``, and its ``release`` (``1.34``)."""
+    ``certificate``, and its ``release`` (``1.34``); ``plugins``: ``+ServiceAccount -Priority``."""
 
     port: int
     token: str
     certificate: str
     release: str
+    plugins: str = ""
 
     def connect(self) -> HTTPSConnection:
         """A connection of its own."""
@@ -61,7 +64,9 @@ def release_of(binary: str) -> str:
 
 
 @contextmanager
-def running(binary: str, etcd_binary: str | None = None, *options: str) -> Iterator[RealApiServer]:
+def running(
+    binary: str, etcd_binary: str | None = None, *options: str, plugins: str = ""
+) -> Iterator[RealApiServer]:
     """A new server, from the moment at which it is ready to the end of the block."""
     release = release_of(binary)
     if shutil.which("openssl") is None:
@@ -72,7 +77,9 @@ def running(binary: str, etcd_binary: str | None = None, *options: str) -> Itera
         Path(folder, "log").open("wb") as log,
     ):
         (port,) = etcd.free_ports(1)
-        server = RealApiServer(port, secrets.token_hex(), f"{folder}/apiserver.crt", release)
+        server = RealApiServer(
+            port, secrets.token_hex(), f"{folder}/apiserver.crt", release, plugins
+        )
         Path(folder, "tokens").write_text(f"{server.token},admin,1,system:masters\n")
         key = ["openssl", "genrsa", "-out", f"{folder}/key", "2048"]
         subprocess.run(key, capture_output=True, check=True)
@@ -88,6 +95,7 @@ def running(binary: str, etcd_binary: str | None = None, *options: str) -> Itera
 
 def _options(server: RealApiServer, folder: str, store: str) -> list[str]:
     networks = [NETWORKS["IPv4"]] if server.release == "1.20" else NETWORKS.values()
+    off = [name for name in PLUGINS if name not in plugins_in(server.plugins)]
     return [
         f"--etcd-servers=http://{store}",
         "--etcd-compaction-interval=0",
@@ -102,7 +110,7 @@ def _options(server: RealApiServer, folder: str, store: str) -> list[str]:
         "--service-account-issuer=https://kubernetes.default.svc",
         f"--service-cluster-ip-range={','.join(networks)}",
         "--allow-privileged",
-        "--disable-admission-plugins=ServiceAccount",
+        f"--disable-admission-plugins={','.join(off)}",
         "--enable-priority-and-fairness=false",
         "--endpoint-reconciler-type=none",
         "--feature-gates=APIServerIdentity=false",

@@ -16,7 +16,7 @@ from urllib.parse import urlencode
 
 from wavetank.conform.kubernetes.names import SOME_TIME, TIME, as_recorded_event
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
-from wavetank.conform.kubernetes.recording import OTHERS, warned_of
+from wavetank.conform.kubernetes.recording import OTHERS, text_of_body, warned_of
 from wavetank.model.apiserver.patch import MERGE_PATCH
 
 JSON = "application/json"
@@ -62,7 +62,7 @@ class Tape:
         self, method: str, target: str, body: Any = None, type: str = JSON
     ) -> tuple[int, Any]:
         """Code and body of an answer; None for a body that is no JSON."""
-        text = None if body is None else json.dumps(body, separators=(",", ":"))
+        text = text_of_body(body) or None
         self._connection.request(method, target, text, self.server.headers | {"Content-Type": type})
         response = self._connection.getresponse()
         answer, self._warned = response.read(), response.getheader("Warning", "")
@@ -129,6 +129,7 @@ class Tape:
             for step in self._steps
         ]
         data = {"id": self.namespace, "release": self.server.release, "steps": steps}
+        data |= {"plugins": self.server.plugins} if self.server.plugins else {}
         return _UID.sub(self._uid, json.dumps(data, separators=(",", ":"))) + "\n"
 
     def _uid(self, found: re.Match[str]) -> str:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import ssl
+import time
 from base64 import b64encode
 from collections.abc import Iterator
-from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from contextlib import contextmanager, suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from threading import Thread
 from typing import Any
@@ -15,6 +16,7 @@ from typing import Any
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
 from wavetank.conform.kubernetes.webhooks import WEBHOOKS
 from wavetank.model.api.wire import freeze, thaw
+from wavetank.model.apiserver.admission.behaviour import Unanswered
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -22,8 +24,15 @@ class _Handler(BaseHTTPRequestHandler):
         review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         asked = review.pop("request")
         verdict: Any = WEBHOOKS[self.path[1:].partition("?")[0]].answer(freeze(asked))
+        if isinstance(verdict, Unanswered):
+            time.sleep((verdict.after or 0) + 0.2)
+            verdict = verdict.late
         status = {"message": verdict.message, "reason": verdict.reason, "code": verdict.code}
         answer = {"uid": asked["uid"], "allowed": verdict.allowed, "status": status}
+        if review["kind"] == "ConversionReview":
+            version = {"apiVersion": asked["desiredAPIVersion"]}
+            answer["convertedObjects"] = [each | version for each in asked["objects"]]
+            answer["result"] = status | {"status": "Success" if verdict.allowed else "Failure"}
         if verdict.patch:
             patch = b64encode(json.dumps(thaw(verdict.patch)).encode()).decode()
             answer |= {"patch": patch, "patchType": "JSONPatch"}
@@ -31,8 +40,9 @@ class _Handler(BaseHTTPRequestHandler):
         self.send_response(200)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
+        with suppress(OSError):  # it has not waited
+            self.end_headers()
+            self.wfile.write(body)
 
     def log_message(self, format: str, *args: Any) -> None:
         """Nothing is told."""
@@ -44,7 +54,7 @@ def webhooks_for(server: RealApiServer) -> Iterator[dict[str, str]]:
     certificate = Path(server.certificate)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate, certificate.with_suffix(".key"))
-    with HTTPServer(("127.0.0.1", 0), _Handler) as hooks:
+    with ThreadingHTTPServer(("127.0.0.1", 0), _Handler) as hooks:
         hooks.socket = context.wrap_socket(hooks.socket, server_side=True)
         Thread(target=hooks.serve_forever, args=(0.05,), daemon=True).start()
         try:
