@@ -100,6 +100,7 @@ class _Cluster:
             schedulers=(SchedulerConfig(),),
             watch_window=10_000,
             flags=FLAGS,
+            stale_controller_consistency=story["release"] >= "1.36",
             faults=FrozenMap({"refuse write": 1_000_000}),
             begins=format_time(begins),
             release=story["release"],

@@ -124,7 +124,7 @@ def _life(stage: Stage, plot: Plot, rounds: list[Any]) -> Iterator[float]:
             refused.append(stage.move(*move))
             yield time.time() + APART * min(1, 10 / len(made))
         ends = stage.begins + ROUND * (number + 1)
-        yield ends - 1
+        yield ends - 0.5
         now = stage.look()
         seen = [before.index(each) if each in before else each for each in now]
         rounds.append({"moves": made, "seen": seen, "refused": list(filter(None, refused))})

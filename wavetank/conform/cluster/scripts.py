@@ -28,15 +28,18 @@ _FIELD = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
 
 def read_script(path: Path) -> list[Plot]:
     """The stories of a file. Raises :class:`BadInput` with the story and the move that is none."""
-    try:
-        script = yaml.safe_load(path.read_text(encoding="utf-8"))
-    except (OSError, ValueError, yaml.YAMLError) as error:
-        raise BadInput(f"{path}: {error}") from error
+    script = _loaded(path)
     match script:
         case {"kinds": [*_], "words": {**words}, "stories": {**stories}}:
             plots = []
         case _:
             raise BadInput(f"{path}: expected kinds (a list), words and stories (mappings)")
+    if "uses" in script:
+        match _loaded(path.parent / str(script["uses"])):
+            case {**common}:
+                words = common | words
+            case _:
+                raise BadInput(f"{path}: uses: expected a file with a mapping of words")
     for name, story in stories.items():
         said = script | (story if isinstance(story, dict) else {"rounds": story})
         try:
@@ -44,6 +47,13 @@ def read_script(path: Path) -> list[Plot]:
         except (ValueError, TypeError, yaml.YAMLError) as error:
             raise BadInput(f"{path}: story {name}: {error}") from error
     return plots
+
+
+def _loaded(path: Path) -> Any:
+    try:
+        return yaml.safe_load(path.read_text(encoding="utf-8"))
+    except (OSError, ValueError, yaml.YAMLError) as error:
+        raise BadInput(f"{path}: {error}") from error
 
 
 def _plot(name: str, said: Any, words: Any) -> Plot:
