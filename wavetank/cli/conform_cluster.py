@@ -99,7 +99,10 @@ def _record(options: argparse.Namespace) -> None:
         raise BadInput(f"{path}: --record writes a new file, in a folder that is there")
     plots, stories = _written(options) if options.script else _drawn(options), []
     rounds, seed = sum(each.rounds for each in plots), options.seed
-    with status("the control plane starts") as tell, control_plane(options.record) as proxy:
+    with (
+        status("the control plane starts") as tell,
+        control_plane(options.record, plots[0].besides) as proxy,
+    ):
         try:
             for stories in recorded(proxy, plots):
                 done = sum(len(each["rounds"]) for each in stories)
@@ -122,7 +125,9 @@ def _written(options: argparse.Namespace) -> list[Any]:
     plots = [each for each in every if any(text in each.name for text in options.only or [""])]
     if not plots:
         raise BadInput("--script: no story is left to record")
-    return sorted(plots, key=lambda each: -each.rounds)
+    if any(each.besides != plots[0].besides for each in plots):
+        raise BadInput("--script: expected the same `besides` of all that is recorded together")
+    return sorted(plots, key=lambda each: (each.alone, -each.rounds))
 
 
 def _drawn(options: argparse.Namespace) -> list[Any]:

@@ -29,6 +29,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import RefuseWrite
 from wavetank.model.cluster.servers import follow_etcd
 from wavetank.model.cluster.work import ASKING, CatchUp, Receive, Reconcile, Send
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
@@ -38,12 +39,26 @@ from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action, Layer, Transition
 from wavetank.model.worlds.served import FOR_CLIENTS, served_layer
 
-FLAGS = FrozenMap({"max-endpoints-per-slice": 3})
+FLAGS = FrozenMap(
+    {
+        "max-endpoints-per-slice": 3,
+        "large-cluster-size-threshold": 4,
+        "node-monitor-grace-period": 19,
+        "terminated-pod-gc-threshold": 2,
+    }
+)
 """Of kube-controller-manager, on both sides."""
 
-_OFF = (NODE_LIFECYCLE, POD_GARBAGE_COLLECTOR, SERVICE_ACCOUNTS)
+BESIDES = {
+    "node-lifecycle-controller": (NODE_LIFECYCLE, CORDON_TAINT),
+    "taint-eviction-controller": (),
+    "pod-garbage-collector-controller": (POD_GARBAGE_COLLECTOR,),
+    "serviceaccount-controller": (SERVICE_ACCOUNTS,),
+}
+"""The real controllers that run only for stories that ask for them, and what they are here."""
+
+_OFF = tuple(each for some in BESIDES.values() for each in some)
 PLAYING = tuple(each for each in FOR_CLIENTS if each not in _OFF)
-"""Not those that look at all nodes at once, for stories share a real cluster; nor accounts."""
 
 _STAYS_NEAR = Service(
     ObjectMeta("near"), ServiceSpec(rest=Rest({"trafficDistribution": "PreferClose"}))
@@ -75,7 +90,7 @@ _REQUESTS = {
 
 @cache
 def _layer() -> Layer[ControlPlane]:
-    return served_layer(stock=PLAYING)
+    return served_layer(stock=(*PLAYING, *_OFF))
 
 
 @cache
@@ -92,11 +107,12 @@ class _Cluster:
     def __init__(self, story: Any, refused: float = 0) -> None:
         self.stage = Stage(self.send, story)
         begins, self._gate = self.stage.begins, self.stage.gate
+        besides = [each for name in story.get("besides", ()) for each in BESIDES[name]]
         config = KubeConfig(
             nodes=(),
             objects=(StorageClass(ObjectMeta("unused", ""), "example.com/disks"),),
             edits=(_STAYS_NEAR,),
-            controllers=(*(each.name for each in PLAYING), CLIENTS),
+            controllers=(*(each.name for each in (*PLAYING, *besides)), CLIENTS),
             schedulers=(SchedulerConfig(),),
             watch_window=10_000,
             flags=FLAGS,

@@ -19,7 +19,7 @@ from wavetank.bad_input import BadInput
 from wavetank.conform.cluster.modelled import FLAGS
 from wavetank.conform.cluster.pictures import ROUND
 from wavetank.conform.cluster.proxy import Proxy, proxy_of
-from wavetank.conform.cluster.stage import Stage
+from wavetank.conform.cluster.stage import JSON, Send, Stage
 from wavetank.conform.cluster.themes import Plot
 from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, running
 from wavetank.conform.kubernetes.record.tape import Tape
@@ -38,7 +38,8 @@ PROGRAMS = {
         GATES,
         "--pvclaimbinder-sync-period=3s",
         "--concurrent-namespace-syncs=30",
-        *(f"--{flag}={value}" for flag, value in FLAGS.items()),
+        "--node-monitor-period=2s",
+        *(f"--{flag}={value}{'s' * flag.endswith('period')}" for flag, value in FLAGS.items()),
     ),
     "kube-scheduler": (),
 }
@@ -57,7 +58,7 @@ _OF_BOTH = ("--leader-elect=false", "--secure-port=0", "--kube-api-qps=500", "--
 
 
 @contextmanager
-def control_plane(folder: Path) -> Iterator[Proxy]:
+def control_plane(folder: Path, besides: Sequence[str] = ()) -> Iterator[Proxy]:
     """The programs of this folder at work, until the end of the block. Raises ``BadInput``."""
     for name in ("kube-apiserver", *PROGRAMS):
         if not (folder / name).is_file():
@@ -73,6 +74,7 @@ def control_plane(folder: Path) -> Iterator[Proxy]:
         path.write_text(json.dumps(config))
         for name, options in PROGRAMS.items():
             command = [str(folder / name), f"--kubeconfig={path}", *_OF_BOTH, *options]
+            command += [f"--controllers={each}" for each in besides if "manager" in name]
             process = started.enter_context(subprocess.Popen(command, stderr=subprocess.DEVNULL))
             started.callback(process.kill)
         _wait_for_the_collector(Tape(server, "start", managed=False))
@@ -98,9 +100,13 @@ def recorded(proxy: Proxy, plots: Sequence[Plot]) -> Iterator[list[Any]]:
     """
     server, start = proxy.behind, int(time.time()) + 2
     send = Tape(server, f"from-{start}", managed=False).unrecorded
-    stories, agenda = [], []
+    stories, agenda, free = [], [], start
     for place, plot in enumerate(plots):
         name, begins = f"{plot.name}-{len(proxy.gates):04}", start + place // STARTS
+        if plot.alone:
+            agenda.append((float(free), -place - 1, _cleared(send)))
+            begins = free + ROUND
+        free = max(free, begins + ROUND * plot.rounds)
         stories.append(story := plot.story(name, server.release, begins))
         stage = Stage(send, story)
         proxy.gates[name.encode()] = stage.gate
@@ -113,6 +119,15 @@ def recorded(proxy: Proxy, plots: Sequence[Plot]) -> Iterator[list[Any]]:
             heapq.heappush(agenda, (again, place, life))
         proxy.release()
         yield stories
+
+
+def _cleared(send: Send) -> Iterator[float]:
+    """The nodes and pods of the stories so far go."""
+    pods = send("GET", "/api/v1/pods", None, JSON)[1]["items"]
+    for space in {each["metadata"]["namespace"] for each in pods}:
+        send("DELETE", f"/api/v1/namespaces/{space}/pods?gracePeriodSeconds=0", None, JSON)
+    send("DELETE", "/api/v1/nodes", None, JSON)
+    yield from ()
 
 
 def _life(stage: Stage, plot: Plot, rounds: list[Any]) -> Iterator[float]:

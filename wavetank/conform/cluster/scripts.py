@@ -15,6 +15,7 @@ import yaml
 
 from wavetank.bad_input import BadInput, shortened
 from wavetank.conform.cluster.gate import ORDERS, VERBS
+from wavetank.conform.cluster.modelled import BESIDES
 from wavetank.conform.cluster.stage import Stage
 from wavetank.conform.cluster.themes import NAMESPACE, STATES, Plot, moves_of
 from wavetank.model.api.rows import KINDS
@@ -66,8 +67,21 @@ def _plot(name: str, said: Any, words: Any) -> Plot:
         [_line(move) for move in _split(each, ";") if move.strip()] for each in _split(text, "|")
     ]
     rounds[0].insert(0, NAMESPACE)
-    looks = [list(map(str, said.get(each, []))) for each in ("counts", "also")]
-    return Plot(name, said["kinds"], len(rounds), partial(_moves, rounds), *looks)
+    counts, also, besides = [
+        list(map(str, said.get(each, []))) for each in ("counts", "also", "besides")
+    ]
+    if not set(besides) <= set(BESIDES):
+        raise ValueError(f"besides: expected some of {', '.join(BESIDES)}")
+    return Plot(
+        name,
+        said["kinds"],
+        len(rounds),
+        partial(_moves, rounds),
+        counts,
+        also,
+        besides,
+        bool(said.get("alone")),
+    )
 
 
 def _moves(rounds: list[Any], stage: Stage, number: int) -> list[Any]:
@@ -115,6 +129,8 @@ def _line(move: str) -> list[Any]:
         else:
             head.append(piece)
     match head:
+        case ["WAIT"]:
+            head += ["Namespace", "STORY"]
         case ["HOLD" | "FREE", kind] if kind in KINDS:
             head.append("events")
         case [method, what, which, *states] if (

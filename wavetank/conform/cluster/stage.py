@@ -14,6 +14,7 @@ from typing import Any
 from wavetank.conform.cluster.gate import ORDERS, Gate
 from wavetank.conform.cluster.pictures import picture_of
 from wavetank.conform.kubernetes.record.client import collection_of
+from wavetank.model.api.coordination import NODE_LEASES
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
 
@@ -36,11 +37,15 @@ class Stage:
         self.name, self.kinds, self.begins = story["name"], story["kinds"], story["begins"]
         self._also = tuple(story.get("also", ()))
         self.objects: list[Any] = []
+        self._waits = False
         self._uids: dict[tuple[str, str], str] = {}
         self._hashes: dict[str, str] = {}
 
     def look(self) -> list[Any]:
-        """The picture of what there is now."""
+        """The picture of what there is now; an empty one in a round in which the story waits."""
+        if self._waits:
+            self._waits, self.objects = False, []
+            return []
         found = []
         for kind in self.kinds:
             own = "" if KINDS[kind].namespaced else f"?labelSelector={LABEL}%3D{self.name}"
@@ -57,13 +62,16 @@ class Stage:
         In the body ``uid of Job work`` stands for that of the last one which the story has made,
         or seen. Returns why the request was refused, "" if it was not.
         """
+        if method == "WAIT":
+            self._waits = True
+            return ""
         if method in ORDERS:
             self.gate.obey(method, what, str(which), body)
             return ""
         kind, _, part = what.partition("/")
         name = which if isinstance(which, str) else self.objects[which]["metadata"]["name"]
         text = _UID_OF.sub(lambda of: self._uids.get((of[1], of[2]), "nobody"), json.dumps(body))
-        body = json.loads(text)
+        body = json.loads(text.replace('Z"', '.000000Z"') if kind == "Lease" else text)
         if method == "POST":
             about = body.setdefault("metadata", {})
             about["name"] = name
@@ -77,4 +85,5 @@ class Stage:
         return f"{method} {what} {name}: {(answer or {}).get('message')}" if code >= 400 else ""
 
     def _path(self, kind: str) -> str:
-        return collection_of({"kind": kind, "apiVersion": KINDS[kind].api_version}, self.name)
+        space = NODE_LEASES if kind == "Lease" else self.name
+        return collection_of({"kind": kind, "apiVersion": KINDS[kind].api_version}, space)

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.bad_input import BadInput
+from wavetank.conform.cluster.modelled import BESIDES
 from wavetank.conform.json_lines import json_lines
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.release import RELEASES
@@ -36,6 +37,9 @@ def _why_no_story(story: Any) -> str:
         return f"release: expected one of {', '.join(RELEASES)}"
     if not all(str(kind) in KINDS for kind in story["kinds"]):
         return "kinds: expected built-in ones, like Pod"
+    besides = story.get("besides", [])
+    if not isinstance(besides, list) or not all(str(each) in BESIDES for each in besides):
+        return f"besides: expected some of {', '.join(BESIDES)}"
     there = range(0)
     for number, each in enumerate(story["rounds"]):
         match each:

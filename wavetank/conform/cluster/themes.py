@@ -29,7 +29,8 @@ class Plot:
     """A story before it is lived: its ``name``, the ``kinds`` and the requests (``counts``) that
     are looked at, how many ``rounds``, and the ``moves`` of the round of a number.
 
-    ``also``: patterns of fields that are compared here, though not as a rule.
+    ``also``: patterns of fields that are compared here, though not as a rule. ``besides``: further
+    controllers that run. ``alone``: no other story has nodes or pods meanwhile.
     """
 
     name: str
@@ -38,10 +39,13 @@ class Plot:
     moves: Callable[[Stage, int], list[Any]]
     counts: Sequence[str] = ()
     also: Sequence[str] = ()
+    besides: Sequence[str] = ()
+    alone: bool = False
 
     def story(self, name: str, release: str, begins: int) -> dict[str, Any]:
         """As it is recorded, before its first round."""
         looks = {"kinds": self.kinds, "counts": self.counts, "also": self.also}
+        looks |= {"besides": self.besides} if self.besides else {}
         return {"name": name, "release": release, "begins": begins, **looks, "rounds": []}
 
 
