@@ -25,6 +25,7 @@ from wavetank.model.api.pod import Container, Pod, PodSpec, PodTemplate
 from wavetank.model.api.quota import LimitRange
 from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import PartitionedUpdate, StatefulSet
+from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.api.webhooks import WebhookConfiguration
 from wavetank.model.api.wire import ABSENT, NOTHING, Rest
 from wavetank.model.api.workloads import (
@@ -302,6 +303,11 @@ def autoscaler(obj: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
 
 
 _TARGET_OF_V1 = "targetCPUUtilizationPercentage"
+
+
+def volume(obj: PersistentVolume) -> PersistentVolume:
+    """Its source has the defaults that it has in a pod."""
+    return _filled(_with(obj, spec=_carrying(obj.spec, "core/v1/PersistentVolumeSpec")))
 
 
 def node(obj: Node) -> Node:

@@ -25,7 +25,8 @@ def with_own_selector(job: Job, prefixes: tuple[str, ...]) -> Job:
     said there stays.
     """
     if job.spec.rest.get("manualSelector") is True:
-        return job
+        labelled: Job = as_read(job)
+        return labelled
     spec, own = job.spec, {}
     for prefix in prefixes:
         own.update({prefix + _UID: job.metadata.uid, prefix + _NAME: job.metadata.name})

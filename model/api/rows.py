@@ -203,6 +203,7 @@ ROWS = (
         "persistentvolumes",
         PersistentVolume,
         "pv",
+        defaults=defaults.volume,
         validate=storage_validation.volume,
         validate_change=storage_validation.volume_change,
         namespaced=False,

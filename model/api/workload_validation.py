@@ -162,6 +162,8 @@ def stateful_set(obj: StatefulSet) -> Causes:
 
 def new_stateful_set(obj: StatefulSet) -> Causes:
     """What is asked of new StatefulSets only, since older ones were not asked."""
+    if "." in obj.metadata.name:
+        yield Cause("metadata.name", INVALID, "expected one without dots")
     yield from named(obj.spec.service_name or None, not_a_label, "spec.serviceName")
     for number, each in enumerate(obj.spec.volume_claim_templates):
         yield from claim_template(each, f"spec.volumeClaimTemplates[{number}]")

@@ -21,11 +21,10 @@ from wavetank.model.api.schema.shapes import Schema, Shape, shape_of
 from wavetank.model.api.structural.reading import undeclared
 from wavetank.model.apiserver.by_shape import fields_of, indistinct, merged, with_named, without
 from wavetank.model.apiserver.field_paths import NO_FIELDS, Fields, Path, in_order, text_of, tree_of
-from wavetank.model.apiserver.json_patch import DEPTH_LIMIT, is_deeper
+from wavetank.model.apiserver.json_patch import check_depth
 from wavetank.model.apiserver.last_applied import KUBECTL, still_as_applied, with_last_applied
 from wavetank.model.apiserver.managed_fields import (
     APPLY,
-    RESET,
     UNOWNED,
     UPDATE,
     Managed,
@@ -39,6 +38,7 @@ from wavetank.model.apiserver.managed_fields import (
     with_managed,
     without_reset,
 )
+from wavetank.model.apiserver.patch import without_nulls
 from wavetank.model.apiserver.unpatchable import malformed, unexpected
 
 BEFORE_FIRST_APPLY = "before-first-apply"
@@ -99,23 +99,18 @@ def apply(
     """The object after the manager has applied its configuration, with ``managedFields``.
 
     ``live``: the object before, None when there is none. ``force``: take fields from others. The
-    result has no defaults for what is new. Raises ``Unpatchable`` where the configuration is none.
+    result is still to be decoded: it has nulls, and no defaults for what is new.
+    Raises ``Unpatchable`` where the configuration is none.
     ``resets``: false for a kind whose status is written with the rest.
     """
     part = subresource if resets else None
-    said, undecodable = _configuration(live, applied, schema)
-    result = _apply(live, said, manager, force, schema, now, part)
-    if undecodable and (manager == KUBECTL or not isinstance(result, Conflicts)):
-        raise unexpected(f"failed to convert new object: {undecodable}")
-    if manager != KUBECTL:
+    undecodable = _check(live, applied, schema)
+    result = _apply(live, applied, manager, force, schema, now, part)
+    if isinstance(result, Conflicts):
         return result
-    if isinstance(result, Conflicts) and live is not None:
-        its_own = still_as_applied(live, schema)
-        left = tuple(each for each in result.fields if each[1] not in its_own)
-        if left:
-            return Conflicts(left)
-        result = _apply(live, said, manager, True, schema, now, part)
-    return result if isinstance(result, Conflicts) else with_last_applied(result, applied)
+    if undecodable:
+        raise unexpected(f"failed to convert new object: {undecodable}")
+    return with_last_applied(result, applied) if manager == KUBECTL else result
 
 
 def _apply(
@@ -136,47 +131,44 @@ def _apply(
     version = str(applied.get("apiVersion", ""))
     managed[owner] = Owned(wants, version, now)
     new = applied if live is None else merged(_bare(live), applied, shape)
-    new = _pruned(new, applied, last, managed, shape)
+    new = _pruned(new, last, managed, shape)
     comparison = changes(live, new, schema, subresource)
-    conflicts = _conflicts(managed, comparison.written, owner)
+    its_own = still_as_applied(live or {}, schema) if manager == KUBECTL else NO_FIELDS
+    conflicts = _conflicts(managed, comparison.written - its_own, owner)
     if conflicts and not force:
         return Conflicts(conflicts)
-    managed = disowned(managed, comparison.written | comparison.removed, but=owner)
-    new = _settled(new, live)
+    managed = disowned(managed, comparison.written | comparison.removed)
     if live is not None and same_json(_bare(live), new):
         now = "" if before is None else before.time
-    for element in () if subresource is None else RESET.get(subresource, ()):
-        key = element.removeprefix("f:")
-        new = {name: item for name, item in new.items() if name != key}
-        new |= {key: live[key]} if live is not None and key in live else {}
     managed[owner] = Owned(wants - UNOWNED, version, now)
     if not managed[owner].fields:
         del managed[owner]
     return with_managed(new, managed)
 
 
-def _configuration(
-    live: dict[str, Any] | None, applied: dict[str, Any], schema: Schema
-) -> tuple[dict[str, Any], str]:
-    """What counts of an applied configuration; what of it can be merged and not decoded, or ""."""
+def _check(live: dict[str, Any] | None, applied: dict[str, Any], schema: Schema) -> str:
+    """Refuse what is no configuration. Gives what of it can be merged and not decoded, or ""."""
     if not isinstance(applied, dict):
         raise malformed("expected an object")
-    if is_deeper(applied, DEPTH_LIMIT):
-        raise malformed(f"expected at most {DEPTH_LIMIT} objects and lists inside each other")
+    check_depth(applied)
     metadata = applied.get("metadata")
     metadata = {} if metadata is None else metadata
     if isinstance(metadata, dict) and metadata.get("managedFields") is not None:
         raise malformed("metadata.managedFields must be nil")
     version = applied.get("apiVersion")
+    if not version or not applied.get("kind"):
+        raise malformed("invalid object type: expected apiVersion and kind")
     if live is not None and version != live.get("apiVersion"):
         raise malformed(
             "Incorrect version specified in apply patch. "
             f"Specified patch version: {version}, expected: {live.get('apiVersion')}"
         )
     if isinstance(schema, str):
-        causes = openapi.check(_settled(applied, None), schema, strict=False)
+        causes = openapi.check(without_nulls(applied), schema, strict=False)
     else:
-        causes = openapi.check(metadata, "meta/v1/ObjectMeta", "metadata", strict=False)
+        causes = openapi.check(
+            without_nulls(metadata), "meta/v1/ObjectMeta", "metadata", strict=False
+        )
         for path in undeclared(applied, schema or {}):
             what = f".{path}: field not declared in schema"
             raise unexpected(f"failed to create typed patch object: {what}")
@@ -189,27 +181,21 @@ def _configuration(
         raise unexpected(f"failed to create typed patch object: .{cause.field}: {what}")
     for why in indistinct(applied, shape_of(schema)):
         raise unexpected(f"failed to create typed patch object: {why}")
-    if metadata.get("creationTimestamp", "") is None:
-        metadata = {key: each for key, each in metadata.items() if key != "creationTimestamp"}
-        applied = {**applied, "metadata": metadata}
-    return applied, undecodable
+    return undecodable
 
 
 def _managed_before(
     live: dict[str, Any] | None, schema: Schema, now: str, subresource: str
 ) -> Managed:
-    managed = None if live is None else managed_in(live)
+    managed = managed_in(live or {})
     if live is None or managed:
-        return managed or {}
+        return managed
     owner = owner_of(live, UPDATE, BEFORE_FIRST_APPLY, subresource)
     return updated(None, live, {}, owner, schema, now)
 
 
-def _pruned(new: Any, applied: Any, last: Fields, managed: Managed, shape: Shape) -> Any:
-    """Without what the manager owned and nobody owns any longer.
-
-    Merged once more, for an empty list has no owner and stays when it is applied.
-    """
+def _pruned(new: Any, last: Fields, managed: Managed, shape: Shape) -> Any:
+    """Without what the manager owned and nobody owns any longer."""
     owned = frozenset[Path]().union(*(each.fields for each in managed.values()))
     if last <= owned:
         return new
@@ -217,7 +203,7 @@ def _pruned(new: Any, applied: Any, last: Fields, managed: Managed, shape: Shape
     left = without(new, tree_of(last), shape)
     left = without(new, tree_of(has - with_named(fields_of(left, shape), shape) - owned), shape)
     gone = (has - with_named(fields_of(left, shape), shape)) & last
-    return merged(without(new, tree_of(gone), shape), applied, shape)
+    return without(new, tree_of(gone), shape)
 
 
 def _conflicts(managed: Managed, written: Fields, but: Owner) -> tuple[tuple[Owner, Path], ...]:
@@ -232,20 +218,3 @@ def _conflicts(managed: Managed, written: Fields, but: Owner) -> tuple[tuple[Own
 def _bare(obj: dict[str, Any]) -> dict[str, Any]:
     """Without its managers."""
     return with_managed(obj, {})
-
-
-def _settled(new: Any, live: Any) -> Any:
-    """Without the nulls that are new: they mean that a field is not there."""
-    if new is live:
-        return new
-    if isinstance(new, dict):
-        had = live if isinstance(live, dict) else {}
-        return {
-            key: _settled(item, had.get(key))
-            for key, item in new.items()
-            if item is not None or (key in had and had[key] is None)
-        }
-    if isinstance(new, list):
-        kept = {id(item) for item in live} if isinstance(live, list) else set()
-        return [item if id(item) in kept else _settled(item, None) for item in new]
-    return new

@@ -55,8 +55,6 @@ def _apply_to_nothing(call: Call, applied: Any) -> Part:
     wanted = _applied(call, None, applied)
     if isinstance(wanted, Response):
         return refusal(call.route, wanted)
-    if call.route.row.keeps_status and "status" in applied:
-        wanted["status"] = applied["status"]
     new = Create(_read(call, wanted))
     if new.obj.metadata.uid:
         why = f"it is not there, with uid {new.obj.metadata.uid} or any other"

@@ -31,7 +31,7 @@ ABSENT = object()
 def element_of(item: Any, shape: Shape) -> str | None:
     """What tells an item of a list of this shape from the others, None when nothing does."""
     if not shape.list_keys:
-        return None if isinstance(item, dict | list) else element_of_value(item)
+        return None if isinstance(item, dict | list | None) else element_of_value(item)
     if not isinstance(item, dict):
         return None
     of = shape.inside()
@@ -41,16 +41,17 @@ def element_of(item: Any, shape: Shape) -> str | None:
 
 
 def parts(value: Any, shape: Shape) -> dict[str, Any] | None:
-    """The value's parts by element, the first of equal ones; None when it is one itself."""
+    """The value's parts by element; None when it is one itself.
+
+    Items with the same element are one part, a tuple.
+    """
     if isinstance(value, dict):
         return None if shape.is_atomic else {f"f:{name}": item for name, item in value.items()}
     if isinstance(value, list) and shape.list_keys is not None:
-        found: dict[str, Any] = {}
+        found: dict[str | None, list[Any]] = {}
         for item in value:
-            element = element_of(item, shape)
-            if element is not None:
-                found.setdefault(element, item)
-        return found
+            found.setdefault(element_of(item, shape), []).append(item)
+        return {key: tuple(same) if same[1:] else same[0] for key, same in found.items() if key}
     return None
 
 
@@ -72,12 +73,12 @@ def indistinct(value: Any, shape: Shape, path: Path = ()) -> Iterator[str]:
 
 def shape_at(shape: Shape, element: str) -> Shape:
     """The shape of a part."""
-    return shape.inside(element[2:] if element[0] == "f" else "")
+    return shape.inside(element[2:] if element.startswith("f:") else "")
 
 
 def is_named(shape: Shape, element: str) -> bool:
     """Whether the part is a struct's field; a map's entry and a list's item are not."""
-    return element[0] == "f" and shape.has_field(element[2:])
+    return shape.has_field(element.removeprefix("f:"))
 
 
 # -- the fields of an object ----------------------------------------------------------------------
@@ -138,16 +139,14 @@ def compare(old: Any, new: Any, shape: Shape) -> Comparison:
 
 
 def _compare(old: Any, new: Any, shape: Shape, path: Path) -> Iterator[tuple[str, Path]]:
+    if same_json(old, new):
+        return
+    were, are = ({} if each is None else parts(each, shape) for each in (old, new))
     if old is ABSENT or new is ABSENT:
         yield "added" if old is ABSENT else "removed", path
-    elif same_json(old, new):
-        return
-    were = {} if old is None or old is ABSENT else parts(old, shape)
-    are = {} if new is None or new is ABSENT else parts(new, shape)
-    if were is None or are is None or not (were or are):
-        if old is not ABSENT and new is not ABSENT:
-            yield "modified", path
-        return
+    elif None in (were, are) or not (were or are):
+        yield "modified", path
+    were, are = were or {}, are or {}
     for element in were | are:
         pair = were.get(element, ABSENT), are.get(element, ABSENT)
         yield from _compare(*pair, shape_at(shape, element), (*path, element))
@@ -166,8 +165,7 @@ def merged(live: Any, applied: Any, shape: Shape) -> Any:
     if isinstance(live, dict):
         out = dict(live)
         for name, value in applied.items():
-            has = name in live
-            out[name] = merged(live[name], value, shape.inside(name)) if has else value
+            out[name] = merged(live.get(name), value, shape.inside(name))
         return out
     return _merged_lists(live, were, are, shape)
 
@@ -175,7 +173,7 @@ def merged(live: Any, applied: Any, shape: Shape) -> Any:
 def _merged_lists(live: list[Any], were: dict[str, Any], are: dict[str, Any], shape: Shape) -> Any:
     """The items in the order of the applied list; those of the live one stay where they were."""
     of = shape.inside()
-    both = {key: merged(were[key], item, of) if key in were else item for key, item in are.items()}
+    both = {key: merged(were.get(key), item, of) for key, item in are.items()}
     waiting = list(are)[::-1]
     shared = [element for element in waiting if element in were]
     out: list[Any] = []
@@ -197,8 +195,7 @@ def _merged_lists(live: list[Any], were: dict[str, Any], are: dict[str, Any], sh
 def without(value: Any, tree: Tree, shape: Shape) -> Any:
     """The value without the fields of a ``fieldsV1``.
 
-    An object or a list of which only the parts go stays, empty. (structured-merge-diff makes it
-    null, and with it what another manager has applied as ``emptyDir: {}``.)
+    An object or a list of which only the parts go becomes null, whoever has applied it empty.
     """
     if parts(value, shape) is None:
         return value
@@ -207,12 +204,12 @@ def without(value: Any, tree: Tree, shape: Shape) -> Any:
             name: item if node is None else without(item, node, shape.inside(name))
             for name, item in value.items()
             if not _goes(node := tree.get(f"f:{name}"))
-        }
+        } or None
     return [
         item if node is None else without(item, node, shape.inside())
         for item in value
         if not _goes(node := tree.get(element_of(item, shape) or ""))
-    ]
+    ] or None
 
 
 def _goes(node: Tree | None) -> bool:

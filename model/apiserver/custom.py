@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.model.api.carried import within
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kind import Kind
@@ -19,9 +20,8 @@ from wavetank.model.api.structural.checking import BLOCKING, check
 from wavetank.model.api.structural.reading import read
 from wavetank.model.api.structural.rules import NOWHERE, broken, unlooked
 from wavetank.model.api.structural.schema import PRESERVES, Schema
-from wavetank.model.api.wire import ABSENT
+from wavetank.model.api.wire import ABSENT, freeze
 from wavetank.model.apiserver.asks import Part, SomeFromCache
-from wavetank.model.apiserver.scaling import SPEC, scaled
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.evolve import evolve
 
@@ -90,11 +90,11 @@ def custom_causes(obj: Any, old: Any, terms: Terms, *, status: bool = False) -> 
     else:
         found = check(data, schema.root, "", was)
     causes = tuple(found)
-    if schema.scale:
-        size = scaled(obj, schema)
-        for key, count in ((SPEC, size.wanted or 0), ("statusReplicasPath", size.replicas)):
-            if count < 0:
-                causes = (*causes, Cause(schema.scale[key], INVALID, "expected at least 0"))
+    for key in ("specReplicasPath", "statusReplicasPath") if schema.scale else ():
+        *way, name = schema.scale[key].removeprefix(".").split(".")
+        count = within(freeze(data), *way).get(name, 0)
+        if type(count) is not int or count < 0:
+            causes = (*causes, Cause(schema.scale[key], INVALID, "expected a number, at least 0"))
     if not schema.has_rules:
         return causes
     if any(cause.reason in BLOCKING for cause in causes):

@@ -8,13 +8,17 @@ claim, and the other conditions.
 
 from __future__ import annotations
 
+from wavetank.model.api.carried import items_of
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.kinds import defined_kinds, store_prefix
 from wavetank.model.api.meta import Unread, key_of
 from wavetank.model.api.times import format_time
-from wavetank.model.api.wire import Json, Rest, freeze
-from wavetank.model.apiserver.asks import Handler, Part, SomeFromCache, read_all
-from wavetank.model.apiserver.deletion import delete
+from wavetank.model.api.wire import Json
+from wavetank.model.apiserver.admission.chain import weighed_deletion
+from wavetank.model.apiserver.admission.lifecycle import ending_definition
+from wavetank.model.apiserver.asks import Handler, Part, read_all
+from wavetank.model.apiserver.deletion import delete, deleted, precondition_failed
+from wavetank.model.apiserver.errors import conflict
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
 from wavetank.model.apiserver.requests import Delete, Response
 from wavetank.model.apiserver.terms import Terms
@@ -33,20 +37,36 @@ _CONDITIONS = (
 )
 
 
+_ENDING = (
+    "InstanceDeletionPending",
+    "CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon",
+)
+_EMPTYING = ("InstanceDeletionInProgress", "CustomResource deletion is in progress")
+_EMPTIED = ("InstanceDeletionCompleted", "removed all instances", "False")
+"""What the condition Terminating says, one after the other."""
+
+
 def established(definition: CustomResourceDefinition, now: Moment) -> CustomResourceDefinition:
     """The definition with a status that says that its kind is served."""
-    conditions = [
-        {
-            "type": type,
-            "status": "True",
-            "reason": reason,
-            "message": message,
-            "lastTransitionTime": format_time(now),
-        }
-        for type, reason, message in _CONDITIONS
-    ]
-    status: Rest = FrozenMap({"conditions": freeze(conditions)})
-    return served_as_defined(evolve(definition, status=Unread(status)))
+    for condition in _CONDITIONS:
+        definition = _saying(definition, now, *condition)
+    return served_as_defined(definition)
+
+
+def _saying(
+    definition: CustomResourceDefinition,
+    now: Moment,
+    type: str,
+    reason: str,
+    message: str,
+    status: str = "True",
+) -> CustomResourceDefinition:
+    """The definition with this as its last condition."""
+    said = {"type": type, "status": status, "reason": reason, "message": message}
+    rest = definition.status.rest
+    others = (each for _, each in items_of(rest, "conditions") if each.get("type") != type)
+    last = FrozenMap(said | {"lastTransitionTime": format_time(now)})
+    return evolve(definition, status=Unread(rest.set("conditions", (*others, last))))
 
 
 def unaccepted(definition: CustomResourceDefinition) -> CustomResourceDefinition:
@@ -70,7 +90,7 @@ def served_as_defined(definition: CustomResourceDefinition) -> CustomResourceDef
     """The definition with its names accepted, and all versions that its objects were kept in."""
     status = definition.status.rest
     stored = [each.name for each in definition.spec.versions if each.storage]
-    versions = dict.fromkeys((*(status.get("storedVersions") or ()), *stored))
+    versions = dict.fromkeys((*status.get("storedVersions", ()), *stored))
     said = {"acceptedNames": _names(definition), "storedVersions": tuple(versions)}
     return evolve(definition, status=evolve(definition.status, rest=status.update(said)))
 
@@ -93,51 +113,56 @@ def _names(definition: CustomResourceDefinition) -> Json:
 
 def delete_definition(request: Delete, now: Moment, terms: Terms) -> Handler:
     """Delete a definition: it waits for its objects, which are deleted first."""
-    found = yield from guaranteed_update(
-        request.kind, request.key, lambda found: _waits(found, now), terms
-    )
-    if not found.ok or terms.dry_run:
-        return found
-    kind = _kind_of(found.obj)
-    if kind is not None:
-        for kv in (yield from read_all(store_prefix(kind))):
-            yield from delete(Delete(kind, key_of(kv.value)), now, terms)
-    return (yield from _finished(found.obj, terms)) or found
 
-
-def _waits(found: KeyValue, now: Moment) -> Prepared | Response:
-    metadata = found.value.metadata
-    if metadata.deletion_timestamp is not None:
-        return Response(obj=found.value, resource_version=found.mod_revision)
-    finalizers = tuple(dict.fromkeys((*metadata.finalizers, CLEANUP)))
-    marked = evolve(metadata, deletion_timestamp=now, finalizers=finalizers)
-    return put_over(found, evolve(found.value, metadata=marked))
-
-
-def _kind_of(definition: CustomResourceDefinition) -> str | None:
-    """What its objects call themselves inside a world; None when no version is served."""
-    return next((row.name for _, row in defined_kinds(definition)), None)
-
-
-def _finished(definition: CustomResourceDefinition, terms: Terms) -> Part:
-    """The answer when the definition has gone, or waits for others; None while it has objects."""
-    kind = _kind_of(definition)
-    if kind is not None and (yield from read_all(store_prefix(kind))):
-        return None
-
-    def decide(found: KeyValue) -> Prepared | Response:
+    def marked(found: KeyValue) -> Prepared | Response:
         metadata = found.value.metadata
-        left = tuple(each for each in metadata.finalizers if each != CLEANUP)
-        freed = evolve(found.value, metadata=evolve(metadata, finalizers=left))
+        if why := precondition_failed(found, request):
+            return conflict(request.kind, request.key, why)
+        if metadata.deletion_timestamp is not None:
+            return deleted(found, request, now, terms)
+        finalizers = tuple(dict.fromkeys((*metadata.finalizers, CLEANUP)))
+        metadata = evolve(metadata, deletion_timestamp=now, finalizers=finalizers)
+        ending = _saying(found.value, now, "Terminating", *_ENDING)
+        return put_over(found, evolve(ending, metadata=metadata))
+
+    def emptying(found: KeyValue) -> Prepared:
+        return put_over(found, _saying(found.value, now, "Terminating", *_EMPTYING))
+
+    answer = yield from guaranteed_update(
+        request.kind,
+        request.key,
+        lambda found: weighed_deletion(found, marked(found), terms),
+        terms,
+    )
+    if answer.ok and answer.obj.metadata.deletion_grace_period_seconds is None:  # the first time
+        yield from guaranteed_update(request.kind, request.key, emptying, terms)
+        for kv in (yield from _objects_of(answer.obj)):
+            yield from delete(Delete(kv.value.kind, key_of(kv.value)), now, terms)
+        yield from _finish(answer.obj, terms)
+    return answer
+
+
+def _objects_of(definition: CustomResourceDefinition) -> Part:
+    """As etcd has them; none are known while no version is served."""
+    for _, row in defined_kinds(definition):
+        return (yield from read_all(store_prefix(row.name)))
+    return ()
+
+
+def _finish(definition: CustomResourceDefinition, terms: Terms) -> Part:
+    """Without objects the definition goes, or waits for other finalizers."""
+
+    def decide(found: KeyValue) -> Prepared:
+        emptied = _saying(found.value, terms.now, "Terminating", *_EMPTIED)
+        left = tuple(each for each in emptied.metadata.finalizers if each != CLEANUP)
+        freed = evolve(emptied, metadata=evolve(emptied.metadata, finalizers=left))
         return put_over(found, freed) if left else remove(found, freed)
 
-    return (yield from guaranteed_update(definition.kind, key_of(definition), decide, terms))
+    if not (yield from _objects_of(definition)):
+        yield from guaranteed_update(definition.kind, key_of(definition), decide, terms)
 
 
-def after_the_last(kind: str, terms: Terms) -> Part:
+def after_the_last(terms: Terms) -> Part:
     """An object of a custom kind has gone: so does its definition, where it has waited for it."""
-    definitions = yield SomeFromCache(CustomResourceDefinition.kind)
-    for each in definitions:
-        if each.metadata.deletion_timestamp is not None and _kind_of(each) == kind:
-            yield from _finished(each, terms)
-    return None
+    if (definition := (yield from ending_definition(terms.row))) is not None:
+        yield from _finish(definition, terms)

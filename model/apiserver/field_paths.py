@@ -40,26 +40,30 @@ def _pruned(node: Tree) -> Tree:
     }
 
 
-def fields_in(tree: Any) -> Fields:
-    """The fields that a ``fieldsV1`` names; what is none of its form names none."""
-    return frozenset(_paths(tree, ())) if isinstance(tree, dict) else NO_FIELDS
+def is_tree(said: Any) -> bool:
+    """Whether JSON data has the form of a ``fieldsV1``."""
+    return isinstance(said, dict) and all(
+        (element == MEMBER or element[1:2] == ":") and is_tree(inside)
+        for element, inside in said.items()
+    )
+
+
+def fields_in(tree: Tree) -> Fields:
+    """The fields that a ``fieldsV1`` names; elements of unknown sorts name none."""
+    return frozenset(_paths(tree, ()))
 
 
 def _paths(tree: Tree, path: Path) -> Iterator[Path]:
     for element, inside in tree.items():
         if element == MEMBER:
             yield path
-        elif element[:2] not in ("f:", "k:", "v:", "i:"):
-            continue
-        elif isinstance(inside, dict) and inside:
-            yield from _paths(inside, (*path, element))
-        else:
-            yield (*path, element)
+        elif element.startswith(("f:", "k:", "v:", "i:")):
+            yield from _paths(inside or {MEMBER: {}}, (*path, element))
 
 
 def in_order(fields: Fields) -> list[Path]:
     """The fields as they are told: those that end at a level before those that go on."""
-    return sorted(fields, key=lambda path: [*((1, each) for each in path[:-1]), (0, path[-1])])
+    return sorted(fields, key=lambda path: (path[:-1], path))
 
 
 # -- elements -------------------------------------------------------------------------------------

@@ -2,7 +2,7 @@
 
 RFC 6902 as the API server takes it, by way of evanphx/json-patch, version 4, and its options.
 Where that differs from the RFC, it is followed: ``replace`` gives an object a field that it did
-not have, indices from the end (``-1``) are taken, the document itself has no path. Rules of this
+not have, indices from the end (``-1``) are taken, the whole can only be replaced. Rules of this
 file: the result shares nothing with what went in.
 """
 
@@ -14,6 +14,7 @@ from typing import Any, TypeAlias
 
 from wavetank.model.api.causes import words
 from wavetank.model.api.codec import same_json
+from wavetank.model.api.json_text import json_text
 from wavetank.model.apiserver.unpatchable import inapplicable, malformed, too_large
 
 OPERATIONS_LIMIT = 10_000
@@ -35,9 +36,7 @@ def json_patch(data: dict[str, Json], operations: Json) -> dict[str, Json]:
         operations = []
     if not isinstance(operations, list):
         raise malformed(f"expected a list of operations, found {words(operations)}")
-    for operation in operations:
-        if operation is not None and not isinstance(operation, dict):
-            raise malformed(f"expected an operation, found {words(operation)}")
+    operations = list(map(_decoded, operations))
     if len(operations) > OPERATIONS_LIMIT:
         what = f"The allowed maximum operations in a JSON patch is {OPERATIONS_LIMIT}"
         raise too_large(f"{what}, got {len(operations)}")
@@ -46,17 +45,30 @@ def json_patch(data: dict[str, Json], operations: Json) -> dict[str, Json]:
         _operate(patched, operations)
     except RecursionError:
         raise inapplicable("it nests too deeply on its way") from None
-    if is_deeper(patched, DEPTH_LIMIT):
-        raise inapplicable(f"its result nests more than {DEPTH_LIMIT} levels deep")
+    check_depth(patched)
     return patched
 
 
-def _operate(document: dict[str, Json], operations: list[dict[str, Json] | None]) -> None:
+def _decoded(operation: Json) -> dict[str, Json]:
+    """An operation with all of its texts; null says nothing."""
+    if not isinstance(operation, dict | None):
+        raise malformed(f"expected an operation, found {words(operation)}")
+    said = {key: value for key, value in (operation or {}).items() if value is not None}
+    for key in ("op", "path", "from"):
+        if not isinstance(said.setdefault(key, ""), str):
+            raise malformed(f"expected a text as {key}, found {words(said[key])}")
+    return said
+
+
+def _operate(document: dict[str, Json], operations: list[dict[str, Json]]) -> None:
     copies = 0
     for operation in operations:
-        operation = operation or {}
-        name = operation.get("op")
-        act = _OPERATIONS.get(name) if isinstance(name, str) else None
+        name, whole = operation["op"], operation.get("value")
+        if name == "replace" and not operation["path"] and isinstance(whole, dict):
+            document.clear()
+            document.update(copied(whole))
+            continue
+        act = _OPERATIONS.get(name)
         if act is None:
             raise inapplicable(f"no operation is called {words(name)}")
         copies += act(document, operation) or 0
@@ -73,17 +85,18 @@ def copied(value: Json) -> Json:
     return value
 
 
-def is_deeper(value: Json, levels: int) -> bool:
-    """Whether objects and lists stand more than so many levels inside each other."""
+def check_depth(value: Json) -> None:
+    """Raises ``Unpatchable`` where it nests more deeply than ``DEPTH_LIMIT``."""
     inside = [value]
-    for _ in range(levels + 1):
+    for _ in range(DEPTH_LIMIT + 1):
         inside = [
             item
             for each in inside
             if isinstance(each, dict | list)
             for item in (each.values() if isinstance(each, dict) else each)
         ]
-    return bool(inside)
+    if inside:
+        raise malformed(f"it nests more than {DEPTH_LIMIT} levels deep")
 
 
 # -- the operations, each on a document of its own ------------------------------------------------
@@ -114,7 +127,7 @@ def _move(document: Container, operation: Mapping[str, Json]) -> None:
 def _copy(document: Container, operation: Mapping[str, Json]) -> int:
     value = _look(*_place(document, operation, "from"))
     _put(*_place(document, operation, "path"), copied(value))
-    return _size(value)
+    return len(json_text(value).encode("utf-8", "surrogatepass"))
 
 
 def _test(document: Container, operation: Mapping[str, Json]) -> None:
@@ -138,9 +151,7 @@ _OPERATIONS: Mapping[str, Callable[[Container, Mapping[str, Json]], int | None]]
 
 def _place(document: Container, operation: Mapping[str, Json], which: str) -> tuple[Container, str]:
     """Where a pointer (RFC 6901) leads, in ``operation[which]``; the last key may be a new one."""
-    pointer = operation.get(which)
-    if not isinstance(pointer, str):
-        raise inapplicable(f"expected a pointer like /metadata/labels as {which}")
+    pointer = operation[which]
     _, *keys = (part.replace("~1", "/").replace("~0", "~") for part in pointer.split("/"))
     if not keys:
         raise inapplicable(f"expected a pointer like /metadata/labels, found {words(pointer)}")
@@ -185,14 +196,3 @@ def _index(items: list[Json], key: str, room: int = 0) -> int:
     if not -places <= index < places:
         raise inapplicable(f"Unable to access invalid index: {words(key)}")
     return index % places
-
-
-def _size(value: Json) -> int:
-    """About how many bytes the value has as JSON."""
-    if isinstance(value, dict):
-        return 1 + sum(len(key) + 4 + _size(item) for key, item in value.items())
-    if isinstance(value, list):
-        return 1 + sum(1 + _size(item) for item in value)
-    if isinstance(value, str):
-        return len(value.encode("utf-8", "surrogatepass")) + 2
-    return 1 + value.bit_length() // 3 if isinstance(value, int) else 8

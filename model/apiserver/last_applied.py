@@ -21,11 +21,13 @@ ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration"
 LONGEST = 256 * 1024
 """How many bytes of annotations an object may have; a longer configuration is not kept."""
 
+_AS_IN_GO = {ord(each): f"\\u{ord(each):04x}" for each in "<>&"}
+
 
 def still_as_applied(live: dict[str, Any], schema: Schema) -> Fields:
     """The fields that kubectl applied from the client side, and nobody has changed since."""
     said = json_object(_annotation(live))
-    if said is None:
+    if said is None or said.get("apiVersion") != live.get("apiVersion"):
         return NO_FIELDS
     shape = shape_of(schema)
     since = compare(said, live, shape)
@@ -37,7 +39,7 @@ def with_last_applied(obj: dict[str, Any], applied: dict[str, Any]) -> dict[str,
     if not _annotation(obj):
         return obj
     annotations = dict(obj["metadata"]["annotations"])
-    text = json_text(_without_annotation(applied)) + "\n"
+    text = json_text(_without_annotation(applied)).translate(_AS_IN_GO) + "\n"
     annotations[ANNOTATION] = text
     texts = (str(text) for pair in annotations.items() for text in pair)
     if sum(len(text.encode("utf-8", "surrogatepass")) for text in texts) > LONGEST:

@@ -18,7 +18,7 @@ from wavetank.model.api.schema import openapi
 from wavetank.model.api.schema.shapes import Schema, shape_of
 from wavetank.model.api.schema.unset import unset
 from wavetank.model.apiserver.by_shape import Comparison, compare
-from wavetank.model.apiserver.field_paths import Fields, Path, fields_in, tree_of
+from wavetank.model.apiserver.field_paths import Fields, fields_in, is_tree, tree_of
 from wavetank.model.evolve import evolve
 
 UPDATE, APPLY = "Update", "Apply"
@@ -47,21 +47,8 @@ UNOWNED: Fields = frozenset(
 )
 """What nobody owns: it tells which object it is, or is the server's."""
 
-RESET: Mapping[str, Path] = {"": ("f:status",), "status": ("f:spec",)}
-"""By subresource, what a write there cannot change, whatever it says."""
-
-ANY = "*"
-"""Stands for any item of a list."""
-
-KEPT: Mapping[str, tuple[Path, ...]] = {
-    "ephemeralcontainers": (("f:spec", "f:ephemeralContainers"),),
-    "resize": tuple(
-        ("f:spec", f"f:{containers}", ANY, f"f:{field}")
-        for containers in ("containers", "initContainers")
-        for field in ("resources", "resizePolicy")
-    ),
-}
-"""By subresource, all that a write there can change."""
+RESET: Mapping[str | None, str] = {"": "f:status", "status": "f:spec"}
+"""By subresource, what a write there does not come to own, whatever it says."""
 
 
 @frozen(order=True)
@@ -150,27 +137,14 @@ def changes(
 
 def without_reset(fields: Fields, subresource: str | None, schema: Schema) -> Fields:
     """The fields that a write to that subresource can change."""
-    kept = None if subresource is None else KEPT.get(subresource)
-    if kept is not None:
-        return frozenset(path for path in fields if any(_is_below(path, each) for each in kept))
     if subresource == "status" and schema == "apps/v1/Deployment":
         fields = frozenset(path for path in fields if path[:2] != ("f:metadata", "f:labels"))
-    reset = None if subresource is None else RESET.get(subresource)
-    return frozenset(path for path in fields if reset is None or path[: len(reset)] != reset)
+    return frozenset(path for path in fields if RESET.get(subresource) not in path[:1])
 
 
-def _is_below(path: Path, start: Path) -> bool:
-    return len(path) >= len(start) and all(
-        each in (ANY, found) for each, found in zip(start, path, strict=False)
-    )
-
-
-def disowned(managed: Managed, fields: Fields, but: Owner | None = None) -> Managed:
-    """Nobody, ``but`` one, owns the fields any longer; who owns nothing has no entry."""
-    left = {
-        owner: owned if owner == but else evolve(owned, fields=owned.fields - fields)
-        for owner, owned in managed.items()
-    }
+def disowned(managed: Managed, fields: Fields) -> Managed:
+    """Nobody owns the fields any longer; who owns nothing has no entry."""
+    left = {owner: evolve(owned, fields=owned.fields - fields) for owner, owned in managed.items()}
     return {owner: owned for owner, owned in left.items() if owned.fields}
 
 
@@ -190,10 +164,9 @@ def capped(managed: Managed) -> Managed:
         bucket = Owner(UPDATE, ANCIENT, version, "")
         if bucket not in left:
             left[bucket] = left.pop(first[version])
-        if owner != bucket:
-            owned = left.pop(owner)
-            left[bucket] = evolve(owned, fields=owned.fields | left[bucket].fields)
-            over -= 1
+        left[bucket] = evolve(left[owner], fields=left[owner].fields | left[bucket].fields)
+        del left[owner]
+        over -= 1
     return left
 
 
@@ -203,7 +176,7 @@ def capped(managed: Managed) -> Managed:
 def owner_of(obj: dict[str, Any], operation: str, manager: str, subresource: str) -> Owner:
     """Who writes this object."""
     version = str(obj.get("apiVersion", "")) if operation == UPDATE else ""
-    return Owner(operation, manager or "unknown", version, subresource)
+    return Owner(operation, manager, version, subresource)
 
 
 WRITTEN_EMPTY = frozenset(
@@ -229,18 +202,24 @@ The published schema does not tell.
 
 
 def as_written(obj: dict[str, Any], schema: Schema) -> dict[str, Any]:
-    """The object without its managers, and with what the server writes of every such object.
+    """The object with what the server writes of every such object.
 
     So nobody owns ``spec``, or ``replicas`` that were 0 all along, because they created the object.
     """
-    metadata = obj.get("metadata") or {}
-    if "managedFields" in metadata:
-        metadata = {key: item for key, item in metadata.items() if key != "managedFields"}
-        obj = {**obj, "metadata": metadata}
     return _as_written(obj, schema) if isinstance(schema, str) else obj
 
 
 _ZEROS: Mapping[str, Any] = {"string": "", "bool": False, "int32": 0, "int64": 0}
+
+_NEVER_OMITTED: Mapping[str, tuple[str, ...]] = {
+    "meta/v1/ObjectMeta": ("creationTimestamp",),
+    "apps/v1/StatefulSetSpec": ("serviceName",),
+    "policy/v1/PodDisruptionBudgetStatus": (
+        *("currentHealthy", "desiredHealthy", "disruptionsAllowed", "expectedPods"),
+    ),
+    "scheduling/v1/PriorityClass": ("value",),
+}
+"""By struct: fields that are written like required ones."""
 
 
 @cache
@@ -248,22 +227,19 @@ def _always(struct: str) -> tuple[tuple[str, str, Any], ...]:
     """Of what a struct always says: the field's name, its struct or "", its value when empty."""
     found: list[tuple[str, str, Any]] = []
     for name, field in openapi.struct(struct).items():
-        is_struct = "/" in field.type and field.type[0] not in "[{"
         is_there = name in WRITTEN_EMPTY or field.type == "core/v1/VolumeResourceRequirements"
         is_there = is_there and struct != "core/v1/ReplicationControllerSpec"  # a pointer there
         if name in unset(struct):
             found.append((name, "", unset(struct)[name]))
-        elif is_struct and is_there and not openapi.is_atomic(field.type):
+        elif is_there and "/" in field.type:
             found.append((name, field.type, {}))
-        elif field.required:
+        elif field.required or name in _NEVER_OMITTED.get(struct, ()):
             found.append((name, "", _ZEROS.get(field.type)))
     return tuple(found)
 
 
 def _as_written(obj: Any, struct: str) -> dict[str, Any]:
     out = dict(obj) if isinstance(obj, dict) else {}
-    if struct == "meta/v1/ObjectMeta" and out.get("creationTimestamp", "") is None:
-        del out["creationTimestamp"]
     for name, inside, empty in _always(struct):
         if inside:
             out[name] = _as_written(out.get(name), inside)
@@ -281,32 +257,29 @@ def _managed_by_now(live: dict[str, Any] | None, new: dict[str, Any], subresourc
     A client may write the managers itself, or have them dropped with ``[{}]``. One that does not
     know them, and sends none, changes nothing; nor does anybody by way of a subresource.
     """
-    said = (new.get("metadata") or {}).get("managedFields")
-    if not subresource:
-        if said == [{}]:
-            return {}
-        managed = managed_in(new)
-        if managed:
-            return managed
-    return (managed_in(live) if live is not None else None) or {}
+    if subresource:
+        return managed_in(live or {})
+    return {} if _entries(new) == [{}] else managed_in(new) or managed_in(live or {})
 
 
-def managed_in(obj: dict[str, Any]) -> Managed | None:
-    """Who owns what by the object's ``managedFields``; None when that is no list of entries."""
+def _entries(obj: dict[str, Any]) -> Any:
+    return obj.get("metadata", {}).get("managedFields") or []
+
+
+def managed_in(obj: dict[str, Any]) -> Managed:
+    """Who owns what by a decoded object's ``managedFields``; nobody if an entry makes no sense."""
     managed: Managed = {}
-    said = (obj.get("metadata") or {}).get("managedFields") or []
-    if not isinstance(said, list):
-        return None
-    for entry in said:
-        if not isinstance(entry, dict) or entry.get("operation") not in (APPLY, UPDATE):
-            return None
-        if entry.get("fieldsType") != "FieldsV1":
-            return None
-        texts = (entry.get(key) or "" for key in ("manager", "apiVersion", "time", "subresource"))
+    for entry in _entries(obj):
+        tree = entry.get("fieldsV1", {}) if isinstance(entry, dict) else None
+        if not is_tree(tree) or entry.get("fieldsType") != "FieldsV1":
+            return {}
+        if entry.get("operation") not in (APPLY, UPDATE) or not entry.get("apiVersion"):
+            return {}
+        texts = (entry.get(key, "") for key in ("manager", "apiVersion", "time", "subresource"))
         manager, version, time, subresource = map(str, texts)
         is_apply = entry["operation"] == APPLY
         owner = Owner(entry["operation"], manager, "" if is_apply else version, subresource)
-        managed[owner] = Owned(fields_in(entry.get("fieldsV1")), version, time)
+        managed[owner] = Owned(fields_in(tree), version, time)
     return managed
 
 
@@ -342,4 +315,4 @@ def _entry(owner: Owner, owned: Owned) -> dict[str, Any]:
         "fieldsV1": tree_of(owned.fields),
         "subresource": owner.subresource,
     }
-    return {key: item for key, item in entry.items() if item != "" or key == "manager"}
+    return {key: item for key, item in entry.items() if item != ""}

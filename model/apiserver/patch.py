@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
-from wavetank.model.apiserver.json_patch import DEPTH_LIMIT, copied, is_deeper, json_patch
+from wavetank.model.apiserver.json_patch import check_depth, copied, json_patch
 from wavetank.model.apiserver.strategic_merge_patch import strategic_merge_patch
 from wavetank.model.apiserver.unpatchable import Unpatchable, malformed, unsupported_media_type
 
@@ -29,8 +29,7 @@ def patched(
     ``struct``: the kind's name in the schema's tables, None for a custom resource, which takes no
     strategic merge patches.
     """
-    if is_deeper(patch, DEPTH_LIMIT):
-        raise malformed(f"expected at most {DEPTH_LIMIT} objects and lists inside each other")
+    check_depth(patch)
     media_type = content_type.partition(";")[0].strip()
     if media_type == JSON_PATCH:
         return json_patch(data, patch)
@@ -57,7 +56,7 @@ def patched_to_nonsense(why: str) -> Unpatchable:
 def merge_patch(data: dict[str, Any], patch: Any) -> dict[str, Any]:
     """The object with the patch merged into it: null deletes, lists are replaced.
 
-    RFC 7386 as evanphx/json-patch, version 4, does it: nulls in new lists are left out too.
+    RFC 7386 as evanphx/json-patch, version 4, does it: also within new lists no field is null.
     """
     if not isinstance(patch, dict):
         raise malformed("Invalid JSON Patch")
@@ -71,16 +70,18 @@ def _merge(into: dict[str, Any], patch: dict[str, Any]) -> None:
         has = into.get(key)
         if value is None:
             into.pop(key, None)
-        elif isinstance(has, dict) and isinstance(value, dict):
+        elif not isinstance(has, dict):
+            into[key] = without_nulls(value)
+        elif isinstance(value, dict):
             _merge(has, value)
         else:
-            into[key] = _pruned(value)
+            into[key] = copied(value)
 
 
-def _pruned(value: Any) -> Any:
-    """A copy without nulls."""
+def without_nulls(value: Any) -> Any:
+    """A copy without fields that are null."""
     if isinstance(value, dict):
-        return {key: _pruned(item) for key, item in value.items() if item is not None}
+        return {key: without_nulls(item) for key, item in value.items() if item is not None}
     if isinstance(value, list):
-        return [_pruned(item) for item in value if item is not None]
+        return [without_nulls(item) for item in value]
     return value

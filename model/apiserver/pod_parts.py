@@ -66,7 +66,7 @@ def with_part(found: KeyValue, wanted: Pod, subresource: str, terms: Terms) -> P
         *part.refused(pod, changed),
     )
     if MIRROR in pod.metadata.annotations:
-        causes = (Cause("", FORBIDDEN, part.not_mirrored),)
+        causes = (Cause("[]", FORBIDDEN, part.not_mirrored),)
     if causes:
         return invalid(Pod.kind, key_of(pod), causes)
     if changed == pod:

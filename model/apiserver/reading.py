@@ -57,8 +57,10 @@ def read_object(
     if not isinstance(data, dict):
         raise Unreadable("expected an object with apiVersion, kind and metadata")
     row = route.row
-    head = {"apiVersion": route.api_version, "kind": row.kind, "metadata": {}}
+    head = {"apiVersion": route.api_version, "kind": row.kind}
     data = data | {key: usual for key, usual in head.items() if data.get(key) in (None, "")}
+    if data.get("metadata") is None:
+        data["metadata"] = {}
     if data["apiVersion"] != route.api_version:
         raise Unreadable(
             f"the API version in the data ({data['apiVersion']}) does not match the expected API "
@@ -67,57 +69,62 @@ def read_object(
     if data["kind"] != row.kind:
         raise Unreadable(f"expected a {row.kind}, found a {data['kind']}")
     warnings: list[str] = []
-    if text and unknown != "Ignore":
+    if text:
         warnings += [f'duplicate field "{path}"' for path in repeated_keys(text)]
-    name = None
-    if row.schema is None:
-        name = struct_of(route.api_version, row.kind) or struct_of(row.api_version, row.kind)
+    unfit = f'{row.kind} in version "{row.version}" cannot be handled as a {row.kind}'
+    name = struct_of(route.api_version, row.kind) or struct_of(row.api_version, row.kind)
+    strange: tuple[str, ...] = ()
     if row.schema is not None:
-        data["metadata"] = _walk(data["metadata"], "meta/v1/ObjectMeta", _said)
-        for cause in check(data["metadata"], "meta/v1/ObjectMeta", "metadata", strict=False):
-            if cause.reason != UNKNOWN:
-                raise Unreadable(f"{cause.field}: {cause.message}")
-        data, unknown_fields = schemas.read(data, row.schema)
-        warnings += [f'unknown field "{path}"' for path in unknown_fields]
-    if name is not None:
-        data = _walk(data, name, _said)
-        for cause in check(data, name, strict=False):
-            if cause.reason != UNKNOWN:
-                raise Unreadable(
-                    f'{row.kind} in version "{row.version}" cannot be handled as a {row.kind}: '
-                    f"{cause.field}: {cause.message}"
-                )
-            warnings.append(f'unknown field "{cause.field}"')
+        data["metadata"], strange = as_struct(data["metadata"], _METADATA, unfit, "metadata")
+        data, more = schemas.read(data, row.schema)
+        strange += more
+    elif name is not None:
+        data, strange = as_struct(data, name, unfit)
+    warnings += [f'unknown field "{path}"' for path in strange]
     if warnings and unknown == "Strict":
         raise Unreadable(f"strict decoding error: {', '.join(warnings)}")
-    if warnings and name is not None:
-        data = _walk(data, name, _known)
     try:
         obj = decode_object(to_kept(data, row.api_version), row=row)
     except Undecodable as error:
-        raise Unreadable(
-            f'{row.kind} in version "{row.version}" cannot be handled as a {row.kind}: {error}'
-        ) from None
+        raise Unreadable(f"{unfit}: {error}") from None
     owners = tuple(dict.fromkeys(obj.metadata.owner_references))
     if owners != obj.metadata.owner_references:
         obj = evolve(obj, metadata=evolve(obj.metadata, owner_references=owners))
     return as_kept(obj), tuple(warnings) if unknown == "Warn" else ()
 
 
+def as_struct(data: Any, name: str, unfit: str, path: str = "") -> tuple[Any, tuple[str, ...]]:
+    """What a struct of this name keeps of the data, and the paths of fields that it has not.
+
+    Raises :class:`Unreadable`, which begins with ``unfit``.
+    """
+    data, strange = _walk(data, name, _said), []
+    for cause in check(data, name, path, strict=False):
+        if cause.reason != UNKNOWN:
+            raise Unreadable(f"{unfit}: {cause.field}: {cause.message}")
+        strange.append(cause.field)
+    return _walk(data, name, _known) if strange else data, tuple(strange)
+
+
+_METADATA = "meta/v1/ObjectMeta"
+_FOR_NULL = {"string": "", "quantity": "0"}
+"""What null is in a list or a map, by type."""
+
 Fields = Callable[[dict[str, Any], str], Iterator[tuple[str, Any]]]
 
 
 def _walk(data: Any, type: str, fields: Fields) -> Any:
     """The data with those fields of each struct that ``fields`` lets through."""
-    if type.startswith("[]") and isinstance(data, list):
-        return [_walk(item, type[2:], fields) for item in data]
-    if type.startswith("{}") and isinstance(data, dict):
-        if type == "{}string":
-            return {key: "" if item is None else item for key, item in data.items()}
-        return {key: _walk(item, type[2:], fields) for key, item in data.items()}
-    if type == "quantity":
-        return canonical(data)
-    if "/" not in type or type[0] in "[{" or not isinstance(data, dict):
+    inner = type[2:]
+    if type.startswith("[]"):
+        return [_walk(item, inner, fields) for item in data] if isinstance(data, list) else data
+    if data is None:
+        return {} if "/" in type else _FOR_NULL.get(type)
+    if not isinstance(data, dict):
+        return canonical(data) if type == "quantity" else data
+    if type.startswith("{}"):
+        return {key: _walk(item, inner, fields) for key, item in data.items()}
+    if "/" not in type:
         return data
     known = struct(type)
     return {
@@ -131,9 +138,11 @@ def _said(data: dict[str, Any], name: str) -> Iterator[tuple[str, Any]]:
     known, nothing = struct(name), unset(name)
     for key, value in data.items():
         field = known.get(key)
-        if key in nothing and same_json(value, nothing[key]):
+        if key in nothing and same_json(None if value == [] else value, nothing[key]):
             continue
-        if field is None or is_written(value, name, key, field):
+        if (key, value) == ("managedFields", []):  # which drops them, as one empty entry does
+            yield key, [{}]
+        elif field is None or is_written(value, name, key, field):
             yield key, value
 
 

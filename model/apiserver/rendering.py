@@ -20,7 +20,7 @@ from wavetank.model.api.job_selector import as_read
 from wavetank.model.api.node import Node
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.structural.reading import read
+from wavetank.model.api.structural.reading import as_told
 from wavetank.model.api.structural.schema import Schema
 from wavetank.model.api.wire import NOTHING, Json, freeze
 from wavetank.model.apiserver.kubelets_part import complete
@@ -91,7 +91,7 @@ def object_data(
     data = encode_object(as_read(obj))
     is_custom = isinstance(obj, CustomResource)
     if schema is not None:
-        data, _ = read(data, schema)
+        data = as_told(data, schema)
     if isinstance(obj, Node | Pod):
         complete(data)
     metadata = data["metadata"]
@@ -174,7 +174,7 @@ def refusal(route: Route, response: Response, *, of_kind: bool = False) -> HttpR
     of_kind = of_kind or (reason == "Invalid" and not of_store)
     called = route.row.kind if of_kind else route.resource
     name = route.name or _name_in(response).removeprefix(f"{route.namespace}/")
-    if reason == "Invalid" and route.row.kind == "Event" and of_kind:
+    if called == "Event":
         group = ""
     details: dict[str, Any] = {"name": name, "group": group, "kind": called}
     qualified = f'{called}{"." if group else ""}{group} "{name}"'
@@ -216,8 +216,8 @@ def as_named(cause: Cause, route: Route, release: Release) -> Cause:
     field, begins = cause.field, _BEGINS.get(cause.reason, "")
     if not cause.message.startswith(begins):
         cause = evolve(cause, message=f"{begins}: {cause.message}")
-    if field.startswith("spec.taints") and route.row.kind == "Node":
-        return evolve(cause, field=field.replace("spec", "metadata", 1))
+    if field.startswith("spec.taints"):
+        return evolve(cause, field="metadata" + field.removeprefix("spec"))
     if field == "reportingComponent" and route.group:
         return evolve(cause, field="reportingController")
     if field.startswith("metadata.ownerReferences[") and not release.numbers_owners:

@@ -81,8 +81,8 @@ def rewrite(kind: str, key: str, make: Make, terms: Terms, subresource: str = ""
     if kind == Service.kind and not subresource:
         return (yield from _rewrite_service(key, decide, terms))
     answer = yield from guaranteed_update(kind, key, decide, terms)
-    if isinstance(answer, Removed) and isinstance(answer.obj, CustomResource):
-        yield from after_the_last(kind, terms)
+    if isinstance(answer, Removed):
+        yield from after_the_last(terms)
     return answer
 
 

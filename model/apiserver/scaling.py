@@ -126,7 +126,7 @@ def owners_of_scale(
 ) -> dict[str, Any]:
     """The Scale of the live object, with those of its managers that own the replicas."""
     owned, path = Owned(frozenset({_IN_SCALE}), scale["apiVersion"], ""), _in_object(schema)
-    managed = managed_in(live) or {}
+    managed = managed_in(live)
     return with_managed(scale, {owner: owned for owner in managed if path in managed[owner].fields})
 
 
@@ -136,9 +136,9 @@ def owners_after_scale(scale: dict[str, Any], live: dict[str, Any], schema: Sche
     Who has updated is another owner in the Scale's version, and comes back as a second entry.
     """
     replicas, version = frozenset({_in_object(schema)}), live["apiVersion"]
-    before = managed_in(live) or {}
+    before = managed_in(live)
     managed = disowned(before, replicas)
-    for owner, owned in (managed_in(scale) or {}).items():
+    for owner, owned in managed_in(scale).items():
         if _IN_SCALE in owned.fields:
             had = before.get(owner, Owned(replicas, version, ""))
             managed[owner] = evolve(had, fields=had.fields | replicas)

@@ -13,9 +13,10 @@ from typing import Any
 
 from wavetank.model.api.batch import CronJob, JobSpec
 from wavetank.model.api.codec import encode
+from wavetank.model.api.pod import PodStatus
 from wavetank.model.api.schema.openapi import struct, struct_of
 from wavetank.model.api.schema.unset import unset
-from wavetank.model.api.wire import ABSENT, NOTHING
+from wavetank.model.api.wire import ABSENT
 from wavetank.model.apiserver.json_patch import copied
 from wavetank.model.apiserver.release import Release
 from wavetank.model.evolve import evolve
@@ -47,10 +48,10 @@ def spell_out(data: dict[str, Any], obj: Any, release: Release) -> None:
 def as_kept(obj: Any) -> Any:
     """An object that was just decoded, without what only :func:`spell_out` says."""
     if obj.kind == "Job" and obj.spec.rest.get("manualSelector") is False:
-        rest = obj.spec.rest.discard("manualSelector") or NOTHING
+        rest = obj.spec.rest.discard("manualSelector")
         return evolve(obj, spec=evolve(obj.spec, rest=rest))
-    if obj.kind == "Pod" and len(obj.status.rest.get("podIPs") or ()) == 1 and obj.status.pod_ip:
-        return evolve(obj, status=evolve(obj.status, rest=obj.status.rest.discard("podIPs")))
+    if obj.kind == "Pod" and "podIPs" in obj.status.rest:
+        return evolve(obj, status=_with_first_address(obj.status))
     if not isinstance(obj, CronJob):
         return obj
     template = obj.spec.job_template
@@ -58,6 +59,14 @@ def as_kept(obj: Any) -> Any:
     spelled = {key: usual[key] for key in _OF_JOBS if said.get(key, ABSENT) == usual[key]}
     template = evolve(template, spec=evolve(spec, rest=spec.rest.update(spelled)))
     return evolve(obj, spec=evolve(obj.spec, job_template=template))
+
+
+def _with_first_address(status: PodStatus) -> PodStatus:
+    """``podIP`` is the first of ``podIPs``, and wins; the list is kept where it says more."""
+    first, *more = (each.get("ip", "") for each in status.rest["podIPs"])
+    if (first and not more) or status.pod_ip not in ("", first):
+        status = evolve(status, rest=status.rest.discard("podIPs"))
+    return evolve(status, pod_ip=status.pod_ip or first)
 
 
 def _leave_out(data: dict[str, Any], path: list[str]) -> None:

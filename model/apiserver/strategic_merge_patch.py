@@ -23,7 +23,7 @@ from wavetank.model.api.causes import words
 from wavetank.model.api.schema.openapi import Field, struct
 from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.json_patch import copied
-from wavetank.model.apiserver.unpatchable import inapplicable, malformed, unexpected
+from wavetank.model.apiserver.unpatchable import malformed, unexpected
 
 Json: TypeAlias = Any
 Object: TypeAlias = "dict[str, Json]"
@@ -39,9 +39,9 @@ def strategic_merge_patch(data: Object, patch: Json, struct: str) -> Object:
 
     ``struct``: its name in the tables (``apps/v1/Deployment``). Raises ``Unpatchable``.
     """
-    if not isinstance(patch, dict):
+    if not isinstance(patch, dict | None):
         raise malformed("invalid JSON document")
-    return _merge(copied(data), copied(patch), struct)
+    return _merge(copied(data), copied(patch or {}), struct)
 
 
 def _merge(current: Object, patch: Object, type: str) -> Object:
@@ -49,15 +49,15 @@ def _merge(current: Object, patch: Object, type: str) -> Object:
     if DIRECTIVE in patch:
         return _directed(patch)
     _retain(current, patch)
+    for directive, of in ((DELETE, "primitive"), (ORDER, "setElementOrder")):
+        if directive.rstrip("/") in patch:
+            raise malformed(f"invalid patch format of {of} list")
     orders = {key: patch.pop(key) for key in list(patch) if key.startswith(ORDER)}
     for key, order in orders.items():
         _merge_in_order(current, patch, key.removeprefix(ORDER), order, type)
     for key, value in patch.items():
         if key.startswith(DELETE):
             _delete_values(current, key.removeprefix(DELETE), value)
-            continue
-        if value is None:
-            current.pop(key, None)
             continue
         has = current.get(key)
         if isinstance(has, dict) and isinstance(value, dict):
@@ -66,16 +66,18 @@ def _merge(current: Object, patch: Object, type: str) -> Object:
             current[key] = value if replaced else _merge(has, value, field.type)
         elif isinstance(has, list) and isinstance(value, list):
             current[key] = _merge_lists(has, value, _field(type, key))
+        elif value is None or _is_directed(value):
+            current.pop(key, None)
         else:
-            _give(current, key, value)
+            current[key] = _anew(value)
     return current
 
 
 def _field(type: str, key: str) -> Field:
     """What the schema says of the field; of a map's values, what it says of all of them."""
     if type.startswith("{}"):
-        return Field(type[2:])
-    field = struct(type).get(key) if "/" in type else Field("any")
+        return Field(type.removeprefix("{}"))
+    field = struct(type).get(key) if "/" in type else None
     if field is None:
         raise unexpected(f'unable to find api field in struct {type} for the json field "{key}"')
     return field
@@ -104,32 +106,24 @@ def _retain(current: Object, patch: Object) -> None:
             del current[key]
 
 
-def _give(current: Object, key: str, value: Json) -> None:
-    """A field that was not there, or was of another type: directives and nulls mean nothing."""
-    kept = anew(value)
-    if kept is None:
-        current.pop(key, None)
-    else:
-        current[key] = kept
+def _anew(value: Json) -> Json:
+    """What the patch gives to a place where nothing was: no nulls, nothing with a ``$patch``.
 
-
-def anew(value: Json) -> Json:
-    """What the patch gives to a place where nothing was: no directives and no nulls.
-
-    None when nothing is left. Release 1.20 left nulls in (a label null became one without a value).
+    Release 1.20 left nulls in (a label null became one without a value).
     """
     if isinstance(value, dict):
-        if DIRECTIVE in value:
-            return None
-        said = {key: anew(item) for key, item in value.items() if not _is_directive(key)}
-        return {key: item for key, item in said.items() if item is not None}
+        return {
+            key: _anew(item)
+            for key, item in value.items()
+            if item is not None and not _is_directed(item)
+        }
     if isinstance(value, list):
-        return [item for item in map(anew, value) if item is not None]
+        return [_anew(item) for item in value if not _is_directed(item)]
     return value
 
 
-def _is_directive(key: str) -> bool:
-    return key == RETAIN or key.startswith((DELETE, ORDER))
+def _is_directed(value: Json) -> bool:
+    return isinstance(value, dict) and DIRECTIVE in value
 
 
 # -- lists ----------------------------------------------------------------------------------------
@@ -137,9 +131,10 @@ def _is_directive(key: str) -> bool:
 
 def _delete_values(current: Object, key: str, values: Json) -> None:
     has = current.get(key)
-    if not isinstance(values, list):
-        raise malformed("invalid patch format of primitive list")
-    if isinstance(has, list):
+    if values is None:
+        current.pop(key, None)
+    elif isinstance(has, list) and isinstance(values, list):
+        _types_of([*has, *values])
         gone = _places(values, "")
         current[key] = [item for item in has if _mark(item, "") not in gone]
 
@@ -147,36 +142,28 @@ def _delete_values(current: Object, key: str, values: Json) -> None:
 def _merge_lists(has: list[Json], patch: list[Json], field: Field) -> list[Json]:
     if "merge" not in field.strategy:
         return patch
-    if not has and not patch:
-        return has
-    _check_items([*has, *patch])
-    if not isinstance((has or patch)[0], dict):
+    if dict not in _types_of([*has, *patch]):
         merged = list({_mark(item, ""): item for item in [*has, *patch]}.values())
         return _ordered(merged, patch, has, "")
     key = field.merge_key
-    if not key:
-        raise unexpected(f"cannot merge lists without merge key for type {field.type[2:]}")
     has, patch = _without_special_items(has, patch, key)
     merged = list(has)
     places = _places(merged, key)
     for item in patch:
         at = places.setdefault(_mark(item, key), len(merged))
         if at == len(merged):
-            merged.append(anew(item))
+            merged.append(copied(item))
         else:
-            merged[at] = _merge(merged[at], copied(item), field.type[2:])
+            merged[at] = _merge(merged[at], copied(item), field.type.removeprefix("[]"))
     return _ordered(merged, patch, has, key)
 
 
-def _check_items(items: list[Json]) -> None:
-    """All are objects, or all are values of one type."""
-    if any(isinstance(item, list) for item in items):
-        raise inapplicable("lists of lists are not supported")
-    first = type(items[0])
-    for item in items:
-        if type(item) is not first:
-            what = f"{words(items[0])} and {words(item)}"
-            raise unexpected(f"list element types are not identical: {what}")
+def _types_of(items: list[Json]) -> set[type]:
+    """Of the items of lists that are merged: at most one."""
+    types = set(map(type, items))
+    if len(types) > 1:
+        raise unexpected("list element types are not identical")
+    return types
 
 
 def _without_special_items(
@@ -225,30 +212,30 @@ def _places(items: list[Json], key: str) -> dict[Hashable, int]:
 
 def _merge_in_order(current: Object, patch: Object, key: str, order: Json, type: str) -> None:
     """Merge the list ``key`` of the patch, if there is one, and put the items in that order."""
-    has, given = current.get(key), patch.pop(key, None)
+    has, given = current.get(key, []), patch.get(key, [])
     for each in (order, has, given):
-        if each is not None and not isinstance(each, list):
+        if not isinstance(each, list):
             raise unexpected(f"expected a list as {key}, found {words(each)}")
-    if order is None:
-        raise unexpected(f"expected a list as {ORDER}{key}, found nothing")
     field = _field(type, key)
-    _check_order(given or [], order, field.merge_key)
-    if has is None and given is None:
-        return
-    if has is None:
-        merged = anew(given)
-    else:
-        merged = has if given is None else _merge_lists(has, given, field)
-    current[key] = _ordered(merged, order, has or [], field.merge_key)
+    if not field.type.startswith("[]"):
+        raise unexpected(f"expected a list after {ORDER}, found {key}")
+    _check_order(given, order, field.merge_key)
+    merged = has
+    if patch.pop(key, None) is not None:
+        if not has and not given:
+            raise unexpected("no elements in any of the given slices")
+        merged = _merge_lists(has, given, field) if has else _anew(given)
+    if has or given:
+        current[key] = _ordered(merged, order, has, field.merge_key)
 
 
 def _check_order(patch: list[Json], order: list[Json], key: str) -> None:
     """What the patch has of the list stands in the list of the order too, in that order."""
-    if not patch or not order:
+    if not order:
         return
     left = iter([_mark(item, key) for item in order])
     for item in patch:
-        if not (isinstance(item, dict) and DIRECTIVE in item) and _mark(item, key) not in left:
+        if not _is_directed(item) and _mark(item, key) not in left:
             raise unexpected("The order in patch list doesn't match $setElementOrder list")
 
 
@@ -261,7 +248,7 @@ def _ordered(merged: list[Json], first: list[Json], has: list[Json], key: str) -
     asked, old = _places(first, key), _places(has, key)
     marked = [(_mark(item, key), item) for item in merged]
     told = sorted(((asked[mark], mark, item) for mark, item in marked if mark in asked), key=_first)
-    others = [(old.get(mark, 0), item) for mark, item in marked if mark not in asked]
+    others = [(old.get(mark, len(has)), item) for mark, item in marked if mark not in asked]
     others.sort(key=_first)
     out: list[Json] = []
     left = deque(others)

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.model.api.carried import items_of, text_of
 from wavetank.model.api.times import format_time
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 
 TEMPLATE_GENERATION = "deprecated.daemonset.template.generation"
 _PHASE_SINCE = "lastPhaseTransitionTime"
@@ -17,6 +19,7 @@ _PHASE_SINCE = "lastPhaseTransitionTime"
 
 def prepared_for_create(obj: Any, now: int) -> Any:
     """The new object; ``now``: the server's clock, in seconds."""
+    obj = _with_secrets_by_name(obj)
     if obj.kind == "DaemonSet":
         return _with_template_generation(obj, max(_template_generation(obj), 1))
     if obj.kind == "PersistentVolume":
@@ -33,6 +36,7 @@ def prepared_for_create(obj: Any, now: int) -> Any:
 
 def prepared_for_update(stored: Any, obj: Any) -> Any:
     """What the stored object is to become."""
+    obj = _with_secrets_by_name(obj)
     if obj.kind != "DaemonSet" or not _template_generation(stored):
         return obj
     is_new = obj.spec.template != stored.spec.template
@@ -47,6 +51,15 @@ def prepared_for_status(stored: Any, obj: Any, now: int) -> Any:
     if obj.status.phase != stored.status.phase and said in (None, was):
         return _in_phase_since(obj, format_time(now))
     return _in_phase_since(obj, was) if was and not said else obj
+
+
+def _with_secrets_by_name(obj: Any) -> Any:
+    """Of its secrets a ServiceAccount keeps the names."""
+    if obj.kind != "ServiceAccount" or "secrets" not in obj.rest:
+        return obj
+    names = (text_of(each, "name") for _, each in items_of(obj.rest, "secrets"))
+    secrets = tuple(FrozenMap({"name": name} if name else {}) for name in names)
+    return evolve(obj, rest=obj.rest.set("secrets", secrets))
 
 
 def _with_template_generation(obj: Any, count: int) -> Any:

@@ -33,24 +33,34 @@ def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
     if new.kind == "HorizontalPodAutoscaler":
         target = new.spec.scale_target_ref
         is_new = old is None or old.spec.scale_target_ref != target
-        has_group = "/" in (encode(target).get("apiVersion") or "")
+        has_group = "/" in encode(target).get("apiVersion", "")
         if is_new and not has_group and target.kind != "ReplicationController":
             what = "expected one with its group, like apps/v1"
             yield Cause("spec.scaleTargetRef.apiVersion", INVALID, what)
     if new.kind == "StatefulSet" and old is None:
         yield from new_stateful_set(new)
-    is_other = hasattr(new, "spec") and (old is None or old.spec != new.spec)
-    if is_other and new.kind == "Pod":
-        yield from sleeps_fit(new.spec, "spec")
-    elif is_other and hasattr(new.spec, "template"):
-        yield from sleeps_fit(new.spec.template.spec, "spec.template.spec")
-    if is_other and new.kind == "Job" and new.spec.pod_failure_policy is not None:
-        yield from among(new.spec.pod_replacement_policy, ("Failed",), "spec.podReplacementPolicy")
-    if is_other and new.kind == "CronJob":
-        zone = encode(new.spec).get("timeZone")
-        if zone and zone not in ("Local", *ZONES.split()):
-            yield Cause("spec.timeZone", INVALID, f"unknown time zone {zone!r}")
+    if hasattr(new, "spec") and (old is None or old.spec != new.spec):
+        yield from _of_spec(new)
+    if new.kind == "CustomResourceDefinition" and old is not None:
+        names = [each.name for each in new.spec.versions]
+        for number, name in enumerate(old.status.rest.get("storedVersions", ())):
+            if name not in names:
+                what = f"objects were stored as {name}, which has to stay in spec.versions"
+                yield Cause(f"status.storedVersions[{number}]", INVALID, what)
     for number, owner in enumerate(new.metadata.owner_references):
         if owner.api_version.count("/") > 1 or owner.api_version.endswith("/"):
             at = f"metadata.ownerReferences[{number}].apiVersion"
             yield Cause(at, INVALID, "expected one like v1 or apps/v1")
+
+
+def _of_spec(new: Any) -> Iterator[Cause]:
+    if new.kind == "Pod":
+        yield from sleeps_fit(new.spec, "spec")
+    elif hasattr(new.spec, "template"):
+        yield from sleeps_fit(new.spec.template.spec, "spec.template.spec")
+    if new.kind == "Job" and new.spec.pod_failure_policy is not None:
+        yield from among(new.spec.pod_replacement_policy, ("Failed",), "spec.podReplacementPolicy")
+    if new.kind == "CronJob":
+        zone = encode(new.spec).get("timeZone")
+        if zone and zone not in ("Local", *ZONES.split()):
+            yield Cause("spec.timeZone", INVALID, f"unknown time zone {zone!r}")

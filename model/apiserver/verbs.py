@@ -296,7 +296,7 @@ def patch_object(call: Call) -> Part:
         if call.release.leaves_nulls and "strategic" in call.content_type:
             after = _with_nulls(before, after, patch)
         try:
-            obj, warnings[:] = read_object(after, route, call.unknown)
+            obj, warnings[:] = read_object(after, route, call.unknown, call.body)
         except Unreadable as error:
             raise patched_to_nonsense(str(error)) from None
         sent = tracked(call, to_store(as_addressed(obj, route)), found)
@@ -345,7 +345,7 @@ def _deleted(call: Call, route: Route, options: DeleteOptions) -> Part:
         answer = yield from delete(request, call.now, terms)
     if not answer.ok:
         is_early = answer.reason == "Conflict" and VERSION_IS_LOST not in answer.message
-        return refusal(route, answer, of_kind=is_early)
+        return refusal(route, answer, of_kind=is_early and kind != CustomResourceDefinition.kind)
     is_service = kind == "Service" and call.release.looks_at_services_first
     if is_service or (isinstance(answer, Removed) and not row.returns_deleted):
         details = {"name": route.name, "group": route.group, "kind": row.plural}

@@ -1,4 +1,4 @@
-"""What a client is warned of when it creates an object that is valid, but hardly what it wants.
+"""What a client is warned of when it writes an object that is valid, but hardly what it wants.
 
 Models ``pkg/api/pod/warnings.go`` and the ``WarningsOnCreate`` of the kinds with a pod template.
 Rules of this file: it reads the object as clients see it, and refuses nothing.
@@ -6,10 +6,11 @@ Rules of this file: it reads the object as clients see it, and refuses nothing.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterator, Sequence
 
+from wavetank.model.api.carried import items_of, text_of, within
 from wavetank.model.api.names import not_a_label
+from wavetank.model.api.wire import Rest
 
 _TEMPLATES = {
     "Pod": (),
@@ -22,49 +23,73 @@ _TEMPLATES = {
 """By kind: where in the object its pod is described."""
 
 
-def warnings_on_create(obj: Mapping[str, Any]) -> Iterator[str]:
+def warnings_on_create(obj: Rest) -> Iterator[str]:
     """The warnings about a new object, given as JSON."""
     way = _TEMPLATES.get(obj.get("kind", ""))
     if way is None:
         return
-    if not way and (why := not_a_label(obj["metadata"]["name"])) is not None:
-        yield f"metadata.name: it becomes the pod's hostname, and should be a DNS label: {why}"
-    for key in way:
-        obj = obj.get(key) or {}
-    yield from _of_pod(obj.get("spec") or {}, ".".join((*way, "spec")))
+    if obj["kind"] != "DaemonSet" and (why := not_a_label(obj["metadata"]["name"])):
+        yield f"metadata.name: hostnames are made of it, so it should be a DNS label: {why}"
+    yield from _of_template(obj, way)
 
 
-def _of_pod(spec: Mapping[str, Any], at: str) -> Iterator[str]:
-    if (spec.get("terminationGracePeriodSeconds") or 0) < 0:
-        yield f"{at}.terminationGracePeriodSeconds: must be >= 0; a negative one counts as 1"
-    for number, each in enumerate(spec.get("imagePullSecrets") or ()):
-        if not each.get("name"):
-            yield f"{at}.imagePullSecrets[{number}].name: is empty"
-    for number, each in enumerate(spec.get("topologySpreadConstraints") or ()):
-        if each.get("labelSelector") is None:
-            yield f"{at}.topologySpreadConstraints[{number}].labelSelector: {_NONE}"
-    for name in ("podAffinity", "podAntiAffinity"):
-        terms = (spec.get("affinity") or {}).get(name) or {}
-        for key in ("required", "preferred"):
-            key += "DuringSchedulingIgnoredDuringExecution"
-            for number, each in enumerate(terms.get(key) or ()):
-                inner = ".podAffinityTerm" if "podAffinityTerm" in each else ""
-                if (each.get("podAffinityTerm") or each).get("labelSelector") is None:
-                    yield f"{at}.affinity.{name}.{key}[{number}]{inner}.labelSelector: {_NONE}"
-    for key in ("initContainers", "containers"):
-        for number, each in enumerate(spec.get(key) or ()):
-            yield from _hidden(each.get("env") or (), f"{at}.{key}[{number}].env")
+def warnings_on_update(obj: Rest, generation: int) -> Iterator[str]:
+    """The same about a workload that was of this generation before."""
+    way = _TEMPLATES.get(obj["kind"])
+    if way and obj["metadata"]["generation"] != generation:
+        yield from _of_template(obj, way)
 
 
+_OLD_LABELS = (
+    *("beta.kubernetes.io/arch", "beta.kubernetes.io/os", "beta.kubernetes.io/instance-type"),
+    *("failure-domain.beta.kubernetes.io/region", "failure-domain.beta.kubernetes.io/zone"),
+    "node-role.kubernetes.io/master",
+)
 _NONE = "without one no pod is matched"
 
 
-def _hidden(env: Sequence[Mapping[str, Any]], at: str) -> Iterator[str]:
+def _of_template(obj: Rest, way: tuple[str, ...]) -> Iterator[str]:
+    spec, at = within(obj, *way, "spec"), ".".join((*way, "spec"))
+    if spec.get("terminationGracePeriodSeconds", 0) < 0:
+        yield f"{at}.terminationGracePeriodSeconds: must be >= 0; a negative one counts as 1"
+    for label in within(spec, "nodeSelector"):
+        if label in _OLD_LABELS:
+            yield f"{at}.nodeSelector[{label}]: the label is deprecated"
+    for field, key in (("imagePullSecrets", "name"), ("hostAliases", "ip")):
+        texts = [text_of(each, key) for _, each in items_of(spec, field)]
+        for number, text in enumerate(texts):
+            if not text or text in texts[:number]:
+                yield f"{at}.{field}[{number}].{key}: is {'a duplicate' if text else 'empty'}"
+    for number, each in items_of(spec, "topologySpreadConstraints"):
+        if "labelSelector" not in each:
+            yield f"{at}.topologySpreadConstraints[{number}].labelSelector: {_NONE}"
+    for name in ("podAffinity", "podAntiAffinity"):
+        for key, *inner in (("required",), ("preferred", "podAffinityTerm")):
+            key += "DuringSchedulingIgnoredDuringExecution"
+            for number, each in items_of(within(spec, "affinity", name), key):
+                if "labelSelector" not in within(each, *inner):
+                    term = ".".join((at, "affinity", name, f"{key}[{number}]", *inner))
+                    yield f"{term}.labelSelector: {_NONE}"
+    for key in ("initContainers", "containers"):
+        for number, each in items_of(spec, key):
+            yield from _fractions(within(each, "resources"), f"{at}.{key}[{number}].resources")
+            yield from _hidden(each.get("env", ()), f"{at}.{key}[{number}].env")
+
+
+def _fractions(resources: Rest, at: str) -> Iterator[str]:
+    """Bytes in thousandths: ``100m`` where ``100M`` was meant."""
+    for field in ("limits", "requests"):
+        for name in ("memory", "ephemeral-storage"):
+            if text_of(within(resources, field), name).endswith("m"):
+                yield f"{at}.{field}[{name}]: expected a whole number of bytes"
+
+
+def _hidden(env: Sequence[Rest], at: str) -> Iterator[str]:
     """Variables that take the place of an earlier one, and do not build on it."""
     seen = set()
     for number, each in enumerate(env):
         name, value = each.get("name"), each.get("value") or ""
         own = f"$({name})"
-        if name in seen and (each.get("valueFrom") or value == own or own not in value):
+        if name in seen and (value == own or own not in value):
             yield f'{at}[{number}]: hides previous definition of "{name}"'
         seen.add(name)

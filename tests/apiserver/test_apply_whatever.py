@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from copy import deepcopy
 from typing import Any
 
@@ -63,6 +64,9 @@ def test_what_is_applied_is_there_and_nobody_loses_a_field(steps: list[Any]) -> 
         assert wants <= has and wants - UNOWNED == fields_in(owners(result).get(manager, {}))
         for name, fields in owners(live or config_map(None)).items():
             assert name == manager or fields_in(fields) <= has, "somebody else's field is gone"
+        if re.search(r"\[]|{}", json.dumps(config)):  # what it has emptied goes, and comes back
+            result = apply(result, config, manager, True, DEPLOYMENT, NOON)
+            assert isinstance(result, dict)
         again = apply(result, config, manager, False, DEPLOYMENT, EVENING)
         assert again == result
         live = result

@@ -191,7 +191,7 @@ def test_an_object_is_told_in_the_version_that_is_asked_for(client: Client) -> N
     client.ask("POST", SHIPS, ship(masts=3))
     _, found = client.ask("GET", f"{SHIPS.replace('/v1/', '/v2/')}/vasa")
     assert found["apiVersion"] == "sea.example.com/v2"
-    assert found["spec"] == {"masts": 3, "flag": "x"}
+    assert found["spec"] == {"masts": 3}, "defaults are those of the stored version"
 
 
 def test_two_managers_own_entries_of_one_list(client: Client) -> None:

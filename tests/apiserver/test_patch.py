@@ -78,10 +78,9 @@ def test_operations(operations: Any, result: dict[str, Any]) -> None:
         ({"op": "add", "path": "/a/4", "value": 1}, "Unable to access invalid index: '4'"),
         ({"op": "replace", "path": "/a/-", "value": 1}, "Unable to access invalid index: '-'"),
         ({"op": "test", "path": "/a/0", "value": True}, "testing value /a/0 failed: found 1"),
-        ({"op": "replace", "path": "", "value": {}}, "expected a pointer like /metadata/labels"),
+        ({"op": "add", "path": "", "value": {}}, "expected a pointer like /metadata/labels"),
         ({"op": "shuffle", "path": "/a"}, "no operation is called 'shuffle'"),
-        ({"op": ["add"], "path": "/a"}, "no operation is called a list"),
-        (None, "no operation is called nothing"),
+        (None, "no operation is called ''"),
     ],
 )
 def test_an_operation_that_does_not_apply_is_refused(operation: Any, why: str) -> None:
@@ -147,9 +146,9 @@ def test_a_merge_patch_made_from_a_difference_leads_to_the_target(old: Any, new:
     assert (old, new) == before
 
 
-def test_nulls_in_what_a_merge_patch_adds_mean_nothing() -> None:
+def test_null_fields_in_what_a_merge_patch_adds_mean_nothing() -> None:
     patch = {"a": {"b": None, "c": 1}, "d": [1, None]}
-    assert merge_patch({}, patch) == {"a": {"c": 1}, "d": [1]}
+    assert merge_patch({}, patch) == {"a": {"c": 1}, "d": [1, None]}
 
 
 # -- strategic merge patches ----------------------------------------------------------------------

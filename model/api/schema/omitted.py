@@ -118,7 +118,7 @@ def is_written(value: Any, name: str, key: str, field: Field) -> bool:
     ):
         return True
     if field.type.startswith(("[]", "{}")):
-        return bool(value) or not isinstance(value, dict | list)
+        return bool(value != ([] if field.type.startswith("[]") else {}))
     is_zero = value is False or value == "" or (type(value) is int and value == 0)
     if (
         not is_zero

@@ -30,6 +30,14 @@ def read(data: dict[str, Any], schema: Schema) -> tuple[dict[str, Any], tuple[st
     return _completed(data, schema.root, is_root=True), tuple(unknown)
 
 
+def as_told(data: dict[str, Any], schema: Schema) -> dict[str, Any]:
+    """A stored object: its defaults are those of the version in storage, its fields of this one."""
+    data, _ = read(data, schema.stored or schema)
+    if schema.stored is not None and not schema.keeps_all:
+        data = pruned_as(data, {**schema.root, EMBEDDED: True})
+    return data
+
+
 def undeclared(value: Any, node: Node, path: str = "") -> Iterator[str]:
     """The paths of fields that structs of the schema do not have.
 

@@ -7,11 +7,13 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.model.api.kind import Kind
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.kinds import kind_named, store_key
+from wavetank.model.apiserver.asks import FromCache, Part, read
 from wavetank.model.apiserver.errors import forbidden
 from wavetank.model.apiserver.requests import Response
 
 CREATE, UPDATE, DELETE = "CREATE", "UPDATE", "DELETE"
+RESIZE = "resize"
 
 
 @frozen
@@ -30,9 +32,9 @@ class About:
     defined: Kind | None = None
 
     @property
-    def sizes(self) -> bool:
-        """Whether it says how much a pod uses: it is created, or resized."""
-        return self.subresource == "resize" or (self.operation == CREATE and not self.subresource)
+    def occasion(self) -> str:
+        """The subresource that is written, or else the operation."""
+        return self.subresource or self.operation
 
     @property
     def subject(self) -> Any:
@@ -45,12 +47,19 @@ class About:
         return self.defined or kind_named(self.subject.kind)
 
     @property
-    def key(self) -> str:
+    def name(self) -> str:
         """What a refusal calls the object; it may not have its name yet."""
-        metadata = self.subject.metadata
-        name = metadata.name or metadata.generate_name
-        return f"{metadata.namespace}/{name}" if metadata.namespace else name
+        return str(self.subject.metadata.name or self.subject.metadata.generate_name)
 
     def refused(self, why: str) -> Response:
         """The answer of a plugin that does not let it in."""
-        return forbidden(self.subject.kind, self.key, why)
+        key = f"{self.subject.metadata.namespace}/{self.name}".removeprefix("/")
+        return forbidden(self.subject.kind, key, why)
+
+
+def looked_up(kind: str, key: str) -> Part:
+    """An object that a plugin needs: from the cache, or from etcd if that has none; or None."""
+    if cached := (yield FromCache(kind, key)):
+        return cached.obj
+    found = yield from read(store_key(kind, key))
+    return None if found is None else found.value

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.model.api.claims import class_name
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.network_policy import IngressClass
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
@@ -23,9 +24,8 @@ IS_DEFAULT_STORAGE = (
 IS_DEFAULT_INGRESS = ("ingressclass.kubernetes.io/is-default-class",)
 """Annotations of the class, either of which says so."""
 
-STORAGE_CLASS = "volume.beta.kubernetes.io/storage-class"
 INGRESS_CLASS = "kubernetes.io/ingress.class"
-"""Annotations by which a claim and an Ingress have named their class before there was a field."""
+"""The annotation by which an Ingress has named its class before there was a field."""
 
 
 def _default(kind: str, says_so: tuple[str, ...]) -> Part:
@@ -43,11 +43,9 @@ def _default(kind: str, says_so: tuple[str, ...]) -> Part:
 def with_storage_class(about: About) -> Part:
     """The claim with the default StorageClass, where it names none."""
     claim: PersistentVolumeClaim = about.obj
-    if claim.spec.storage_class_name is not None or STORAGE_CLASS in claim.metadata.annotations:
+    if class_name(claim) is not None:
         return claim
     name: str | None = yield from _default(StorageClass.kind, IS_DEFAULT_STORAGE)
-    if name is None:
-        return claim
     return evolve(claim, spec=evolve(claim.spec, storage_class_name=name))
 
 

@@ -18,6 +18,7 @@ from wavetank.model.api.causes import Cause
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.objects import as_stored, decode_object, encode_object
+from wavetank.model.api.schema.openapi import struct_of
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice
 from wavetank.model.api.webhooks import (
@@ -33,10 +34,11 @@ from wavetank.model.apiserver.admission.behaviour import (
     Verdict,
     behaviour_in,
 )
-from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.asks import FromCache, Part, SomeFromCache
 from wavetank.model.apiserver.json_patch import json_patch
+from wavetank.model.apiserver.reading import Unreadable, as_struct
 from wavetank.model.apiserver.requests import Response, Told
+from wavetank.model.apiserver.terms import Terms
 from wavetank.model.apiserver.unpatchable import Unpatchable
 from wavetank.model.evolve import evolve
 
@@ -46,40 +48,32 @@ _BEHAVES = "(behaves)"
 
 
 @frozen
-class Asking:
-    """How webhooks are asked: ``admission``: how they behave; ``dry_run``: nothing is written."""
-
-    admission: Admission
-    dry_run: bool = False
-
-
-@frozen
 class Mutated:
     """The ``obj`` after a round of mutating webhooks. Of those that want to see what others change
-    after them: the names that were ``asked`` since the last change, and those that are ``due``."""
+    after them: the places of those ``asked`` since the last change, and of those ``due``."""
 
     obj: Any
-    asked: frozenset[str] = frozenset()
-    due: frozenset[str] = frozenset()
+    asked: frozenset[int] = frozenset()
+    due: frozenset[int] = frozenset()
 
     def then(self, obj: Any) -> Mutated:
         """Somebody has made this of the object."""
         return self if obj == self.obj else Mutated(obj, due=self.due | self.asked)
 
 
-def changed_by_hooks(about: About, asking: Asking, before: Mutated | None = None) -> Part:
+def changed_by_hooks(about: About, terms: Terms, before: Mutated | None = None) -> Part:
     """What the mutating webhooks make of the object, or why one does not let it in.
 
     ``before``: the first round, where this is the second.
     """
     done = before or Mutated(about.obj)
-    for hook in (yield from _hooks(MutatingWebhookConfiguration.kind, about)):
-        name, about = text_of(hook, "name"), evolve(about, obj=done.obj)
-        if before is not None and name not in done.due:
+    for place, hook in enumerate((yield from _hooks(MutatingWebhookConfiguration.kind, about))):
+        about = evolve(about, obj=done.obj)
+        if before is not None and place not in done.due:
             continue
-        if not (yield from _is_for(hook, about)):
+        if not (yield from _is_for(hook, about, terms)):
             continue
-        verdict = _asked((yield from _as_it_runs(hook)), about, asking)
+        verdict = _asked((yield from _as_it_runs(hook)), about, terms)
         if isinstance(verdict, Response):
             return verdict
         if verdict.patch:
@@ -88,15 +82,15 @@ def changed_by_hooks(about: About, asking: Asking, before: Mutated | None = None
                 return changed
             done = done.then(changed)
         if text_of(hook, "reinvocationPolicy") == "IfNeeded":
-            done = evolve(done, asked=done.asked | {name})
+            done = evolve(done, asked=done.asked | {place})
     return done
 
 
-def refused_by_hooks(about: About, asking: Asking) -> Part:
+def refused_by_hooks(about: About, terms: Terms) -> Part:
     """Why a validating webhook does not let it in, None when all do."""
     for hook in (yield from _hooks(ValidatingWebhookConfiguration.kind, about)):
-        if (yield from _is_for(hook, about)):
-            verdict = _asked((yield from _as_it_runs(hook)), about, asking)
+        if (yield from _is_for(hook, about, terms)):
+            verdict = _asked((yield from _as_it_runs(hook)), about, terms)
             if isinstance(verdict, Response):
                 return verdict
     return None
@@ -117,9 +111,13 @@ def _hooks(kind: str, about: About) -> Part:
     )
 
 
-def _is_for(hook: Rest, about: About) -> Part:
+def _is_for(hook: Rest, about: About, terms: Terms) -> Part:
     """Whether the webhook is to be asked of this operation on this object."""
-    if not any(_names(rule, about) for _, rule in items_of(hook, "rules")):
+    served = [terms.api_version or about.row.api_version]
+    if text_of(hook, "matchPolicy") != "Exact":
+        served += [about.row.api_version, *about.row.served]
+    versions = tuple(each.rpartition("/")[2] for each in served)
+    if not any(_names(rule, about, versions) for _, rule in items_of(hook, "rules")):
         return False
     objects = [each for each in (about.obj, about.old) if each is not None]
     if not any(_selects(hook, "objectSelector", each.metadata.labels) for each in objects):
@@ -143,23 +141,22 @@ def _selects(hook: Rest, field: str, labels: Mapping[str, str]) -> bool:
         return False
 
 
-def _names(rule: Rest, about: About) -> bool:
+def _names(rule: Rest, about: About, versions: tuple[str, ...]) -> bool:
     """Whether a rule is about this operation on this resource."""
     row = about.row
-    scope = text_of(rule, "scope") or "*"
+    scope = rule.get("scope", "*")
     if scope not in ("*", "Namespaced" if about.subject.metadata.namespace else "Cluster"):
         return False
-    versions = (row.version, *(each.rpartition("/")[2] for each in row.served))
     return (
         _has(rule, "operations", (about.operation,))
         and _has(rule, "apiGroups", (row.group,))
         and _has(rule, "apiVersions", versions)
-        and not {*_resources(row.plural, about.subresource)}.isdisjoint(rule.get("resources") or ())
+        and not {*_resources(row.plural, about.subresource)}.isdisjoint(rule.get("resources", ()))
     )
 
 
 def _has(rule: Rest, field: str, words: tuple[str, ...]) -> bool:
-    return any(word in ("*", *words) for word in rule.get(field) or ())
+    return any(word in ("*", *words) for word in rule.get(field, ()))
 
 
 def _resources(plural: str, subresource: str) -> tuple[str, ...]:
@@ -184,7 +181,7 @@ def _as_it_runs(hook: Rest) -> Part:
 # -- what it answers ----------------------------------------------------------------------------
 
 
-def review_of(about: About, dry_run: bool = False) -> Iterator[tuple[str, Any]]:
+def review_of(about: About, dry_run: bool) -> Iterator[tuple[str, Any]]:
     """The ``request`` of the AdmissionReview."""
     row, metadata = about.row, about.subject.metadata
     group = {"group": row.group, "version": row.version}
@@ -200,15 +197,12 @@ def review_of(about: About, dry_run: bool = False) -> Iterator[tuple[str, Any]]:
         yield name, None if obj is None else encode_object(obj)
 
 
-def _asked(hook: Rest, about: About, asking: Asking) -> Verdict | Response:
+def _asked(hook: Rest, about: About, terms: Terms) -> Verdict | Response:
     """What the webhook says, with its policy where it says nothing."""
     name = text_of(hook, "name")
-    if asking.dry_run and hook.get("sideEffects") not in ("None", "NoneOnDryRun"):
-        why = f'admission webhook "{name}" does not support dry run'
-        return Told(400, "BadRequest", why)
-    admission = asking.admission
+    admission = terms.admission
     webhook = hook.get(_BEHAVES) or admission.webhooks.get(name, admission.others)
-    found = webhook.answer(freeze(dict(review_of(about, asking.dry_run))))
+    found = webhook.answer(freeze(dict(review_of(about, terms.dry_run))))
     seconds = hook.get("timeoutSeconds", 10)
     if isinstance(found, Unanswered) and found.after is not None and found.after < seconds:
         found = found.late
@@ -247,7 +241,7 @@ def _denied(name: str, verdict: Verdict) -> Response:
     why = verdict.message or verdict.reason
     text = f'admission webhook "{name}" denied the request'
     message = f"{text}: {why}" if why else f"{text} without explanation"
-    return Told(verdict.code if verdict.code >= 400 else 400, verdict.reason, message)
+    return Told(max(verdict.code, 400), verdict.reason, message)
 
 
 def _patched(hook: Rest, about: About, verdict: Verdict) -> Any:
@@ -258,8 +252,10 @@ def _patched(hook: Rest, about: About, verdict: Verdict) -> Any:
         return internal_error(f'admission webhook "{name}" {what}')
     try:
         data = json_patch(encode_object(about.obj), thaw(verdict.patch))
+        if struct := struct_of(about.row.api_version, about.row.kind):
+            data, _ = as_struct(data, struct, f"the patched object is no {about.row.kind}")
         return as_stored(decode_object(data, row=about.row))
     except Unpatchable as error:
         return internal_error(error.message)
-    except Undecodable as error:
+    except (Undecodable, Unreadable) as error:
         return internal_error(str(error))

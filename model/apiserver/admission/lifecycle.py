@@ -6,20 +6,17 @@ without an object is taken as there; over HTTP that was asked before.
 
 from __future__ import annotations
 
+from wavetank.model.api.custom import CustomResourceDefinition
+from wavetank.model.api.kind import Kind
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.apiserver.admission.about import CREATE, About
 from wavetank.model.apiserver.asks import FromCache, Part
 from wavetank.model.apiserver.errors import namespace_terminating
 
 
-def namespace_lifecycle(about: About) -> Part:
-    """The object, or why it cannot be created."""
-    metadata = about.subject.metadata
-    if about.operation != CREATE:
-        return about.obj
-    name = metadata.name or metadata.generate_name
-    refused = yield from namespace_refuses(about.obj.kind, metadata.namespace, name)
-    return about.obj if refused is None else refused
+def ending_definition(row: Kind | None) -> Part:
+    """The definition of a custom kind, if it is on its way out: it takes nothing new either."""
+    found = row and (yield FromCache(CustomResourceDefinition.kind, f"{row.plural}.{row.group}"))
+    return found.obj if found and found.obj.metadata.deletion_timestamp is not None else None
 
 
 def namespace_refuses(kind: str, namespace: str, name: str) -> Part:

@@ -10,8 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.carried import items_of, text_of, within
-from wavetank.model.api.kinds import kind_named
-from wavetank.model.api.pod import Container, Pod, PodSpec
+from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.api.pod_requests import requests_of
 from wavetank.model.api.quantity import NotAQuantity, format_amount, parse_amount, parse_quantity
 from wavetank.model.api.quota import LimitRange
@@ -20,6 +19,7 @@ from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.admission.about import About
 from wavetank.model.apiserver.asks import Part, SomeFromCache
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 
 ANNOTATION = "kubernetes.io/limit-ranger"
 
@@ -38,8 +38,8 @@ def amounts_in(said: Rest) -> dict[str, int]:
 
 
 def _ranges(about: About) -> Part:
-    """What bounds the object: (number, item) of every LimitRange of its namespace."""
-    if not about.sizes and (about.subresource or isinstance(about.obj, Pod)):
+    """What bounds the object: the items of every LimitRange of its namespace."""
+    if about.old is not None and about.old.metadata.deletion_timestamp is not None:
         return ()
     ranges: tuple[LimitRange, ...] = yield SomeFromCache(
         LimitRange.kind, about.obj.metadata.namespace
@@ -52,8 +52,6 @@ def _ranges(about: About) -> Part:
 
 def with_default_limits(about: About) -> Part:
     """The pod with what its containers leave out."""
-    if not isinstance(about.obj, Pod):
-        return about.obj
     items: tuple[Rest, ...] = yield from _ranges(about)
     pod, told = about.obj, []
     for item in items:
@@ -62,16 +60,14 @@ def with_default_limits(about: About) -> Part:
         requests = amounts_in(within(item, "defaultRequest"))
         limits = amounts_in(within(item, "default"))
         spec, said = with_defaults(pod.spec, requests, limits)
-        if said:
-            pod = evolve(pod, spec=spec)
-            told += said
+        pod = evolve(pod, spec=spec)
+        told += said
     if not told:
         return pod
     text = f"LimitRanger plugin set: {'; '.join(told)}"
     metadata = pod.metadata
     metadata = evolve(metadata, annotations=metadata.annotations.set(ANNOTATION, text))
-    status = evolve(pod.status, rest=pod.status.rest.discard("qosClass"))
-    return kind_named(Pod.kind).defaults(evolve(pod, metadata=metadata, status=status))
+    return evolve(pod, metadata=metadata)
 
 
 def with_defaults(spec: PodSpec, requests: Amounts, limits: Amounts) -> tuple[PodSpec, list[str]]:
@@ -101,10 +97,8 @@ def _with(
 
 def within_limits(about: About) -> Part:
     """Why the object is out of its namespace's bounds, None when it is within."""
-    if not isinstance(about.obj, Pod | PersistentVolumeClaim):
-        return None
     items: tuple[Rest, ...] = yield from _ranges(about)
-    causes = [why for item in items for why in _out_of(item, about.obj)]
+    causes = [*dict.fromkeys(why for item in items for why in _out_of(item, about.obj))]
     if not causes:
         return None
     return about.refused(causes[0] if len(causes) == 1 else f"[{', '.join(causes)}]")
@@ -121,7 +115,7 @@ def _out_of(item: Rest, obj: Any) -> Iterator[str]:
         for each in (*obj.spec.containers, *obj.spec.init_containers):
             yield from _out_of_bounds(item, type, each.requests, each.limits)
     elif type == "Pod":
-        spec = obj.spec
+        spec = evolve(obj.spec, overhead=FrozenMap())
         yield from _out_of_bounds(item, type, requests_of(spec), limits_of(spec))
 
 
@@ -135,14 +129,16 @@ def limits_of(spec: PodSpec) -> Amounts:
         )
 
     whole = spec.resources
-    return requests_of(
+    limits = requests_of(
         evolve(
             spec,
             containers=swapped(spec.containers),
             init_containers=swapped(spec.init_containers),
             resources=None if whole is None else evolve(whole, requests=whole.limits),
+            overhead=FrozenMap(),
         )
     )
+    return {name: amount + spec.overhead.get(name, 0) for name, amount in limits.items()}
 
 
 def _out_of_bounds(item: Rest, type: str, requests: Amounts, limits: Amounts) -> Iterator[str]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.model.api.carried import text_of
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.quota import PriorityClass
@@ -23,10 +24,8 @@ _PREEMPTS = "PreemptLowerPriority"
 def with_priority(about: About) -> Part:
     """The pod with the priority of its class, of the default class, or 0; or why it is refused."""
     pod: Pod = about.obj
-    if about.operation != CREATE:
-        return _as_before(pod, about.old.spec)
     spec = pod.spec
-    name = spec.rest.get("priorityClassName") or ""
+    name = text_of(spec.rest, "priorityClassName")
     classes: tuple[PriorityClass, ...] = yield SomeFromCache(PriorityClass.kind)
     found = class_of(name, classes)
     if found is None:
@@ -58,7 +57,7 @@ def _is_said(spec: PodSpec, key: str) -> bool:
 def class_of(name: str, classes: tuple[PriorityClass, ...]) -> Any:
     """The class of that name; the default one, or one of nobody, for no name; None for none."""
     for each in classes:
-        if name and each.metadata.name == name:
+        if each.metadata.name == name:
             return each
     if name:
         value = _SYSTEM.get(name)
@@ -71,8 +70,10 @@ def _nobodys(value: int, name: str) -> PriorityClass:
     return PriorityClass(ObjectMeta(name, ""), value)
 
 
-def _as_before(pod: Pod, was: PodSpec) -> Pod:
+def with_same_priority(about: About) -> Part:
     """An update that leaves the priority out keeps it."""
+    yield from ()
+    pod, was = about.obj, about.old.spec
     spec = pod.spec
     if not _is_said(spec, "priority") and _is_said(was, "priority"):
         rest = spec.rest if was.priority else spec.rest.set("priority", 0)
@@ -80,7 +81,7 @@ def _as_before(pod: Pod, was: PodSpec) -> Pod:
     policy = was.rest.get("preemptionPolicy")
     if policy is not None and spec.rest.get("preemptionPolicy") is None:
         spec = evolve(spec, rest=spec.rest.set("preemptionPolicy", policy))
-    return pod if spec is pod.spec else evolve(pod, spec=spec)
+    return evolve(pod, spec=spec)
 
 
 def one_default(about: About) -> Part:

@@ -18,12 +18,13 @@ from wavetank.model.api.quantity import format_amount
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.service import Service
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.apiserver.admission.about import CREATE, About
+from wavetank.model.apiserver.admission.about import CREATE, RESIZE, UPDATE, About
 from wavetank.model.apiserver.admission.usage import (
     COMPUTE,
     Usage,
     amounts_in_quota,
     counts,
+    has_deadline,
     is_about,
     resource_of,
     said_in_quota,
@@ -45,9 +46,8 @@ LOST = (
 
 def within_quota(about: About, dry_run: bool) -> Part:
     """Why the object does not fit into the quotas of its namespace, None when it was charged."""
-    namespace = about.obj.metadata.namespace
-    recounted = isinstance(about.obj, Service | PersistentVolumeClaim)
-    if not namespace or not (about.sizes or (recounted and not about.subresource)):
+    namespace = about.subject.metadata.namespace
+    if not namespace or not _may_use_more(about):
         return None
     prefix = store_key(ResourceQuota.kind, f"{namespace}/")
     left: set[str] | None = None
@@ -68,6 +68,14 @@ def within_quota(about: About, dry_run: bool) -> Part:
     return Told(409, "Conflict", LOST.format(lost))
 
 
+def _may_use_more(about: About) -> bool:
+    if about.occasion != UPDATE:
+        return about.occasion in (CREATE, RESIZE)
+    if isinstance(about.obj, Pod):  # it comes into another scope
+        return has_deadline(about.obj) != has_deadline(about.old)
+    return isinstance(about.obj, Service | PersistentVolumeClaim)
+
+
 def _charged(
     quotas: Iterable[KeyValue], about: About
 ) -> list[tuple[KeyValue, ResourceQuota]] | Response:
@@ -77,9 +85,9 @@ def _charged(
         quota: ResourceQuota = kv.value
         hard = amounts_in_quota(within(quota.status.rest, "hard"))
         names = sorted(name for name in hard if counts(name, row))
-        if not names or not is_about(quota, about.obj):
+        if not is_about(quota, about.obj):
             continue
-        missing = _unsaid(about.obj, names) if about.operation == CREATE else ""
+        missing = _unsaid(about.obj, names)
         if missing:
             return about.refused(f"failed quota: {quota.metadata.name}: must specify {missing}")
         used = amounts_in_quota(within(quota.status.rest, "used"))
@@ -87,10 +95,9 @@ def _charged(
             why = f"status unknown for quota: {quota.metadata.name}, resources: {','.join(names)}"
             return about.refused(why)
         pertinent.append((kv, hard, used))
-    asked = _asked(about)
     charged = []
     for kv, hard, used in pertinent:
-        more = {name: amount for name, amount in asked.items() if name in hard}
+        more = {name: amount for name, amount in _asked(about, kv.value).items() if name in hard}
         over = sorted(name for name, amount in more.items() if used[name] + amount > hard[name])
         if over:
             texts = (f"{_text(amounts, over)}" for amounts in (more, used, hard))
@@ -101,16 +108,16 @@ def _charged(
     return charged
 
 
-def _asked(about: About) -> Usage:
-    """What the object uses more than before."""
+def _asked(about: About, quota: ResourceQuota) -> Usage:
+    """What the object uses of this quota more than before."""
     now = usage_of(about.obj, about.row)
-    before = usage_of(about.old, about.row) if about.old is not None else {}
+    before = usage_of(about.old, about.row) if about.old and is_about(quota, about.old) else {}
     return {name: n - before.get(name, 0) for name, n in now.items() if n > before.get(name, 0)}
 
 
 def _unsaid(obj: object, names: Iterable[str]) -> str:
     """What a quota wants every container to say, and which does not: cpu and memory."""
-    if not isinstance(obj, Pod):
+    if not isinstance(obj, Pod) or obj.spec.resources is not None:
         return ""
     found = []
     for name in names:

@@ -7,10 +7,12 @@ millicores. Left out: device classes, and the scope VolumeAttributesClass.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.carried import items_of, text_of, within
+from wavetank.model.api.claims import class_name
 from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.pod import Pod
@@ -28,16 +30,17 @@ Usage = Mapping[str, int]
 
 COMPUTE = ("cpu", "memory", "ephemeral-storage")
 _BY_CLASS = ".storageclass.storage.k8s.io/"
-_NAMED_TOO = (
-    "configmaps",
-    "persistentvolumeclaims",
-    "pods",
-    "replicationcontrollers",
-    "resourcequotas",
-    "secrets",
-    "services",
-)
-"""Resources whose number is also counted without ``count/``."""
+_ENTRIES = {
+    "ConfigMap": "configmaps",
+    "PersistentVolumeClaim": rf"(.+{_BY_CLASS})?(persistentvolumeclaims|requests\.storage)",
+    "Pod": rf"pods|(requests\.|limits\.)?({'|'.join(COMPUTE)})|(requests\.)?hugepages-.+"
+    r"|requests\..+/.+",
+    "ReplicationController": "replicationcontrollers",
+    "ResourceQuota": "resourcequotas",
+    "Secret": "secrets",
+    "Service": r"services(\.nodeports|\.loadbalancers)?",
+}
+"""By kind: a pattern of the entries that are about it, beside the one with ``count/``."""
 
 
 def resource_of(name: str) -> str:
@@ -79,15 +82,15 @@ def usage_of(obj: Any, row: Kind) -> Usage:
             used["pods"] = 1
             used.update(_compute(requests_of(obj.spec), limits_of(obj.spec)))
         return used
-    if not row.group and row.plural in _NAMED_TOO:
+    if counts(row.plural, row):
         used[row.plural] = 1
     if isinstance(obj, Service):
         used.update(_ports(obj))
     if isinstance(obj, PersistentVolumeClaim):
         size = obj.spec.resources.requests.get("storage")
         prefixes = [""]
-        if obj.spec.storage_class_name:
-            prefixes.append(f"{obj.spec.storage_class_name}{_BY_CLASS}")
+        if name := class_name(obj):
+            prefixes.append(f"{name}{_BY_CLASS}")
             used[f"{prefixes[1]}persistentvolumeclaims"] = 1
         if size is not None:
             used.update((f"{prefix}requests.storage", size) for prefix in prefixes)
@@ -117,22 +120,7 @@ def _ports(service: Service) -> Usage:
 
 def counts(name: str, row: Kind) -> bool:
     """Whether an entry of a quota is about objects of this kind."""
-    if name == count_name(row):
-        return True
-    if row.group or row.plural not in _NAMED_TOO:
-        return False
-    if row.plural == "pods":
-        resource = resource_of(name)
-        is_compute = resource in COMPUTE or name.startswith("hugepages-")
-        asked = name.startswith("requests.") and resource != "storage"
-        return name == "pods" or is_compute or asked
-    if row.plural == "persistentvolumeclaims" and name.rpartition("/")[2] == "requests.storage":
-        return True
-    return (
-        name == row.plural
-        or name.startswith(f"{row.plural}.")
-        or (name.endswith(f"{_BY_CLASS}{row.plural}"))
-    )
+    return name == count_name(row) or bool(re.fullmatch(_ENTRIES.get(row.name, ""), name))
 
 
 # -- scopes -------------------------------------------------------------------------------------
@@ -149,11 +137,15 @@ def is_about(quota: ResourceQuota, obj: Any) -> bool:
     return all(isinstance(obj, Pod) and _is_in(obj, *scope) for scope in (*scopes, *chosen))
 
 
+def has_deadline(pod: Pod) -> bool:
+    """Whether the pod is in the scope Terminating."""
+    return pod.spec.rest.get("activeDeadlineSeconds") is not None
+
+
 def _is_in(pod: Pod, scope: str, chosen: Rest | None) -> bool:
     match scope:
         case "Terminating" | "NotTerminating":
-            ends = pod.spec.rest.get("activeDeadlineSeconds") is not None
-            return ends == (scope == "Terminating")
+            return has_deadline(pod) == (scope == "Terminating")
         case "BestEffort" | "NotBestEffort":
             return (qos_class(pod.spec) == "BestEffort") == (scope == "BestEffort")
         case "PriorityClass":
@@ -178,5 +170,5 @@ def _looks_elsewhere(pod: Pod) -> bool:
     affinity = pod.spec.affinity
     if affinity is None:
         return False
-    terms = (*affinity.pod, *affinity.pod_anti)
+    terms = (*affinity.pod, *affinity.pod_anti, *(term for _, term in affinity.preferred_pods))
     return any(term.namespaces or "namespaceSelector" in term.rest for term in terms)
