@@ -6,6 +6,7 @@ import gzip
 import json
 import zlib
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -34,3 +35,26 @@ def json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
                 yield number, json.loads(line)
             except (ValueError, RecursionError) as error:
                 raise BadInput(f"{path}:{number}: no JSON: {error}") from None
+
+
+@contextmanager
+def new_recording(path: Path | None) -> Iterator[list[Any]]:
+    """A list whose items become the lines of a new file, also after an interrupt; None: of none.
+
+    Raises :class:`BadInput` before the block where the file is there, or cannot be made.
+    """
+    lines: list[Any] = []
+    if path is None:
+        yield lines
+        return
+    try:
+        path.touch(exist_ok=False)
+    except OSError as error:
+        raise BadInput(f"{path}: {error.strerror}; expected the name of a new file") from None
+    try:
+        yield lines
+    finally:
+        data = "".join(f"{json.dumps(each)}\n" for each in lines).encode()
+        path.write_bytes(gzip.compress(data, mtime=0) if path.suffix == ".gz" else data)
+        if not lines:
+            path.unlink()

@@ -11,6 +11,7 @@ from wavetank.conform.cluster.modelled import broken_by_refusals, first_differen
 from wavetank.conform.cluster.stories import read_stories
 from wavetank.conform.controllers.recording import Case
 from wavetank.conform.controllers.recordings import RECORDINGS, SUFFIXES, ask, read_cases
+from wavetank.conform.etcd import recording as of_etcd
 from wavetank.conform.json_lines import json_lines
 from wavetank.conform.kubernetes.apiserver import run_sequence
 from wavetank.conform.kubernetes.recording import Sequence, read_recording
@@ -46,6 +47,8 @@ def _questions(path: Path) -> list[Trial]:
     if path.suffix == ".txt":
         return [partial(_script, path)]
     _, first = next(iter(json_lines(path, "one recorded case")))
+    if isinstance(first, dict) and "etcd" in first:
+        return [partial(of_etcd.first_difference, each) for each in of_etcd.read_sequences(path)]
     if isinstance(first, dict) and "steps" in first:
         return [partial(_requests, each) for each in read_recording(path)]
     if isinstance(first, dict) and "rounds" in first:

@@ -174,7 +174,8 @@ def _build_scalar(kind: Any, data: Any, where: str, path: str) -> Any:
         names = {int: "a whole number", str: "a string", bool: "true or false"}
         raise BadInput(f"{where}: {path}: expected {names.get(kind, kind)}, found {shown(data)}")
     if isinstance(data, str):
-        check_text(data, where, path)
+        is_a_key = path.endswith((".key", ".range_end"))  # of etcd, where a zero means something
+        check_text(data.replace("\0", "") if is_a_key else data, where, path)
     return data
 
 

@@ -62,15 +62,21 @@ class Outcome:
     tours: tuple[str, ...] = ()
 
 
+Keep = Callable[[SideBySide], None]
+"""Hears of each sequence that has come to its end."""
+
+
 class _Differs(Exception):
     """The two have answered differently."""
 
 
 class _Campaign:
-    def __init__(self, server: RealEtcd, client: Client, tell: Callable[[int], None]) -> None:
+    def __init__(
+        self, server: RealEtcd, client: Client, tell: Callable[[int], None], keep: Keep
+    ) -> None:
         self.server, self.client = server, client
         self.refusals: Counter[str] = Counter()
-        self.tell = tell
+        self.tell, self.keep = tell, keep
         self.asked: Counter[str] = Counter()
         self.once: tuple[Found, ...] = ()
         self.is_gone = False
@@ -94,6 +100,7 @@ class _Campaign:
                 self.refusals += both.refusals
                 self.tell(self.asked.total())
             if difference is None:
+                self.keep(both)
                 if earlier is not None and self.found is None:
                     self.once += (Found(tuple(steps), earlier),)
                 return
@@ -121,7 +128,9 @@ def connected(binary: Path, *options: str) -> Iterator[tuple[RealEtcd, Client]]:
             client.close()
 
 
-def toured(outcome: Outcome, binary: Path, tell: Callable[[str], None]) -> Outcome:
+def toured(
+    outcome: Outcome, binary: Path, tell: Callable[[str], None], keep: Keep = lambda _: None
+) -> Outcome:
     """The outcome after all tours, each on a server of its own, or after the first that differs."""
     for name, steps in TOURS.items():
         tell(name)
@@ -134,6 +143,7 @@ def toured(outcome: Outcome, binary: Path, tell: Callable[[str], None]) -> Outco
                 except ServerGone as gone:
                     difference = Difference(both.asked, words=f"the server is gone: {gone}")
             if difference is None:
+                keep(both)
                 break
             earlier = (Found(steps, difference),)
         if difference is not None:
@@ -154,13 +164,14 @@ def compare(
     requests: int,
     first_seed: int,
     tell: Callable[[int], None] = lambda _: None,
+    keep: Keep = lambda _: None,
 ) -> Outcome:
     """Ask both at least so many requests, or until they differ.
 
     The server was started ``WITH_QUOTA``. ``tell`` hears how many it were so far.
     """
     began = time.monotonic()
-    campaign = _Campaign(server, client, tell)
+    campaign = _Campaign(server, client, tell, keep)
     drawn: Any = settings(database=None, deadline=None)(given(sequences())(campaign.look))
     random = Random(first_seed)
     with suppress(_Differs):  # from plain random bytes, for Hypothesis's own repeat themselves

@@ -9,10 +9,10 @@ from __future__ import annotations
 import time
 from collections import defaultdict
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
 from attrs import evolve
 
-from wavetank.conform.etcd.client import Client, Watches
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.watch_stream import (
     NO_WATCH,
@@ -24,6 +24,9 @@ from wavetank.model.etcd.watch_stream import (
     WatchStream,
 )
 
+if TYPE_CHECKING:
+    from wavetank.conform.etcd.client import Client, Watches
+
 LATE = 1.0
 """Seconds without a response that is expected, after which it will not come."""
 
@@ -34,22 +37,53 @@ Told = WatchedEvent | WatchResponse
 """A change, or what else is said of a watch: that it has begun, that it has ended."""
 
 
-class Listening:
-    """The watches of one sequence of requests, real and modelled."""
+class Expected:
+    """The model's watches; ``told``: all that each has said."""
 
-    def __init__(self, client: Client) -> None:
-        self._client = client
-        self._real: Watches | None = None
-        self._stream = WatchStream()
-        self._expected: dict[int, list[Told]] = defaultdict(list)
-        self._heard: dict[int, list[Told]] = defaultdict(list)
-        self._synced_at = 0.0
-        self._token = ""
+    def __init__(self) -> None:
+        self._stream: WatchStream | None = None
+        self.told: dict[int, list[Told]] = defaultdict(list)
 
     @property
     def keys(self) -> tuple[str, ...]:
         """The first key of each watch that is open."""
-        return tuple([opened.watch.key for opened in self._stream.watches.values()])
+        watches = () if self._stream is None else self._stream.watches.values()
+        return tuple([opened.watch.key for opened in watches])
+
+    def ask(self, request: WatchRequest, store: Store, user: str) -> None:
+        """Say something on the stream, which is that of the first user who does."""
+        self._stream, response = (self._stream or WatchStream(user=user)).ask(request, store)
+        self._note(() if response is None else (response,))
+        self.moved_on(store)
+
+    def moved_on(self, store: Store) -> None:
+        """The store has changed: the watches say so."""
+        if self._stream is not None:
+            self._stream, told = self._stream.tell(store)
+            self._note(told)
+
+    def waited(self, store: Store) -> None:
+        """Intervals of progress notifications have passed."""
+        self.moved_on(store)
+        if self._stream is not None:
+            self._stream, told = self._stream.after_interval(store)
+            self._note(told)
+
+    def _note(self, responses: Iterable[WatchResponse]) -> None:
+        for response in responses:
+            self.told[response.watch_id].extend(_parts(response))
+
+
+class Listening:
+    """The watches of one sequence of requests, the ``expected`` and what was really ``heard``."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self._real: Watches | None = None
+        self.expected = Expected()
+        self.heard: dict[int, list[Told]] = defaultdict(list)
+        self._synced_at = 0.0
+        self._token = ""
 
     @property
     def has_another_token(self) -> bool:
@@ -58,14 +92,12 @@ class Listening:
 
     def waited(self, store: Store) -> str:
         """Intervals of progress notifications have passed; how the two differ, as in ``say``."""
-        self.moved_on(store)
-        self._stream, told = self._stream.after_interval(store)
-        self._expect(told)
+        self.expected.waited(store)
         return self.settled()
 
     def _note(self, response: WatchResponse) -> None:
         """How often an idle watch is told the same depends on clocks; once counts."""
-        heard = self._heard[response.watch_id]
+        heard = self.heard[response.watch_id]
         is_progress = response == WatchResponse(response.watch_id, revision=response.revision)
         if not (is_progress and response.watch_id != NO_WATCH and heard[-1:] == [response]):
             heard.extend(_parts(response))
@@ -74,27 +106,14 @@ class Listening:
         """Say something on both streams; how they differ, "" where they do not."""
         if self._real is None:
             self._real = self._client.watches()
-            self._stream, self._token = WatchStream(user=user), self._client.token
+            self._token = self._client.token
         if isinstance(request, WatchProgress):
             time.sleep(max(0.0, self._synced_at - time.monotonic()))
         if isinstance(request, WatchCreate) and request.start_revision:
             self._synced_at = time.monotonic() + CATCHING_UP
-        self._stream, response = self._stream.ask(request, store)
-        if response is not None:
-            self._expect((response,))
+        self.expected.ask(request, store, user)
         self._real.say(request)
-        self.moved_on(store)
         return self.settled()
-
-    def moved_on(self, store: Store) -> None:
-        """The store has changed: the model's watches say so."""
-        if self._real is not None:
-            self._stream, told = self._stream.tell(store)
-            self._expect(told)
-
-    def _expect(self, responses: Iterable[WatchResponse]) -> None:
-        for response in responses:
-            self._expected[response.watch_id].extend(_parts(response))
 
     def settled(self, before_compaction: bool = False) -> str:
         """Wait for what the model expects; how what was heard differs, "" where it does not."""
@@ -102,15 +121,15 @@ class Listening:
             return ""
         if before_compaction:
             time.sleep(max(0.0, self._synced_at - time.monotonic()))
-        while any(len(self._heard[of]) < len(told) for of, told in self._expected.items()):
+        while any(len(self.heard[of]) < len(told) for of, told in self.expected.told.items()):
             response = self._real.hear(LATE)
             if response is None:
                 break
             self._note(response)
         while (response := self._real.hear(0)) is not None:
             self._note(response)
-        for number in sorted({*self._heard, *self._expected}):
-            heard, expected = self._heard[number], self._expected[number]
+        for number in sorted({*self.heard, *self.expected.told}):
+            heard, expected = self.heard[number], self.expected.told[number]
             if heard != expected:
                 return _difference(number, heard, expected)
         return ""

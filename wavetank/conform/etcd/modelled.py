@@ -4,12 +4,17 @@ from __future__ import annotations
 
 from contextlib import suppress
 
+from attrs import frozen
+
 from wavetank.model.etcd.atomic import FIRST
+from wavetank.model.etcd.auth import Auth
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.cluster import EtcdConfig, send, start_etcd
 from wavetank.model.etcd.config import ServerConfig
 from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.lease_actions import PassSecond, RunLessor
+from wavetank.model.etcd.member_requests import Peer
+from wavetank.model.etcd.membership import Membership
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.quiet import Replicate
 from wavetank.model.etcd.requests import Reply, Request
@@ -23,14 +28,38 @@ from wavetank.model.worlds.etcd import ETCD
 SPARES = 3
 """Members that a sequence can add."""
 
+MAX_REQUEST_BYTES = 3 * 512 * 1024
+"""What a real server takes at most unless it is told otherwise."""
+
+
+@frozen
+class Beginning:
+    """A member whose last key was deleted at ``revision``, where it is compacted.
+
+    ``quota``: bytes, 0 for the usual.
+    """
+
+    revision: int
+    auth_revision: int
+    peer_url: str
+    quota: int = 0
+
+    def store(self) -> Store:
+        """What it holds."""
+        alone = Membership(FrozenMap({FIRST: Peer(FIRST, (self.peer_url,))}))
+        store = Store(self.revision - 2, auth=Auth(revision=self.auth_revision), membership=alone)
+        return store.put("a", "").delete("a").compact(self.revision)
+
 
 class Modelled:
-    """A cluster of one member that has this ``store``; spares are down until they are turned to.
+    """A cluster of one member; spares are down until they are turned to.
 
     ``world``: how it stands. ``member``: who is asked.
     """
 
-    def __init__(self, store: Store, servers: ServerConfig) -> None:
+    def __init__(self, beginning: Beginning) -> None:
+        store, quota = beginning.store(), beginning.quota
+        servers = ServerConfig(counts_leases=True, quota=quota, max_request_bytes=MAX_REQUEST_BYTES)
         raft = RaftConfig(
             members=1, spares=SPARES, entries_max=64, faults=FrozenMap({"crash": SPARES})
         )

@@ -12,9 +12,10 @@ from typing import Any
 
 from wavetank.conform.etcd.admin_sequences import PASSWORDS
 from wavetank.conform.etcd.client import Client
+from wavetank.conform.etcd.modelled import Beginning
 from wavetank.conform.etcd.real_server import RealEtcd, running
 from wavetank.model.etcd.atomic import FIRST
-from wavetank.model.etcd.auth import ROOT, Auth
+from wavetank.model.etcd.auth import ROOT
 from wavetank.model.etcd.auth_requests import (
     AuthDisable,
     Authenticate,
@@ -43,10 +44,8 @@ from wavetank.model.etcd.member_requests import (
     Peer,
 )
 from wavetank.model.etcd.membership import Membership
-from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Range, Refused, Reply, Request
 from wavetank.model.evolve import evolve
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import MemberId
 
 _EVERYTHING = DeleteRange("\0", "\0")
@@ -88,9 +87,10 @@ class RealCluster:
         """Only the first member is left."""
         self._started.close()
 
-    def emptied(self) -> Store:
-        """Empty the first member; the store that it has then, compacted at its revision."""
-        auth, membership = self._without_users(), self._alone()
+    def emptied(self, quota: int) -> Beginning:
+        """Empty the first member, which has this quota."""
+        auth_revision = self._without_users()
+        self._alone()
         for member, kind in self._told(Alarm()).alarms:
             self._told(Alarm("deactivate", kind, member))
         for lease in self._told(LeaseLeases()).leases:
@@ -99,8 +99,7 @@ class RealCluster:
         self._told(Put("a", ""))
         revision = self._told(_EVERYTHING).revision
         self._told(Compact(revision))
-        store = Store(revision - 2, auth=auth, membership=membership)
-        return store.put("a", "").delete("a").compact(revision)
+        return Beginning(revision, auth_revision, self.first.peer_url, quota)
 
     def _told(self, request: Request) -> Any:
         return self._answer(request)[0]
@@ -115,7 +114,7 @@ class RealCluster:
             self.client.ask(Range("a"))
         return self.client.ask(request)
 
-    def _without_users(self) -> Auth:
+    def _without_users(self) -> int:
         self.client.token = ""
         if isinstance(self._told(UserList()), Refused):
             for password in PASSWORDS:
@@ -125,16 +124,15 @@ class RealCluster:
         for users_or_roles, delete in ((UserList(), UserDelete), (RoleList(), RoleDelete)):
             for name in self._told(users_or_roles).names:
                 self._told(delete(name))
-        return Auth(revision=getattr(self._told(AuthStatus()), "auth_revision", 1))
+        return getattr(self._told(AuthStatus()), "auth_revision", 1)
 
-    def _alone(self) -> Membership:
+    def _alone(self) -> None:
         own = self.ids[FIRST] = self._told(Status()).leader
         for peer in self._told(MemberList()).members:
             if peer.id != own:
                 self._told(MemberRemove(peer.id))
             elif peer.peer_urls != (self.first.peer_url,):
                 self._told(MemberUpdate(own, (self.first.peer_url,)))
-        return Membership(FrozenMap({FIRST: Peer(FIRST, (self.first.peer_url,))}))
 
 
 def _with_ids(said: Any, ids: Mapping[Any, Any]) -> Any:

@@ -8,7 +8,7 @@ source.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from typing import Any
 
 from attrs import frozen
@@ -237,16 +237,9 @@ def version_from(text: str) -> Version:
 def model_as(version: str) -> Iterator[tuple[Difference, ...]]:
     """Within the block the model does as this release; given are the differences to the newest."""
     found = tuple(each for each in DIFFERENCES if each.is_in(version_from(version)))
-    with ExitStack() as stack:
-        for each in found:
-            defect = Defect(
-                id="",
-                name="",
-                title=each.what,
-                source=each.source,
-                layer="etcd",
-                breaks=(),
-                replaces=each.replaces,
-            )
-            stack.enter_context(put_back(defect))
+    replaces = tuple(one for each in found for one in each.replaces)
+    release = Defect(
+        id="", name="", title=version, source="", layer="etcd", breaks=(), replaces=replaces
+    )
+    with put_back(release):
         yield found

@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Iterable
+from typing import Any
 
 from attrs import frozen
 
@@ -17,13 +18,13 @@ from wavetank.conform.etcd.listening import Listening
 from wavetank.conform.etcd.modelled import SPARES, Modelled
 from wavetank.conform.etcd.real_cluster import NO_TOKEN, RealCluster
 from wavetank.conform.etcd.real_server import RealEtcd, free_ports
+from wavetank.conform.etcd.recording import exchange, said_by
 from wavetank.conform.etcd.releases import as_worded, is_left_out, version_from
 from wavetank.conform.etcd.sequences import moved_on
 from wavetank.conform.etcd.steps import FREE_URL, OWN_URL, Step, TurnTo, Wait
 from wavetank.model.etcd.auth_requests import (
     Authenticate,
 )
-from wavetank.model.etcd.config import ServerConfig
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseGrantReply,
@@ -37,9 +38,7 @@ from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Refused, Rep
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchProgress, WatchRequest
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import MemberId
-
-MAX_REQUEST_BYTES = 3 * 512 * 1024
-"""What a real server takes at most unless it is told otherwise."""
+from wavetank.traces.codec import plain
 
 
 @frozen
@@ -73,8 +72,9 @@ class SideBySide:
 
     def __init__(self, server: RealEtcd, client: Client, quota: int = 0) -> None:
         self.real = RealCluster(server, client)
-        servers = ServerConfig(counts_leases=True, quota=quota, max_request_bytes=MAX_REQUEST_BYTES)
-        self.model = Modelled(self.real.emptied(), servers)
+        self._beginning = self.real.emptied(quota)
+        self._exchanges: list[Any] = []
+        self.model = Modelled(self._beginning)
         self.began = self.model.store.revision
         self.listening = Listening(client)
         self.asked: Step = LeaseLeases()
@@ -97,14 +97,23 @@ class SideBySide:
             self.listening.close()
             self.real.close()
 
+    def recorded(self) -> dict[str, Any]:
+        """What the real server was asked and has said, as a line of a recording."""
+        return {
+            "etcd": self.real.first.version,
+            "beginning": plain(self._beginning),
+            "exchanges": [exchange(*each) for each in self._exchanges],
+            "watches": said_by(self.listening.heard),
+        }
+
     def _last_words(self) -> Difference | None:
         """Each watch hears of one more change: by then it has said all that it had to say."""
-        for key in dict.fromkeys(self.listening.keys):
+        for key in dict.fromkeys(self.listening.expected.keys):
             for step in (Put(key, "last"), DeleteRange(key)):
                 difference = self.ask(step)
                 if difference is not None:
                     return difference
-        return self._heard(WatchProgress()) if self.listening.keys else None
+        return self._heard(WatchProgress()) if self.listening.expected.keys else None
 
     def _heard(self, step: Step) -> Difference | None:
         is_compaction = isinstance(step, Compact)
@@ -114,6 +123,8 @@ class SideBySide:
     def ask(self, step: Step) -> Difference | None:
         """Do one thing with both; None when they agree."""
         self.asked, words = step, ""
+        if isinstance(step, TurnTo | Wait | WatchRequest) and not self._is_passed_over(step):
+            self._exchanges.append((step, self.user))
         if isinstance(step, TurnTo):
             self.real.turn_to(step.member, self.model.store.membership)
             self.model.turn_to(step.member)
@@ -157,6 +168,7 @@ class SideBySide:
         real = Answer(*self.real.ask(request))
         if isinstance(request, LeaseGrant) and isinstance(real.reply, LeaseGrantReply):
             request = evolve(request, id=request.id or real.reply.id)
+        self._exchanges.append((request, self.user, real.reply, real.code))
         reply = self.model.ask(request, self.user)
         if reply is None:
             return Difference(request, words=f"{reply_sentence(real.reply)}; the model is silent")
@@ -166,7 +178,7 @@ class SideBySide:
             error, code = as_worded(self._version, request, reply.error)
             model = Answer(Refused(0, error), code)
         self._follow_token(request, reply)
-        self.listening.moved_on(self.model.store)
+        self.listening.expected.moved_on(self.model.store)
         real = evolve(real, reply=self._as_far_as_known(real.reply, reply))
         return None if real == model else Difference(request, real, model)
 

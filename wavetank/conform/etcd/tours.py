@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from wavetank.conform.etcd.edges import EDGES
 from wavetank.conform.etcd.steps import FREE_URL, Step, TurnTo, Wait
 from wavetank.model.etcd.atomic import FIRST
 from wavetank.model.etcd.lease_requests import (
@@ -78,5 +79,6 @@ TOURS: Mapping[str, tuple[Step, ...]] = {
         MemberRemove(FIRST),
         *(MemberRemove(FIRST), MemberRemove(_SECOND), Put("a", "3"), Range("a", "c")),
     ),
+    **EDGES,
 }
 """By what they show."""

@@ -1,0 +1,79 @@
+"""Sequences to the edges that random requests seldom come to: limits, permissions, old hashes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from itertools import product
+
+from wavetank.conform.etcd.steps import FREE_URL, Step, Wait
+from wavetank.model.etcd import auth_requests as auth
+from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseRevoke, LeaseTimeToLive
+from wavetank.model.etcd.maintenance_requests import Defragment, HashKV
+from wavetank.model.etcd.member_requests import MemberAdd, Peer
+from wavetank.model.etcd.requests import Compact, Compare, DeleteRange, Put, Range, Txn
+from wavetank.model.etcd.watch_stream import WatchCancel, WatchCreate
+from wavetank.model.raft.node import NONE
+
+
+def _limits() -> Iterator[Step]:
+    get, compare = (Range("a"),), (Compare("a", "version", 0),)
+    for count in (128, 129):
+        yield from (Txn(compare * count), Txn((), get * count), Txn((), (), get * count))
+        yield Txn(compare * 100, (Txn((), get * (count - 100)),))
+    yield MemberAdd(Peer(NONE, (FREE_URL, "127.0.0.1"), is_learner=True))
+
+
+def _writes_twice() -> Iterator[Step]:
+    writes = (Put("a", "1"), Put("b", "1"), DeleteRange("a"), DeleteRange("a", "b"))
+    nested = (*(Txn((), (each,)) for each in writes), Txn((), writes[1:2], writes[:1]))
+    for pair in product((*writes, *nested, Txn((), (), writes[:1] * 2)), repeat=2):
+        yield Txn((), pair)
+
+
+def _hashes() -> Iterator[Step]:
+    yield LeaseGrant(600, 300)
+    yield Txn((), tuple(Put(key, "x" * size) for size, key in enumerate("abcd", 126)))
+    yield Txn((), (Put("d", "1", lease=300), DeleteRange("b"), Put("e", "x" * 20_000)))
+    yield from (Put("b", "2"), DeleteRange("d", "f"), Put("e", "3"), Put("f", ""), HashKV())
+    for revision in range(2, 7):
+        yield from (Compact(revision), HashKV(), Range("a", "z", revision=revision))
+    yield from (Defragment(), HashKV())
+
+
+def _permissions() -> Iterator[Step]:
+    yield from (auth.UserAdd("root"), auth.UserGrantRole("root", "root"), auth.UserAdd("alice"))
+    yield from (auth.RoleAdd("some"), auth.RoleAdd("more"), auth.UserGrantRole("alice", "some"))
+    for granted in (("read", "a", "b"), ("readwrite", "b", "c"), ("write", "c"), ("read", "b")):
+        yield auth.RoleGrantPermission("some", auth.Permission(*granted))
+    yield from (auth.RoleRevokePermission("some", "b"), auth.RoleGet("some"))
+    yield from (LeaseGrant(600, 1), LeaseGrant(600, 2), Put("a", "1", lease=1))
+    yield from (auth.AuthEnable(), Range("a"), auth.Authenticate("alice"))
+    yield from (*map(auth.UserGet, ("alice", "root")), *map(auth.RoleGet, ("some", "more")))
+    for key, told in product("abcd", (False, True)):
+        yield from (Range(key), Put(key, "1", prev_kv=told), DeleteRange(key, prev_kv=told))
+        yield Txn((Compare(key, "version", 0),))
+    yield from (Range("a", "c"), Range("a", "d"), DeleteRange("b", "c\0"), DeleteRange("b", "d"))
+    for lease in (1, 2):
+        yield from (Put("b", "1", lease=lease), LeaseTimeToLive(lease), LeaseRevoke(lease))
+    yield from (auth.Authenticate("root"), auth.UserGrantRole("alice", "more"))
+    yield from (auth.RoleDelete("some"), auth.UserGet("alice"), auth.RoleList(), auth.AuthStatus())
+    yield from (auth.UserDelete("root"), auth.RoleDelete("root"))
+    yield from (auth.UserRevokeRole("root", "root"), auth.AuthDisable(), Range("a"))
+
+
+def _watches() -> Iterator[Step]:
+    yield from (WatchCreate("a", watch_id=1), WatchCreate("a"), WatchCreate("b", prev_kv=True))
+    yield from (WatchCreate("a", watch_id=1), WatchCreate("a", "a"), Put("a", "1"), Put("b", "1"))
+    yield from (Put("b", "2"), Compact(3), WatchCreate("a", "c", start_revision=2))
+    yield from (WatchCreate("b", start_revision=3, prev_kv=True), WatchCancel(1), Put("a", "2"))
+    yield from (WatchCreate("c", progress_notify=True, watch_id=9), Wait(2), WatchCancel(9))
+
+
+EDGES: Mapping[str, tuple[Step, ...]] = {
+    "a transaction has 128 operations at most": tuple(_limits()),
+    "a transaction writes no key twice": tuple(_writes_twice()),
+    "hashes after compactions": tuple(_hashes()),
+    "a user may do a part": tuple(_permissions()),
+    "watches are numbered, refused and compacted": tuple(_watches()),
+}
+"""By what they show."""
