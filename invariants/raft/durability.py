@@ -247,3 +247,14 @@ def a_candidate_asks_once_its_term_is_durable(
         for message in sent(seen.before, seen.after, MessageType.VOTE):
             if message.term > member.disk.synced.term and message not in held:
                 yield f"{message.sentence()}: that term is not on the disk of its sender yet"
+
+
+@always("raft", source="etcd-io/raft raft.go Step, MsgStorageAppendResp", each=members_of)
+def a_written_snapshot_is_not_waited_for(member_id: MemberId, member: Member) -> Iterator[str]:
+    """A node that waits for its disk to take a snapshot has a write or an answer still to come.
+
+    Until then it applies nothing, and does not stand.
+    """
+    memory = member.memory
+    if memory and memory.node.unstable.snapshot and not memory.writes and not memory.told:
+        yield f"member {member_id} waits for a snapshot to be written, and its disk is idle"

@@ -67,6 +67,15 @@ VARIANTS = {
         async_storage_writes=True,
         faults=FrozenMap(dict.fromkeys(_LOSSY, 10)),
     ),
+    "asynchronous-snapshots": _only(
+        members=1,
+        learners=1,
+        snapshots=12,
+        proposals=16,
+        terms=8,
+        async_storage_writes=True,
+        faults=FrozenMap({"crash": 8, "drop": 8}),
+    ),
     "limits": _only(
         proposals=8, terms=2, max_inflight=2, max_uncommitted_size=4, minority_stays_down=True
     ),

@@ -258,3 +258,12 @@ def test_a_promise_that_is_not_on_disk(message: Message, synced: Stable) -> None
 )
 def test_a_promise_that_is_on_disk(message: Message, synced: Stable) -> None:
     assert holds("promises_are_durable", *promise(message, synced))
+
+
+def test_a_node_waits_for_a_snapshot_that_nobody_writes() -> None:
+    waits = with_node(member(2), unstable=Unstable(snapshot=Snapshot(2, 1)))
+    assert said("a_written_snapshot_is_not_waited_for", group_of(member(1), waits)) == [
+        "member 2 waits for a snapshot to be written, and its disk is idle"
+    ]
+    answered = evolve(waits, memory=evolve(waits.memory, told=(ACK,)))
+    assert holds("a_written_snapshot_is_not_waited_for", group_of(member(1), answered))
