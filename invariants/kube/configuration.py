@@ -40,7 +40,7 @@ def mounted_configuration_is_followed(plane: ControlPlane) -> Iterator[str]:
     for node, sandbox, pod in _mounting(plane):
         needs = needs_of(evolve(pod.spec, init_containers=(), containers=()))
         space = pod.metadata.namespace
-        if not all(has_key(plane, kind, space, of, key) for kind, of, key in needs if key):
+        if not all(has_key(plane, kind, space, of, key) for kind, of, key in needs):
             continue  # a volume that cannot be filled stays as it was
         for name, version in sandbox.mounted.items() if not sees_single_files(pod) else ():
             now = plane.store.get(store_key(*name.split(" ", 1)))

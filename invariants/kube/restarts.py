@@ -84,6 +84,7 @@ def _means_to_look(plane: ControlPlane, process: Process) -> bool:
         return bool(process.later)
     memory: Any = process.memory
     waits = not all(getattr(each, "fulfilled", False) for each in memory.values())
+    waits = waits or any(key in process.written for _, key in process.later)  # for its own write
     owners = (*plane.objects("ReplicaSet"), *plane.objects("DaemonSet"))
     return bool(process.later) and (waits or any(each.spec.min_ready_seconds for each in owners))
 

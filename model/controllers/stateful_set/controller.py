@@ -114,7 +114,7 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Reconciling:
         failed = failed if answer.ok else answer
     live = [current.metadata.name, *map(revision_of, pods)]
     forgotten = yield from forget_old(view, versions, owner.spec.revision_history_limit, live)
-    failed = failed or forgotten
+    failed = forgotten or failed
     if failed is not None and not failed.ok:
         return try_again(f"{failed.reason}: {failed.message}")
     wait = available_in(pods, owner.spec.min_ready_seconds, view.now)
