@@ -188,7 +188,7 @@ DIFFERENCES = (
 """All that is known."""
 
 NEWEST_RUN: Version = (3, 5, 1)
-"""The newest release that the model has been run beside; of later ones it knows what is written."""
+"""The newest release that the model is asked everything beside; later ones are asked less."""
 
 _UNTRANSLATED = {
     PERMISSION_DENIED: "auth: permission denied",
@@ -212,6 +212,9 @@ def is_left_out(version: Version, step: Step, store: Store, user: str) -> bool:
     auth = store.auth
     if isinstance(step, AuthStatus) and version < (3, 5, 0):
         return True
+    is_compacted = isinstance(step, HashKV) and 0 < step.revision <= store.compact_revision
+    if is_compacted and version > NEWEST_RUN:
+        return True  # a compaction leaves its hash behind, which the model does not keep
     is_root = not auth.enabled or (user in auth.sessions and ROOT in auth.users[user])
     is_unknown = version > NEWEST_RUN and not isinstance(step, Operation | AuthRequest)
     return not is_root and (is_unknown or _ends_before_it_begins(step))
