@@ -88,6 +88,7 @@ OF_RAFT = tuple(
         "elections",
         "following",
         "leading",
+        "flow_control",
         "liveness",
         "logs",
         "membership",

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.invariants.raft.flow_control import encoded_size
 from wavetank.invariants.raft.inputs import TICK, goes_on_leading, of_inputs, sent
 from wavetank.invariants.raft.majorities import everybody_in, is_quorum, voters_in
-from wavetank.model.raft.log import entry_size
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NONE, Node, Role
@@ -89,17 +89,19 @@ def transfers_go_ahead(old: Node, given: Message, new: Node) -> Iterator[str]:
 @of_inputs(Type.HEARTBEAT_RESP, Type.APP_RESP, source="etcd-io/raft raft.go MaxSizePerMsg")
 def appends_are_as_large_as_allowed(old: Node, given: Message, new: Node) -> Iterator[str]:
     """An append has all the entries that fit into its bytes; more only if it has one alone."""
-    limit = new.config.max_size_per_msg
-    if limit is None:
-        return
-    for message in sent(old, new, Type.APP):
-        count, size = len(message.entries), sum(map(entry_size, message.entries))
+    limit, most = new.config.max_size_per_msg, new.config.entries_max
+    for message in () if new.outbox is old.outbox else sent(old, new, Type.APP):
+        if most is not None and len(message.entries) > most:
+            yield f"sends {message.sentence()}, and may send {most} at once"
+        if limit is None:
+            continue
+        count, size = len(message.entries), sum(map(encoded_size, message.entries))
         left = new.log.entries_after(message.index + count)
         if count > 1 and size > limit:
             yield f"sends {size} bytes in {message.sentence()}, {limit} are allowed"
         if (
             left
             and count not in (0, new.config.entries_max)
-            and size + entry_size(left[0]) <= limit
+            and size + encoded_size(left[0]) <= limit
         ):
             yield f"leaves {left[0].sentence()} out of {message.sentence()}, which has room for it"

@@ -12,6 +12,7 @@ from wavetank.model.raft.log import entry_size, unplaced
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NodeConfig, ReadState, Role, Unstable
+from wavetank.model.raft.progress import Progress, ProgressState
 from wavetank.model.worlds.raft import RAFT
 
 GUARDED = NodeConfig(pre_vote=True, check_quorum=True)
@@ -128,3 +129,25 @@ def test_votes_are_asked_for_once_the_term_is_on_the_disk() -> None:
         early = RAFT.step(group, TimeOut(1))
     assert holds("a_candidate_asks_once_its_term_is_durable", group, right.world, right.observed[0])
     assert said("a_candidate_asks_once_its_term_is_durable", group, early.world, early.observed[0])
+
+
+def test_a_leader_counts_the_bytes_that_it_appends() -> None:
+    full = leader(1, limits=NodeConfig(max_uncommitted_size=4), uncommitted_size=2)
+    proposed = Message(Type.PROP, 2, 1, entries=(unplaced("ab"),))
+    assert holds("uncommitted_bytes_are_counted", *given(full, proposed))
+    assert said("uncommitted_bytes_are_counted", *given(full, proposed, uncommitted_size=5))
+    assert said("uncommitted_bytes_are_counted", *given(full, proposed, log=node_of(full).log))
+
+
+def test_a_leader_goes_on_with_a_follower_that_waits_for_a_snapshot() -> None:
+    waits = {1: Progress(2, 3), 2: Progress(0, 3, ProgressState.SNAPSHOT, 2, 2), 3: Progress()}
+    who = leader(1, term=2, log=log_of(1, 2), commit=2, progress=waits)
+    still = {"progress": node_of(who).progress}
+    arrived, taken = Message(Type.SNAP_STATUS, 2, 1), Message(Type.APP_RESP, 2, 1, 2, index=2)
+    assert holds("a_report_makes_a_leader_probe", *given(who, arrived))
+    assert said("a_report_makes_a_leader_probe", *given(who, arrived, **still))
+    assert holds("only_news_move_a_followers_progress", *given(who, taken))
+    assert said("only_news_move_a_followers_progress", *given(who, taken, **still))
+    outdated, again = evolve(taken, index=1, reject=True), (Message(Type.APP, 1, 2, 2),)
+    assert holds("only_news_move_a_followers_progress", *given(who, outdated))
+    assert said("only_news_move_a_followers_progress", *given(who, outdated, outbox=again))

@@ -1,0 +1,97 @@
+"""Where a leader goes on with a follower, and how it counts what is under way.
+
+Source: etcd-io/raft, design.md ("Progress") and raftpb/raft.proto. Rules of this file: a size is
+the length of an encoding that is really made here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.raft.inputs import goes_on_leading, of_inputs, sent
+from wavetank.model.raft.log import Entry, Explicit
+from wavetank.model.raft.message import Message
+from wavetank.model.raft.message import MessageType as Type
+from wavetank.model.raft.node import Node
+from wavetank.model.raft.progress import ProgressState as State
+
+
+def _field(value: int | bytes) -> bytes:
+    """One field of a protocol buffer; its tag is one byte, whichever."""
+    number, content = (value, b"") if isinstance(value, int) else (len(value), value)
+    digits = [number % 128]
+    while number := number // 128:
+        digits.append(number % 128)
+    return bytes((0, *digits)) + content
+
+
+def _payload(entry: Entry) -> bytes:
+    change, data = entry.change, entry.data
+    if change is None:
+        return data.encode() if isinstance(data, str) else bytes(data.size())  # type: ignore[attr-defined]
+    singles = [_field(0) + _field(each.node) for each in change.changes]
+    if change.v1:
+        return singles[0]
+    has_transition = isinstance(data, Explicit) or not change.leaves_joint
+    return _field(0) * has_transition + b"".join(map(_field, singles))
+
+
+def encoded_size(entry: Entry) -> int:
+    """Bytes of an entry in a message."""
+    has_type, payload = (
+        entry.change is not None or isinstance(entry.data, Explicit),
+        _payload(entry),
+    )
+    head = _field(0) * has_type + _field(entry.term) + _field(entry.index)
+    return len(head + (payload and _field(payload)))
+
+
+@of_inputs(Type.PROP, source="etcd-io/raft raft.go MaxUncommittedEntriesSize")
+def uncommitted_bytes_are_counted(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """What a leader appends is counted by its payload, and what fits the limit is not dropped."""
+    if not goes_on_leading(old, new):
+        return
+    appended = new.log.entries[len(old.log.entries) :]
+    size = sum(len(_payload(each)) for each in appended or given.entries)
+    used, limit = old.uncommitted_size, old.config.max_uncommitted_size
+    if appended and new.uncommitted_size != used + size:
+        yield f"appends {size} bytes to {used}, and counts {new.uncommitted_size}"
+    fits = limit is not None and (0 in (used, size) or used + size <= limit)
+    if fits and not appended and old.id in old.progress and not old.transferee:
+        yield f"drops a proposal of {size} bytes, with {used} of {limit} uncommitted"
+
+
+@of_inputs(Type.SNAP_STATUS, Type.UNREACHABLE, source="etcd-io/raft design.md: Progress")
+def a_report_makes_a_leader_probe(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """After a snapshot that has arrived a leader probes behind it, else behind what is matched."""
+    if not goes_on_leading(old, new) or given.source not in old.progress:
+        return
+    was, now = old.progress[given.source], new.progress[given.source]
+    is_of_snapshot = given.type is Type.SNAP_STATUS
+    owed = (was.state, was.next, was.paused)
+    if was.state is (State.SNAPSHOT if is_of_snapshot else State.REPLICATE):
+        arrived = 0 if given.reject else was.pending_snapshot
+        owed = (State.PROBE, max(was.match, arrived) + 1, is_of_snapshot)
+    if (now.state, now.next, now.paused) != owed:
+        yield f"has {given.source} in {now.state.value} at {now.next} after {given.sentence()}"
+    elif now != was and now.sent_commit != min(was.sent_commit, now.next - 1):
+        yield f"believes that {given.source} was told of commit index {now.sent_commit}"
+
+
+@of_inputs(Type.APP_RESP, source="etcd-io/raft design.md: Progress; tracker/progress.go")
+def only_news_move_a_followers_progress(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """An outdated rejection does nothing; a follower needs no snapshot once the log reaches it."""
+    was = old.progress.get(given.source)
+    if was is None or not (given.reject or was.state is State.SNAPSHOT):
+        return
+    if given.term != old.term or not goes_on_leading(old, new):
+        return
+    now = new.progress[given.source]
+    if given.reject:
+        streams = was.state is State.REPLICATE
+        is_news = given.index > was.match if streams else given.index == was.next - 1
+        has_moved = (now.state, now.next) != (was.state, was.next) or sent(old, new, Type.APP)
+        if has_moved and not is_news:
+            yield f"heeds {given.sentence()}, which is outdated"
+    elif (now.state is State.REPLICATE) != (was.match < given.index >= old.log.compacted):
+        yield f"has {given.source} in {now.state.value} after {given.sentence()}"
