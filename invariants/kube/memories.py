@@ -83,8 +83,7 @@ def nobody_waits_for_what_has_happened(
     for name in EXPECT:
         process = plane.processes.get(ProcessName(name))
         memory: Any = None if process is None else process.memory
-        for uid, entry in (memory or {}).items():
-            expected = getattr(entry, "expected", entry)
+        for uid, expected in (memory or {}).items():
             gone = [pod for pod in getattr(expected, "deletions", ()) if pod not in uids]
             if uid not in excused and (getattr(expected, "creations", 0) > 0 or gone):
                 waits = f"{expected.creations} pods of {uid} to appear and {len(gone)} to go"

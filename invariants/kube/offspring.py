@@ -21,6 +21,7 @@ from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Create, Update
 from wavetank.model.client.observed import Asked
+from wavetank.model.evolve import evolve
 
 MAKERS: dict[str, tuple[Any, Any]] = {
     "deployment-controller": (Deployment, ReplicaSet),
@@ -49,6 +50,12 @@ def _made(seen: Asked) -> tuple[Any, Any] | None:
     obj: Any = seen.request.obj
     owner = seen.view.get(of, str(seen.key)) if isinstance(obj, made) else None
     return None if owner is None else (owner, obj)
+
+
+def _unnumbered(container: Any) -> Any:
+    """Without the variable that a Job adds."""
+    own = [v for v in container.rest.get("env") or () if v.get("name") != "JOB_COMPLETION_INDEX"]
+    return evolve(container, rest=container.rest.set("env", tuple(own)))
 
 
 @history(
@@ -81,7 +88,9 @@ def what_is_made_is_as_its_owner_says(nothing: None, seen: Asked) -> Generator[s
         same &= obj.spec.min_ready_seconds == owner.spec.min_ready_seconds
     else:
         template = owner.spec.template
-        same = isinstance(owner, StatefulSet) or obj.spec.containers == template.spec.containers
+        same = isinstance(owner, StatefulSet) or list(
+            map(_unnumbered, obj.spec.containers)
+        ) == list(map(_unnumbered, template.spec.containers))
     if not same:
         yield f"{said}: it is not of the template of {owner.kind} {seen.key}"
     labels = template.metadata.labels.items()

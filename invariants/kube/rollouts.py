@@ -10,7 +10,7 @@ from collections.abc import Iterable
 
 from attrs import frozen
 
-from wavetank.model.api.meta import controller_of, is_deleting
+from wavetank.model.api.meta import controller_of
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.evolve import evolve
 
@@ -56,8 +56,8 @@ def is_owned(obj: ReplicaSet, deployment: Deployment) -> bool:
 
 
 def owned_by(deployment: Deployment, sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
-    """Those of the ReplicaSets that are the Deployment's and stay, the oldest first."""
-    found = [rs for rs in sets if is_owned(rs, deployment) and not is_deleting(rs)]
+    """Those of the ReplicaSets that are the Deployment's, going or not, the oldest first."""
+    found = [rs for rs in sets if is_owned(rs, deployment)]
     return sorted(found, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
 
 

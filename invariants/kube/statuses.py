@@ -71,7 +71,8 @@ def a_deployment_tells_what_there_is(nothing: None, seen: Asked) -> Generator[st
         return
     sets = owned_by(owner, _own(seen.view, owner, ReplicaSet))
     new = [rs for rs in sets if is_of_its_template(rs, owner)]
-    if not new and any(each.reason == "NewReplicaSetCreated" for each in owner.status.conditions):
+    of_making = ("NewReplicaSetCreated", "ReplicaSetCreateError")
+    if not new and any(each.reason in of_making for each in owner.status.conditions):
         return  # that is told at once, and nothing else with it
     available = sum(rs.status.available_replicas for rs in sets)
     recreates = owner.spec.strategy.type == "Recreate"
@@ -84,7 +85,7 @@ def a_deployment_tells_what_there_is(nothing: None, seen: Asked) -> Generator[st
         owner.status,
         {
             "replicas": sum(rs.status.replicas for rs in sets),
-            "updated_replicas": sum(rs.status.replicas for rs in new),
+            "updated_replicas": sum(rs.status.replicas for rs in new[:1]),
             "ready_replicas": sum(rs.status.ready_replicas for rs in sets),
             "available_replicas": available,
             "unavailable_replicas": max(0, sum(rs.spec.replicas for rs in sets) - available),

@@ -72,7 +72,7 @@ def _out_of_order(deployment: Deployment, there: list[ReplicaSet]) -> Iterator[s
                     f"ReplicaSet {key_of(rs)} is the newest version of {key_of(deployment)}, "
                     f"revision {_revision(rs)}; {key_of(other)} is revision {_revision(other)}"
                 )
-    empty = [rs for rs in sets if rs not in new and not rs.spec.replicas]
+    empty = [rs for rs in sets if rs not in new and not rs.spec.replicas and not is_deleting(rs)]
     limit = deployment.spec.revision_history_limit
     if _is_complete(deployment) and len(empty) > limit:
         yield f"Deployment {key_of(deployment)} keeps {len(empty)} old versions, not {limit}"
@@ -139,7 +139,7 @@ def versions_in_use_are_kept(nothing: None, seen: Asked) -> Generator[str, None,
             return
         sets = owned_by(deployment, view.list(ReplicaSet, rs.metadata.namespace))
         wanted = next((each for each in sets if is_of_its_template(each, deployment)), None)
-        old = [each for each in sets if each is not wanted]
+        old = [each for each in sets if each is not wanted and not is_deleting(each)]
         limit = deployment.spec.revision_history_limit
         younger = [each for each in old if _revision(each) >= _revision(rs)]
         if rs.spec.replicas or rs.status.replicas or rs not in old:

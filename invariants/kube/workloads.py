@@ -90,7 +90,7 @@ def _sums(view: View, owner: Deployment) -> Sums:
     sizes = {
         rs.metadata.name: rs.spec.replicas
         for rs in view.list(ReplicaSet, owner.metadata.namespace)
-        if _is_owned(rs, uid) and not is_deleting(rs)
+        if _is_owned(rs, uid)
     }
     rolls = spec.strategy.type == "RollingUpdate"
     surge = _share(spec.strategy.max_surge, spec.replicas) if rolls else 0

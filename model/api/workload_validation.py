@@ -253,7 +253,7 @@ def replica_set_status(old: ReplicaSet, new: ReplicaSet) -> Causes:
     status = new.status
     yield from _counts(
         status.replicas,
-        fullyLabeledReplicas=status.rest.get("fullyLabeledReplicas") or 0,
+        fullyLabeledReplicas=getattr(status, "fully_labeled_replicas", 0),
         readyReplicas=status.ready_replicas,
         availableReplicas=status.available_replicas,
     )

@@ -37,13 +37,16 @@ class ReplicaSetStatus:
     """What the ReplicaSet controller counted, in its own cache.
 
     ``replicas``: pods; ``ready_replicas``, ``available_replicas``: so many of them are.
-    ``observed_generation``: of the spec that was counted by.
+    ``observed_generation``: of the spec that was counted by. For clients only:
+    ``fully_labeled_replicas``, pods with all labels of the template, and ``conditions``.
     """
 
     replicas: int = wire(0, written=True)
     ready_replicas: int = 0
     available_replicas: int = 0
     observed_generation: Generation = 0
+    fully_labeled_replicas: int = 0
+    conditions: tuple[Condition, ...] = ()
     rest: Rest = NOTHING
 
 

@@ -16,7 +16,7 @@ from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import KubeObject, controller_of, is_deleting, key_of
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.requests import Get, Response
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.asks import Ask, has_failed
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.index import ORPHANS
 from wavetank.model.client.view import View
@@ -36,29 +36,36 @@ def claim(
     selector: LabelSelector,
     kind: type[Obj],
     wanted: Callable[[Obj], bool] = _any,
+    *,
+    belongs: Callable[[Obj], bool] = _any,
+    finalizers: tuple[str, ...] = (),
 ) -> Program[Ask, Any, list[Obj] | Response]:
     """The owner's objects of a kind, by key, after orphans were taken in and others let go.
 
-    ``wanted``: only these are looked at. Gives the answer of a write that has failed instead.
+    ``wanted``: only these are looked at. ``belongs``: what must hold beside the selector.
+    ``finalizers``: what those get that are taken in. Gives the answer that has failed instead.
     """
     mine: list[Obj] = []
     stays = not is_deleting(owner)
-    for obj in view.managed_by(kind, owner.metadata.uid):
-        if not wanted(obj):
-            continue
-        if matches(selector, obj.metadata.labels):
+    for obj in filter(wanted, view.managed_by(kind, owner.metadata.uid)):
+        if matches(selector, obj.metadata.labels) and belongs(obj):
             mine.append(obj)
         elif stays:
             answer: Response = yield view.update(_without(obj, owner))
-            if not answer.ok and answer.code != 404:
+            if has_failed(answer):
                 return answer
-    if stays:
-        found = [obj for obj in orphans_of(view, owner, selector, kind) if wanted(obj)]
-        if found:
-            failed = yield from _adopt(view, owner, found, mine)
-            if failed is not None:
-                return failed
-    return mine
+    found = [o for o in orphans_of(view, owner, selector, kind) if wanted(o) and belongs(o)]
+    if not stays or not found:
+        return mine
+    if refused := (yield from is_still_there(owner)):
+        return refused
+    for obj in found:
+        answer = yield view.update(_with(_without(obj, owner), owner, finalizers))
+        if has_failed(answer):
+            return answer
+        if answer.ok:
+            mine.append(answer.obj)
+    return sorted(mine, key=key_of)
 
 
 def orphans_of(
@@ -73,22 +80,6 @@ def orphans_of(
             yield obj
 
 
-def _adopt(
-    view: View, owner: KubeObject, found: Iterable[Obj], mine: list[Obj]
-) -> Program[Ask, Any, Response | None]:
-    refused = yield from is_still_there(owner)
-    if refused is not None:
-        return refused
-    for obj in found:
-        answer: Response = yield view.update(_with(obj, owner))
-        if answer.ok:
-            mine.append(answer.obj)
-        elif answer.code != 404:
-            return answer
-    mine.sort(key=key_of)
-    return None
-
-
 def is_still_there(owner: KubeObject) -> Program[Ask, Any, Response | None]:
     """Ask the API server whether this very owner is there, and stays; gives why not, if so."""
     live: Response = yield Get(owner.kind, key_of(owner))
@@ -99,9 +90,10 @@ def is_still_there(owner: KubeObject) -> Program[Ask, Any, Response | None]:
     return None
 
 
-def _with(obj: Any, owner: KubeObject) -> Any:
-    references = (*obj.metadata.owner_references, owner_of(owner))
-    return evolve(obj, metadata=evolve(obj.metadata, owner_references=references))
+def _with(obj: Any, owner: KubeObject, finalizers: tuple[str, ...]) -> Any:
+    references = (owner_of(owner), *obj.metadata.owner_references)
+    held = tuple(dict.fromkeys((*finalizers, *obj.metadata.finalizers)))
+    return evolve(obj, metadata=evolve(obj.metadata, owner_references=references, finalizers=held))
 
 
 def _without(obj: Any, owner: KubeObject) -> Any:

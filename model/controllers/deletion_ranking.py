@@ -5,21 +5,26 @@ Models ``ActivePodsWithRanks`` of ``controller_utils.go``. Rules of this file: i
 name). The ranks on a node are computed once, before any pod is gone: that k victims may all come
 from one node is how it is (kubernetes/kubernetes#111443).
 
-Times are seconds of the controller's clock. ``AGES_IN_POWERS_OF_TWO`` is what Kubernetes 1.22
+Times are seconds of the controller's clock. Ages in powers of two are what Kubernetes 1.22
 added: of two pods of about the same age either may go, by uid. The ``1.20`` profile compares
 times exactly and knows no deletion cost.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
+from math import inf
 
 from attrs import frozen
 
+from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import NodeName, ObjectName, Uid
 
-_PHASE_ORDER = {"Pending": 0, "Unknown": 1, "Running": 2}
+DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
+"""The annotation by which users say which pods to keep."""
+
 _NANOSECONDS = 1_000_000_000
 
 
@@ -45,14 +50,36 @@ class Candidate:
     uid: Uid = Uid("")
 
 
+def ranked(pods: Sequence[Pod], related: Iterable[Pod] = (), now: int | None = None) -> list[Pod]:
+    """The pods, first to be deleted first. ``related``: the active ones of the same Deployment.
+
+    ``now``: see :func:`rank_for_deletion`. Jobs give neither (``ActivePods``).
+    """
+    by_name = {pod.metadata.name: pod for pod in pods}
+    candidates = with_related(map(_candidate_of, pods), (pod.spec.node_name for pod in related))
+    return [by_name[each.name] for each in rank_for_deletion(candidates, now)]
+
+
+def _candidate_of(pod: Pod) -> Candidate:
+    status, cost = pod.status, pod.metadata.annotations.get(DELETION_COST, "")
+    return Candidate(
+        name=pod.metadata.name,
+        node_name=pod.spec.node_name,
+        phase=status.phase,
+        ready_since=(status.ready_since or 0) if status.ready else None,
+        cost=int(cost) if cost.removeprefix("-").isdecimal() else 0,
+        restarts=status.restart_count,
+        created=pod.metadata.creation_timestamp,
+        uid=pod.metadata.uid,
+    )
+
+
 def with_related(
     candidates: Iterable[Candidate], active_on: Iterable[str]
 ) -> tuple[Candidate, ...]:
     """The candidates with ``related`` counted; ``active_on`` names each related pod's node."""
-    count: dict[str, int] = {}
-    for node_name in active_on:
-        count[node_name] = count.get(node_name, 0) + 1
-    return tuple(evolve(c, related=count.get(c.node_name, 0)) for c in candidates)
+    count = Counter(active_on)
+    return tuple(evolve(c, related=count[c.node_name]) for c in candidates)
 
 
 def rank_for_deletion(
@@ -71,25 +98,22 @@ def deletion_key(candidate: Candidate, now: int | None = None) -> tuple[object, 
     Unassigned first, then pending before unknown before running, not ready before ready, cheap
     before dear, crowded node before lonely one, ready more recently, more restarts, younger.
     """
-    ready = candidate.ready_since is not None
     return (
         bool(candidate.node_name),
-        _PHASE_ORDER.get(candidate.phase, 0),
-        ready,
+        candidate.phase == "Running",
+        candidate.phase == "Unknown",
+        candidate.ready_since is not None,
         candidate.cost if now is not None else 0,
         -candidate.related,
-        _recent(candidate.ready_since or 0, now) if ready else 0,
+        _recent(candidate.ready_since, now),
         -candidate.restarts,
         _recent(candidate.created, now),
         candidate.uid if now is not None else "",
     )
 
 
-def _recent(moment: int, now: int | None) -> int:
+def _recent(moment: int | None, now: int | None) -> float:
     """Smaller for a more recent moment; an unknown one (0) counts as the most recent."""
-    if moment == 0:
-        return -1 if now is not None else -(2**63)
-    if now is None:
-        return -moment
-    age = (now - moment) * _NANOSECONDS
-    return age.bit_length() - 1 if age > 0 else -1
+    if not moment:
+        return -inf
+    return -moment if now is None else (max(0, now - moment) * _NANOSECONDS).bit_length()

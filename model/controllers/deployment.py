@@ -7,7 +7,6 @@ file: availability is what the ReplicaSets' *status* says in the cache. One sync
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Any
 
 from wavetank.model.api.meta import (
@@ -17,27 +16,42 @@ from wavetank.model.api.meta import (
     key_of,
     with_condition,
 )
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Delete, Request, Response
-from wavetank.model.client.asks import Ask, Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import (
+    Ask,
+    Reconciled,
+    Reconciling,
+    again_after,
+    has_failed,
+)
 from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
 from wavetank.model.controllers.new_replica_set import (
     DESIRED,
+    HISTORY,
     MOST,
     REVISION,
     ROLLBACK,
     create_new,
     inherited,
     next_revision,
+    number_in,
     revision_of,
     rolled_back,
     same_template,
     sized,
+    with_revision,
 )
-from wavetank.model.controllers.progress import conditions_in_full, is_complete, seconds_left
+from wavetank.model.controllers.progress import (
+    is_complete,
+    seconds_left,
+    with_available,
+    with_failure,
+    with_progress,
+)
 from wavetank.model.controllers.scaling import (
     ReplicaSetSize,
     Rollout,
@@ -71,27 +85,24 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
         return Reconciled(note="it is gone")
     claimed = yield from claim(view, deployment, deployment.spec.selector, ReplicaSet)
     if isinstance(claimed, Response):
-        return try_again(f"{claimed.reason}: {claimed.message}")
-    owned = _by_age(claimed)
+        return again_after(claimed)
+    owned = sorted(claimed, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
+    new = next((rs for rs in owned if same_template(rs, deployment)), None)
     if is_deleting(deployment):
-        return (yield from report(view, deployment, owned, "it is being deleted"))
+        return (yield from report(view, deployment, owned, new, "it is being deleted", in_full))
     if ROLLBACK in deployment.metadata.annotations and not deployment.spec.paused:
         yield view.update(rolled_back(deployment, owned))
         return None
-    new = next((rs for rs in owned if same_template(rs, deployment)), None)
     strategy = strategy_of(deployment)
     if in_full and new is not None:
-        revision = str(max(revision_of(new), next_revision(owned, new)))
-        notes = deployment.metadata.annotations
-        if notes.get(REVISION) != revision:
-            metadata = evolve(deployment.metadata, annotations=notes.set(REVISION, revision))
-            yield view.update(evolve(deployment, metadata=metadata))
+        told = with_revision(deployment, max(revision_of(new), next_revision(owned, new)))
+        if told != deployment:
+            yield view.update(told)
             return None
-    rollout = Rollout.of(_size(new), [_size(rs) for rs in owned if rs is not new])  # type: ignore[misc]
+    rollout = Rollout.of(new and _size(new), [_size(rs) for rs in owned if rs is not new])
     recreates = deployment.spec.strategy.type == "Recreate"
-    scaling = is_scaling(deployment, rollout)
     sizes: dict[str, int] | None
-    if scaling:
+    if is_scaling(deployment, rollout):
         counted = deployment.status.replicas
         sizes = scale(strategy, rollout, rolling=not recreates, status_replicas=counted)
     elif recreates:
@@ -100,16 +111,15 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
         sizes = None if new is None else rolling_step(strategy, rollout)
     if sizes is None:
         return (yield from create_new(view, deployment, owned, strategy, in_full=in_full))
-    writes = _resize(view, deployment, owned, new, sizes, scaling)
+    writes = _resize(view, deployment, owned, new, sizes, in_full)
     if deployment.spec.paused or is_over(deployment):
         writes.extend(_old_history(deployment, owned, new))
     for write in writes:
         answer: Response = yield write
-        if not answer.ok:
-            return try_again(f"{answer.reason}: {answer.message}")
+        if has_failed(answer):
+            return again_after(answer)
     words = ", ".join(f"{name} to {count}" for name, count in sizes.items())
-    note = f"scale {words}" if words else ""
-    return (yield from report(view, deployment, owned, note, in_full=in_full))
+    return (yield from report(view, deployment, owned, new, words and f"scale {words}", in_full))
 
 
 def is_scaling(deployment: Deployment, rollout: Rollout) -> bool:
@@ -132,30 +142,22 @@ def is_over(deployment: Deployment) -> bool:
     return seen and is_complete(deployment, status)
 
 
-def _by_age(owned: Iterable[ReplicaSet]) -> list[ReplicaSet]:
-    found = [rs for rs in owned if not is_deleting(rs)]
-    return sorted(found, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
-
-
 def strategy_of(deployment: Deployment) -> Strategy:
     """Its bounds as counts."""
     spec = deployment.spec
     if spec.strategy.type == "Recreate":
-        return Strategy(spec.replicas, 0, spec.replicas)
+        return Strategy(spec.replicas, 0, 0)
     return Strategy.of(spec.replicas, spec.strategy.max_surge, spec.strategy.max_unavailable)
 
 
-def _size(rs: ReplicaSet | None) -> ReplicaSetSize | None:
-    if rs is None:
-        return None
-    notes = rs.metadata.annotations
+def _size(rs: ReplicaSet) -> ReplicaSetSize:
     return ReplicaSetSize(
         rs.metadata.name,
         rs.spec.replicas,
         rs.status.available_replicas,
         rs.metadata.creation_timestamp,
-        int(notes[DESIRED]) if DESIRED in notes else None,
-        int(notes[MOST]) if MOST in notes else None,
+        number_in(rs, DESIRED),
+        number_in(rs, MOST),
     )
 
 
@@ -174,8 +176,8 @@ def recreate_step(
     if down:
         return down
     for rs in owned:
-        pods = () if rs is new else view.managed_by(Pod, rs.metadata.uid)
-        if not all(_has_ended(pod) for pod in pods):
+        pods = view.managed_by(Pod, rs.metadata.uid)
+        if rs is not new and (rs.status.replicas or not all(map(is_terminal, pods))):
             return {}
     if rollout.new is None:
         return None
@@ -184,31 +186,31 @@ def recreate_step(
     return {}
 
 
-def _has_ended(pod: Pod) -> bool:
-    return pod.status.phase in ("Succeeded", "Failed")
-
-
 def _resize(
     view: View,
     deployment: Deployment,
     owned: list[ReplicaSet],
     new: ReplicaSet | None,
     sizes: dict[str, int],
-    scaling: bool,
+    in_full: bool,
 ) -> list[Request]:
     """The updates of the ReplicaSets: their sizes, and what the new one has from the Deployment."""
     writes: list[Request] = []
     for rs in owned:
         name, notes, spec = rs.metadata.name, rs.metadata.annotations, rs.spec
-        if name in sizes or (scaling and spec.replicas > 0):
+        # 1.34 leaves the note of one that has the right size already, and never rolls out again.
+        is_behind = number_in(rs, DESIRED) not in (None, deployment.spec.replicas)
+        if name in sizes or (is_behind and spec.replicas):
             notes = sized(notes, strategy_of(deployment))
             spec = evolve(spec, replicas=sizes.get(name, spec.replicas))
         if rs is new:
             notes = inherited(notes, deployment)
             if revision_of(rs) < next_revision(owned, new):
+                if in_full and revision_of(rs):
+                    earlier = (notes[key] for key in (HISTORY, REVISION) if key in notes)
+                    notes = notes.set(HISTORY, ",".join(earlier))
                 notes = notes.set(REVISION, str(next_revision(owned, new)))
-            if spec.min_ready_seconds != deployment.spec.min_ready_seconds:
-                spec = evolve(spec, min_ready_seconds=deployment.spec.min_ready_seconds)
+            spec = evolve(spec, min_ready_seconds=deployment.spec.min_ready_seconds)
         if notes != rs.metadata.annotations or spec != rs.spec:
             metadata = evolve(rs.metadata, annotations=notes)
             writes.append(view.update(evolve(rs, metadata=metadata, spec=spec)))
@@ -220,7 +222,7 @@ def _old_history(
 ) -> list[Request]:
     """Of the old ReplicaSets those beyond the history limit go, the oldest first, if they are empty
     and their controller has seen that."""
-    old = sorted((rs for rs in owned if rs is not new), key=revision_of)
+    old = sorted((rs for rs in owned if rs is not new and not is_deleting(rs)), key=revision_of)
     surplus = old[: max(0, len(old) - deployment.spec.revision_history_limit)]
     return [
         Delete("ReplicaSet", key_of(rs), uid=rs.metadata.uid)
@@ -235,37 +237,36 @@ def report(
     view: View,
     deployment: Deployment,
     owned: list[ReplicaSet],
+    new: ReplicaSet | None,
     note: str,
-    *,
-    in_full: bool = False,
+    in_full: bool,
 ) -> Program[Ask, Any, Reconciled]:
     """Write the Deployment's status, where it has changed."""
-    new = [rs for rs in owned if same_template(rs, deployment)]
     available = sum(rs.status.available_replicas for rs in owned)
-    spec, least = deployment.spec, strategy_of(deployment).least_available
-    enough = available >= (spec.replicas if spec.strategy.type == "Recreate" else least)
+    enough = available >= strategy_of(deployment).least_available
     status = evolve(
         deployment.status,
-        conditions=_told(deployment, "Available", "True" if enough else "False", view.now),
         replicas=sum(rs.status.replicas for rs in owned),
-        updated_replicas=sum(rs.status.replicas for rs in new),
+        updated_replicas=new.status.replicas if new else 0,
         ready_replicas=sum(rs.status.ready_replicas for rs in owned),
         available_replicas=available,
         unavailable_replicas=max(0, sum(rs.spec.replicas for rs in owned) - available),
         observed_generation=deployment.metadata.generation,
     )
     after = None
-    if in_full:
-        name, now = new[0].metadata.name if new else "", view.now
-        conditions = conditions_in_full(deployment, status, name, enough, now)
-        status, after = (
-            evolve(status, conditions=conditions),
-            seconds_left(deployment, conditions, now),
-        )
+    if not in_full:
+        status = evolve(status, conditions=_told(deployment, "Available", str(enough), view.now))
+    else:
+        status = with_available(status, enough, view.now)
+        if not is_deleting(deployment):
+            status = with_progress(deployment, status, new, view.now)
+            after = seconds_left(deployment, status, view.now)
+            if not deployment.spec.paused:
+                status = with_failure(status, [new, *owned] if new else owned)
     if status != deployment.status:
         answer: Response = yield view.update_status(evolve(deployment, status=status))
         if not answer.ok:
-            return try_again(f"{answer.reason}: {answer.message}")
+            return again_after(answer)
     return Reconciled(after, note)
 
 
@@ -290,13 +291,8 @@ def _waiting_for_pods(view: View, event: WatchEvent) -> tuple[str, ...]:
     """A pod that is gone may be the last one that a Recreate has waited for."""
     if event.type != "DELETED":
         return ()
-    found: list[str] = []
-    for key in owner_key("ReplicaSet", event):
-        rs = view.get(ReplicaSet, key)
-        owner = None if rs is None else key_of_owner("Deployment", rs)
-        if owner is not None:
-            found.append(owner)
-    return tuple(found)
+    sets = filter(None, (view.get(ReplicaSet, key) for key in owner_key("ReplicaSet", event)))
+    return tuple(filter(None, (key_of_owner("Deployment", rs) for rs in sets)))
 
 
 DEPLOYMENT = Controller(

@@ -9,7 +9,7 @@ name expects nothing (kubernetes/kubernetes#69376). It is lost with the process.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from attrs import field, frozen
@@ -70,84 +70,85 @@ def create_pods(
     So an owner whose pods are all refused does not flood the API server. Gives the answer that
     failed, if any. ``gone``: pods that are to be deleted next, which are expected to go already.
     """
-    count = len(pods)
-    yield from _expect(uid, Expectations(count, tuple(pod.metadata.uid for pod in gone), now))
-    begun, batch = 0, 1
-    while begun < count:
-        size = min(batch, count - begun)
-        failures = []
-        for pod in pods[begun : begun + size]:
-            made: Response = yield Create(pod)
-            if not made.ok:
-                yield from _will_not_be_seen(uid, creations=1)
-                failures.append(made)
-        begun += size
-        if failures:
-            yield from _will_not_be_seen(uid, creations=count - begun)
-            return failures[0]
-        batch *= 2
-    return None
+    yield from _expect(uid, len(pods), gone, now)
+    failed = None
+    for asked, pod in enumerate(pods, 1):
+        made: Response = yield Create(pod)
+        if not made.ok:
+            failed = made
+            yield Remember(_lowered((yield Recall()), uid, 1))
+        if failed and ends_a_batch(asked):
+            yield Remember(_lowered((yield Recall()), uid, len(pods) - asked))
+            break
+    return failed
+
+
+def ends_a_batch(asked: int) -> bool:
+    """Whether a slow start looks at its answers after so many requests: 1, 3, 7..."""
+    return (asked + 1).bit_count() == 1
 
 
 def delete_pods(
-    uid: Uid, pods: Sequence[Pod], now: int, *, are_expected: bool = False
+    uid: Uid,
+    pods: Sequence[Pod],
+    now: int,
+    *,
+    are_expected: bool = False,
+    first: Callable[[Pod], Program[Ask, Any, Response]] | None = None,
 ) -> Program[Ask, Any, Response | None]:
     """Delete these pods, whatever becomes of each. Gives the last answer that failed, if any.
 
-    ``are_expected``: :func:`create_pods` has noted them.
+    ``are_expected``: they are noted already, or need not be. ``first``: what has to succeed for
+    each before.
     """
     if not are_expected:
-        yield from _expect(uid, Expectations(0, tuple(pod.metadata.uid for pod in pods), now))
+        yield from _expect(uid, 0, pods, now)
     failed = None
     for pod in pods:
-        done: Response = yield Delete(Pod.kind, key_of(pod), uid=pod.metadata.uid)
+        done = (yield from first(pod)) if first else Response()
+        if done.ok:
+            done = yield Delete(Pod.kind, key_of(pod), uid=pod.metadata.uid)
         if not done.ok:
-            yield from _will_not_be_seen(uid, deletion=pod.metadata.uid)
+            yield Remember(_lowered((yield Recall()), uid, deleted=pod))
             failed = failed if done.code == 404 else done
     return failed
 
 
-def _expect(uid: str, expected: Expectations) -> Program[Ask, Any, None]:
+def _expect(uid: str, creations: int, gone: Sequence[Pod], now: int) -> Program[Ask, Any, None]:
+    """From now on so many pods of this owner are to appear, and these to go."""
     memory: Memory = yield Recall()
-    yield Remember(memory.set(uid, expected))
+    before, uids = memory.get(uid, Expectations()), tuple(pod.metadata.uid for pod in gone)
+    yield Remember(memory.set(uid, evolve(before, creations=creations, deletions=uids, since=now)))
 
 
-def _will_not_be_seen(
-    uid: Uid, *, creations: int = 0, deletion: str = ""
-) -> Program[Ask, Any, None]:
-    """What was refused or never asked for is expected no more."""
-    memory: Memory = yield Recall()
-    expected = memory.get(uid)
-    if expected is not None:
-        expected = evolve(expected.without(deletion), creations=expected.creations - creations)
-        yield Remember(memory.set(uid, expected))
+def _lowered(memory: Memory, uid: str, creations: int = 0, deleted: Pod | None = None) -> Memory:
+    """What has been seen, was refused or never asked for is expected no more."""
+    if uid not in memory:
+        return memory
+    expected = memory[uid].without(deleted.metadata.uid) if deleted else memory[uid]
+    return memory.set(uid, evolve(expected, creations=expected.creations - creations))
 
 
 def observe(memory: Memory, event: WatchEvent) -> Memory:
     """A pod has appeared or begun to go: what was expected has happened; an owner is forgotten."""
-    obj, old = event.obj, event.old
-    replaced = old is not None and old.metadata.uid != obj.metadata.uid
+    obj, gone = event.obj, gone_by(event)
     if event.kind != Pod.kind:
-        gone = old if replaced else obj if event.type == "DELETED" else None
-        return memory if gone is None else memory.discard(gone.metadata.uid)
-    if old is None and event.type != "DELETED":
-        memory = _pod_seen(memory, obj, creations=1)
-    if replaced:
-        memory = _pod_seen(memory, old, gone=True)
-    if event.type == "DELETED" or is_deleting(obj):
-        memory = _pod_seen(memory, obj, gone=True)
-    return memory
+        return memory.discard(gone.metadata.uid) if gone else memory
+    if event.type == "ADDED":
+        memory = _lowered(memory, owner_uid(obj), 1)
+    if gone:
+        memory = _lowered(memory, owner_uid(gone), deleted=gone)
+    return _lowered(memory, owner_uid(obj), deleted=obj) if is_deleting(obj) else memory
 
 
-def _pod_seen(memory: Memory, pod: Pod, *, creations: int = 0, gone: bool = False) -> Memory:
+def gone_by(event: WatchEvent) -> Any:
+    """The object that is no more, deleted or replaced by a namesake; None for none."""
+    if event.type == "DELETED":
+        return event.obj
+    return event.old if event.old and event.old.metadata.uid != event.obj.metadata.uid else None
+
+
+def owner_uid(pod: Pod) -> str:
+    """Of who manages the pod, "" for nobody."""
     owner = controller_of(pod)
-    expected = None if owner is None else memory.get(owner.uid)
-    if owner is None or expected is None:
-        return memory
-    uid = pod.metadata.uid
-    if gone and uid not in expected.deletions:
-        return memory
-    expected = evolve(
-        expected.without(uid) if gone else expected, creations=expected.creations - creations
-    )
-    return memory.set(owner.uid, expected)
+    return owner.uid if owner else ""

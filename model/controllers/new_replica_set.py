@@ -17,9 +17,9 @@ from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.wire import freeze
 from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Create, Get, Response
-from wavetank.model.client.asks import Ask, Reconciled, try_again
+from wavetank.model.client.asks import Ask, Reconciled, again_after, try_again
 from wavetank.model.client.view import View
-from wavetank.model.controllers.progress import with_created
+from wavetank.model.controllers.progress import with_creation
 from wavetank.model.controllers.scaling import Strategy, new_replica_set_replicas
 from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
@@ -35,13 +35,15 @@ MOST = "deployment.kubernetes.io/max-replicas"
 REVISION = "deployment.kubernetes.io/revision"
 """By this users find an older version again; that of the current template is the highest."""
 
+HISTORY = "deployment.kubernetes.io/revision-history"
+"""The revisions that a ReplicaSet has had before, with commas."""
+
 ROLLBACK = "deprecated.deployment.rollback.to"
 """By this clients of old API versions ask for an older version; ``kubectl`` writes the template."""
 
 _ITS_OWN = {
     "kubectl.kubernetes.io/last-applied-configuration",
-    "deployment.kubernetes.io/revision-history",
-    *(REVISION, DESIRED, MOST, ROLLBACK),
+    *(REVISION, HISTORY, DESIRED, MOST, ROLLBACK),
 }
 """Annotations of a Deployment that are about nothing but itself."""
 
@@ -91,17 +93,16 @@ def create_new(
     wanted = new_replica_set(deployment, owned, strategy)
     name = wanted.metadata.name
     made: Response = yield Create(wanted)
-    if made.ok:
-        if in_full and (told := with_created(deployment, name, view.now)) != deployment:
-            answer: Response = yield view.update_status(told)
-            if not answer.ok:
-                return try_again(f"{answer.reason}: {answer.message}")
-        return Reconciled(note=f"create {name} with {wanted.spec.replicas}")
     if made.reason != "AlreadyExists":
-        return try_again(f"{made.reason}: {made.message}")
+        told = with_creation(deployment, name, made, view.now) if in_full else deployment
+        answer: Response = made if told == deployment else (yield view.update_status(told))
+        for each in (made, answer):
+            if not each.ok:
+                return again_after(each)
+        return Reconciled(note=f"create {name} with {wanted.spec.replicas}")
     found: Response = yield Get(ReplicaSet.kind, key_of(wanted))
     if not found.ok:
-        return try_again(f"{found.reason}: {found.message}")
+        return again_after(found)
     if not is_collision(found.obj, deployment):
         return Reconciled(note=f"{name} is there already")
     count = deployment.status.collision_count + 1
@@ -117,9 +118,7 @@ def new_replica_set(
     meta, spec = deployment.metadata, deployment.spec
     hashed = template_hash(spec.template, deployment.status.collision_count)
     total = sum(rs.spec.replicas for rs in owned)
-    replicas = spec.replicas
-    if spec.strategy.type == "RollingUpdate":
-        replicas = new_replica_set_replicas(strategy, total, 0)
+    replicas = new_replica_set_replicas(strategy, total, 0)
     labels = spec.template.labels.set(HASH_LABEL, hashed)
     selector = evolve(
         spec.selector, match_labels=spec.selector.match_labels.set(HASH_LABEL, hashed)
@@ -143,28 +142,31 @@ def sized(notes: FrozenMap[str, str], strategy: Strategy) -> FrozenMap[str, str]
     return notes.set(DESIRED, str(strategy.replicas)).set(MOST, str(strategy.most))
 
 
-def inherited(notes: FrozenMap[str, str], deployment: Deployment) -> FrozenMap[str, str]:
-    """The annotations with those of the Deployment, which say why there is this version."""
-    theirs = deployment.metadata.annotations
-    more = {key: value for key, value in theirs.items() if key not in _ITS_OWN}
-    return notes.update(more) if more else notes
+def inherited(notes: FrozenMap[str, str], of: Deployment | ReplicaSet) -> FrozenMap[str, str]:
+    """The annotations with those ``of`` the other which say why there is this version."""
+    theirs = of.metadata.annotations
+    return notes.update({key: value for key, value in theirs.items() if key not in _ITS_OWN})
+
+
+def with_revision(deployment: Deployment, revision: int) -> Deployment:
+    """The Deployment, which says that this is the revision of its template."""
+    notes = deployment.metadata.annotations.set(REVISION, str(revision))
+    return evolve(deployment, metadata=evolve(deployment.metadata, annotations=notes))
 
 
 def rolled_back(deployment: Deployment, owned: list[ReplicaSet]) -> Deployment:
-    """The Deployment with the template of the revision that its annotation asks for, without that.
+    """The Deployment as of the revision that its annotation asks for, without that.
 
     Revision 0: the one before the last. One that there is none of changes nothing.
     """
-    said = deployment.metadata.annotations.get(ROLLBACK, "")
-    wanted = int(said) if said.isdecimal() else 0
-    if not wanted:
-        wanted = next(iter(sorted(map(revision_of, owned), reverse=True)[1:]), 0)
-    found = next((rs for rs in owned if revision_of(rs) == wanted), None)
-    notes = deployment.metadata.annotations.discard(ROLLBACK)
-    template = deployment.spec.template
-    if found is not None:
-        template = found.spec.template
-        template = labelled(template, template.labels.discard(HASH_LABEL))
+    numbered = {revision_of(rs): rs for rs in owned if revision_of(rs)}
+    said = number_in(deployment, ROLLBACK)
+    wanted = {said} & numbered.keys() if said else sorted(numbered)[-2:-1]
+    notes, template = deployment.metadata.annotations.discard(ROLLBACK), deployment.spec.template
+    for rs in map(numbered.__getitem__, wanted):
+        if not same_template(rs, deployment):
+            template = labelled(rs.spec.template, rs.spec.template.labels.discard(HASH_LABEL))
+            notes = inherited(FrozenMap({k: v for k, v in notes.items() if k in _ITS_OWN}), rs)
     return evolve(
         deployment,
         metadata=evolve(deployment.metadata, annotations=notes),
@@ -172,10 +174,15 @@ def rolled_back(deployment: Deployment, owned: list[ReplicaSet]) -> Deployment:
     )
 
 
+def number_in(obj: Deployment | ReplicaSet, annotation: str) -> int | None:
+    """What the annotation says, None where there is none or it is no number."""
+    said = obj.metadata.annotations.get(annotation, "")
+    return int(said) if said.isdecimal() else None
+
+
 def revision_of(rs: ReplicaSet) -> int:
     """Which version of the Deployment it was made for, or came back for; 0 when nobody says."""
-    said = rs.metadata.annotations.get(REVISION, "")
-    return int(said) if said.isdecimal() else 0
+    return number_in(rs, REVISION) or 0
 
 
 def next_revision(owned: list[ReplicaSet], new: ReplicaSet | None) -> int:

@@ -9,16 +9,23 @@ Since Kubernetes 1.36 it also waits, however long it takes, until its caches sho
 from __future__ import annotations
 
 from wavetank.model.api.kinds import owner_of
-from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting
+from wavetank.model.api.meta import Condition, ObjectMeta, condition, controller_of, is_deleting
 from wavetank.model.api.pod import Pod, available_in, is_active, is_available
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetStatus, ReplicationController
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import Recall, Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import (
+    Recall,
+    Reconciled,
+    Reconciling,
+    again_after,
+)
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
-from wavetank.model.controllers.deletion_ranking import Candidate, rank_for_deletion, with_related
+from wavetank.model.controllers.deletion_ranking import (
+    ranked,
+)
 from wavetank.model.controllers.expectations import (
     EXPECTATIONS_TTL,
     Memory,
@@ -37,8 +44,8 @@ Replicated = ReplicaSet | ReplicationController
 BURST_REPLICAS = 500
 """Pods that are created or deleted in one sync at most."""
 
-DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
-"""The annotation by which users say which pods to keep."""
+REPLICA_FAILURE = "ReplicaFailure"
+"""The condition of one that cannot make or delete its pods."""
 
 
 @program
@@ -54,39 +61,67 @@ def reconcile_1_20(view: View, key: str) -> Reconciling:
 
 
 @program
+def reconcile_in_full(view: View, key: str) -> Reconciling:
+    """The same, and it tells what only clients look at: that it fails, how pods are labelled."""
+    return (yield from _sync(view, view.get(ReplicaSet, key), view.now, in_full=True))
+
+
+@program
 def reconcile_replication(view: View, key: str) -> Reconciling:
     """The same for a ReplicationController (pkg/controller/replication)."""
-    return (yield from _sync(view, view.get(ReplicationController, key), compared_at=view.now))
+    return (yield from _sync(view, view.get(ReplicationController, key), view.now, in_full=True))
 
 
-def _sync(view: View, rs: Replicated | None, compared_at: int | None) -> Reconciling:
+def _sync(
+    view: View, rs: Replicated | None, compared_at: int | None, *, in_full: bool = False
+) -> Reconciling:
     if rs is None:
         return Reconciled(note="it is gone")
     uid = rs.metadata.uid
     active = yield from claim(view, rs, rs.spec.selector, Pod, is_active)
     if isinstance(active, Response):
-        return try_again(f"{active.reason}: {active.message}")
+        return again_after(active)
     missing = rs.spec.replicas - len(active)
     failed: Response | None = None
+    reason = "FailedCreate"
     memory: Memory = yield Recall()
-    if missing and not is_deleting(rs) and may_sync_pods(memory.get(uid), view.now):
+    if not is_deleting(rs) and may_sync_pods(memory.get(uid), view.now):
         if missing > 0:
             failed = yield from create_pods(
                 uid, [new_pod(rs)] * min(missing, BURST_REPLICAS), view.now
             )
-        else:
+        elif missing:
+            reason = "FailedDelete"
             gone = victims(active, related_to(view, rs), min(-missing, BURST_REPLICAS), compared_at)
             failed = yield from delete_pods(uid, gone, view.now)
     status = status_of(rs, active, view.now)
+    if in_full:
+        labels = rs.spec.template.labels.items()
+        status = evolve(
+            status,
+            fully_labeled_replicas=sum(labels <= pod.metadata.labels.items() for pod in active),
+            conditions=_conditions(status, failed, reason, view.now),
+        )
     if status != rs.status:
         updated: Response = yield view.update_status(evolve(rs, status=status))
         failed = failed if updated.ok else updated
     if failed is not None:
-        return try_again(f"{failed.reason}: {failed.message}")
+        return again_after(failed)
     memory = yield Recall()
     wait = available_in(active, rs.spec.min_ready_seconds, view.now)
     wait = wait or (EXPECTATIONS_TTL + 1 if uid in memory else None)
     return Reconciled(wait, note=f"{len(active)} of {rs.spec.replicas} pods")
+
+
+def _conditions(
+    status: ReplicaSetStatus, failed: Response | None, reason: str, now: int
+) -> tuple[Condition, ...]:
+    """The first failure is told until a sync has none."""
+    if failed is None:
+        return tuple(each for each in status.conditions if each.type != REPLICA_FAILURE)
+    if condition(status.conditions, REPLICA_FAILURE):
+        return status.conditions
+    return (*status.conditions, Condition(REPLICA_FAILURE, "True", now, reason, failed.message))
 
 
 def new_pod(rs: Replicated) -> Pod:
@@ -96,6 +131,7 @@ def new_pod(rs: Replicated) -> Pod:
         generate_name=f"{rs.metadata.name}-",
         labels=rs.spec.template.labels,
         annotations=rs.spec.template.annotations,
+        finalizers=rs.spec.template.metadata.finalizers,
         owner_references=(owner_of(rs),),
     )
     return Pod(metadata, rs.spec.template.spec)
@@ -104,10 +140,11 @@ def new_pod(rs: Replicated) -> Pod:
 def related_to(view: View, rs: Replicated) -> list[Pod]:
     """The active pods that the selectors of all ReplicaSets of its Deployment find, its own too.
 
-    Where old and new pods share a node, either is one too many there.
+    Where old and new pods share a node, either is one too many there. One that nobody manages
+    has no relatives, and does not look at nodes.
     """
     owner = controller_of(rs)
-    family = (rs,) if owner is None else view.managed_by(ReplicaSet, owner.uid)
+    family = () if owner is None else view.managed_by(ReplicaSet, owner.uid)
     pods = (pod for pod in view.list(Pod, rs.metadata.namespace) if is_active(pod))
     return [
         pod
@@ -117,33 +154,8 @@ def related_to(view: View, rs: Replicated) -> list[Pod]:
 
 
 def victims(active: list[Pod], related: list[Pod], count: int, now: int | None) -> list[Pod]:
-    """The pods to delete first. ``now``: see :func:`rank_for_deletion`."""
-    if count >= len(active):
-        return active
-    by_name = {pod.metadata.name: pod for pod in active}
-    candidates = with_related(map(candidate_of, active), (pod.spec.node_name for pod in related))
-    return [by_name[c.name] for c in rank_for_deletion(candidates, now)[:count]]
-
-
-def candidate_of(pod: Pod) -> Candidate:
-    """What the ranking reads of a pod."""
-    status = pod.status
-    return Candidate(
-        name=pod.metadata.name,
-        node_name=pod.spec.node_name,
-        phase=status.phase,
-        ready_since=(status.ready_since or 0) if status.ready else None,
-        cost=_cost_of(pod),
-        restarts=status.restart_count,
-        created=pod.metadata.creation_timestamp,
-        uid=pod.metadata.uid,
-    )
-
-
-def _cost_of(pod: Pod) -> int:
-    """What its deletion costs, as its annotation says; 0 for what is no number."""
-    said = pod.metadata.annotations.get(DELETION_COST, "")
-    return int(said) if said.removeprefix("-").isdecimal() else 0
+    """The pods to delete first. ``now``: see :func:`ranked`."""
+    return active if count >= len(active) else ranked(active, related, now)[:count]
 
 
 def status_of(rs: Replicated, active: list[Pod], now: int) -> ReplicaSetStatus:
@@ -176,6 +188,8 @@ REPLICA_SET = Controller(
 REPLICA_SET_1_20 = evolve(REPLICA_SET, reconcile=reconcile_1_20)
 """The same controller as of Kubernetes 1.20."""
 
+REPLICA_SET_IN_FULL = evolve(REPLICA_SET, reconcile=reconcile_in_full)
+"""The same controller where clients look at ReplicaSets."""
 
 REPLICATION = Controller(
     name=ProcessName("replication-controller"),

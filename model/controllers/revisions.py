@@ -23,7 +23,7 @@ from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.wire import Json, freeze, thaw
 from wavetank.model.apiserver.requests import Create, Get, Response
-from wavetank.model.client.asks import Ask
+from wavetank.model.client.asks import Ask, has_failed
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim
 from wavetank.model.digest import digest
@@ -46,7 +46,7 @@ class Versions:
 
     every: tuple[ControllerRevision, ...]
     wanted: ControllerRevision
-    collisions: int = 0
+    collisions: int
 
 
 @lru_cache(maxsize=256)
@@ -137,7 +137,7 @@ def forget_old(
     """
     for old in old_versions(versions.every, limit, {*live, versions.wanted.metadata.name}):
         answer: Response = yield view.delete(old)
-        if not answer.ok and answer.code != 404:
+        if has_failed(answer):
             return answer
     return None
 

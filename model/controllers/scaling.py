@@ -10,6 +10,7 @@ Every decision is a small function of its own, called by name, so that a defect 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 
 from attrs import frozen
@@ -44,8 +45,8 @@ class Strategy:
     """
 
     replicas: int
-    max_surge: int = 0
-    max_unavailable: int = 1
+    max_surge: int
+    max_unavailable: int
 
     @classmethod
     def of(cls, replicas: int, max_surge: int | str, max_unavailable: int | str) -> Strategy:
@@ -104,7 +105,7 @@ def resolve_int_or_percent(value: int | str, total: int, *, round_up: bool) -> i
     """
     if isinstance(value, int):
         return value
-    if not value.endswith("%") or not value[:-1].isdecimal():
+    if not re.fullmatch(r"\d+%", value):
         raise ValueError(f"{value!r} is neither an integer nor a percentage such as '25%'")
     share = int(value[:-1]) * total
     return -(-share // 100) if round_up else share // 100
@@ -127,9 +128,7 @@ def new_replica_set_replicas(strategy: Strategy, total: int, new: int) -> int:
 
     ``total`` counts the pods of all ReplicaSets by their specs, ``new`` those of the new one.
     """
-    if total >= strategy.most:
-        return new
-    return new + min(strategy.most - total, strategy.replicas - new)
+    return min(strategy.replicas, new + max(0, strategy.most - total))
 
 
 def max_scaled_down(strategy: Strategy, total: int, new_unavailable: int) -> int:
@@ -145,22 +144,14 @@ def rolling_step(strategy: Strategy, rollout: Rollout) -> dict[str, int]:
     """
     new = rollout.new
     assert new is not None, "a rolling update first makes the new ReplicaSet"
-    grown = _reconcile_new(strategy, rollout, new)
+    grown = new_replica_set_replicas(strategy, _total(rollout.everything), new.replicas)
     if grown != new.replicas:
         return {new.name: grown}
     return _reconcile_old(strategy, rollout, new)
 
 
-def _reconcile_new(strategy: Strategy, rollout: Rollout, new: ReplicaSetSize) -> int:
-    if new.replicas >= strategy.replicas:
-        return strategy.replicas
-    return new_replica_set_replicas(strategy, _total(rollout.everything), new.replicas)
-
-
 def _reconcile_old(strategy: Strategy, rollout: Rollout, new: ReplicaSetSize) -> dict[str, int]:
     old = _active(rollout.old)
-    if not old:
-        return {}
     total = _total(rollout.everything)
     budget = max_scaled_down(strategy, total, new.replicas - new.available)
     if budget <= 0:
@@ -181,7 +172,7 @@ def cleanup_unhealthy(old: Sequence[ReplicaSetSize], budget: int) -> tuple[Repli
     for rs in old:
         gone = min(budget, max(0, rs.replicas - rs.available))
         budget -= gone
-        cleaned.append(evolve(rs, replicas=rs.replicas - gone) if gone else rs)
+        cleaned.append(evolve(rs, replicas=rs.replicas - gone))
     return tuple(cleaned)
 
 
@@ -191,7 +182,7 @@ def _scale_down(old: Sequence[ReplicaSetSize], spare: int) -> tuple[ReplicaSetSi
     for rs in old:
         gone = min(rs.replicas, max(0, spare))
         spare -= gone
-        shrunk.append(evolve(rs, replicas=rs.replicas - gone) if gone else rs)
+        shrunk.append(evolve(rs, replicas=rs.replicas - gone))
     return tuple(shrunk)
 
 
@@ -200,11 +191,7 @@ def find_active_or_latest(rollout: Rollout) -> ReplicaSetSize | None:
     active = _active(rollout.everything)
     if len(active) > 1:
         return None
-    if active:
-        return active[0]
-    if rollout.new is not None:
-        return rollout.new
-    return rollout.old[-1] if rollout.old else None
+    return next(reversed(active or rollout.everything), None)
 
 
 def is_saturated(strategy: Strategy, new: ReplicaSetSize | None) -> bool:
@@ -215,11 +202,12 @@ def is_saturated(strategy: Strategy, new: ReplicaSetSize | None) -> bool:
 def scale(
     strategy: Strategy, rollout: Rollout, *, rolling: bool = True, status_replicas: int = 0
 ) -> dict[str, int]:
-    """The sizes after ``spec.replicas`` changed (or while paused), by name; changed ones only.
+    """The sizes after ``spec.replicas`` changed (or while paused), by name.
 
     One ReplicaSet takes the whole change. Several, in the middle of a rolling update, share it in
-    proportion to their sizes. ``status_replicas`` is the Deployment's ``status.replicas``, the
-    measure for a ReplicaSet without the ``max-replicas`` annotation.
+    proportion to their sizes, and are all named, changed or not. ``status_replicas`` is the
+    Deployment's ``status.replicas``, the measure for a ReplicaSet without the
+    ``max-replicas`` annotation.
     """
     only = find_active_or_latest(rollout)
     if only is not None:
@@ -236,7 +224,7 @@ def _scale_proportionally(
     allowed = strategy.most if strategy.replicas > 0 else 0
     to_add = allowed - _total(active)
     if to_add == 0 or not active:
-        return {}
+        return {rs.name: rs.replicas for rs in active}
     # Largest first; among equals the newer grows first and the older shrinks first.
     by_age = sorted(active, key=_age, reverse=to_add > 0)
     ordered = sorted(by_age, key=lambda rs: -rs.replicas)
@@ -248,14 +236,14 @@ def _scale_proportionally(
         added = _int32(added + share)
     first = ordered[0]
     sizes[first.name] = max(0, _int32(sizes[first.name] + to_add - added))
-    return {rs.name: sizes[rs.name] for rs in ordered if sizes[rs.name] != rs.replicas}
+    return sizes
 
 
 def proportion(
     strategy: Strategy, rs: ReplicaSetSize, to_add: int, added: int, status_replicas: int
 ) -> int:
     """The share of ``to_add`` that falls to ``rs`` when ``added`` are given out already."""
-    if rs.replicas == 0 or to_add == added:
+    if to_add == added:
         return 0
     share = _fraction(strategy, rs, status_replicas)
     left = _int32(to_add - added)

@@ -21,12 +21,11 @@ from wavetank.model.controllers.core_endpoints import CORE_ENDPOINTS
 from wavetank.model.controllers.deployment import DEPLOYMENT_IN_FULL
 from wavetank.model.controllers.garbage_collector import COLLECTOR_OF_ALL, OTHER_COLLECTORS
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
-from wavetank.model.controllers.replica_set import REPLICATION
+from wavetank.model.controllers.replica_set import REPLICA_SET_IN_FULL, REPLICATION
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.scheduler.unschedulable import SCHEDULER_IN_FULL
 from wavetank.model.world import Component, Layer
 from wavetank.model.worlds.kube import STOCK, kube_layer
@@ -49,8 +48,10 @@ SERVED_STOCK: tuple[Controller, ...] = (
 collector knows all kinds and all ways to delete."""
 
 
+_TELL_MORE = {each.name: each for each in (SCHEDULER_IN_FULL, REPLICA_SET_IN_FULL)}
+
 FOR_CLIENTS = (
-    *(SCHEDULER_IN_FULL if each is SCHEDULER else each for each in SERVED_STOCK),
+    *(_TELL_MORE.get(each.name, each) for each in SERVED_STOCK),
     CORE_ENDPOINTS,
     REPLICATION,
     SERVICE_ACCOUNTS,

@@ -12,15 +12,35 @@ from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import Condition, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import Ask, Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import (
+    Ask,
+    Reconciled,
+    Reconciling,
+    again_after,
+    try_again,
+)
 from wavetank.model.client.view import View
-from wavetank.model.controllers.expectations import EXPECTATIONS_TTL, may_sync_pods
+from wavetank.model.controllers.deletion_ranking import ranked
+from wavetank.model.controllers.expectations import may_sync_pods
 from wavetank.model.controllers.job.controller import JOB
 from wavetank.model.controllers.job.failures import past_restarts
-from wavetank.model.controllers.job.memory import forget, known_of
-from wavetank.model.controllers.job.pods import create_pods, delete_pods, new_pod, ranked
+from wavetank.model.controllers.job.memory import forget, known_of, patience
+from wavetank.model.controllers.job.pods import (
+    create_pods,
+    delete_active,
+    delete_surplus,
+    new_pod,
+    wanted_active,
+)
 from wavetank.model.controllers.job.tally import Tally, tally
-from wavetank.model.controllers.job.verdict import is_finished, seconds_left, with_told
+from wavetank.model.controllers.job.verdict import (
+    TOO_LATE,
+    TOO_OFTEN,
+    is_finished,
+    is_too_late,
+    seconds_left,
+    with_told,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program, program
 
@@ -47,10 +67,10 @@ def sync_untracked(view: View, key: str) -> Program[Ask, Any, Reconciled]:
     over = failure(job, of, now)
     refused: Response | None = None
     if over is not None:
-        refused = yield from delete_pods(view, job, of.active, keep_tracking=True)
+        refused = yield from delete_active(job, of, now)
         active, failed = 0, failed + active
     else:
-        if may_sync_pods(known.expected, now) and not is_deleting(job):
+        if may_sync_pods(known, now) and not is_deleting(job):
             active, refused = yield from _resize(view, job, of)
         over = _complete(job, of, active, now)
     status = evolve(status, active=active, succeeded=of.succeeded, failed=failed)
@@ -61,11 +81,8 @@ def sync_untracked(view: View, key: str) -> Program[Ask, Any, Reconciled]:
         if told.ok and of.failed > job.status.failed and over is None:
             return try_again(f'failed pod(s) detected for job key "{key}"')
     if refused is not None:
-        return try_again(f"{refused.reason}: {refused.message}")
-    expected = (yield from known_of(uid)).expected
-    if expected is not None and not expected.fulfilled:
-        return Reconciled(EXPECTATIONS_TTL + 1)
-    return Reconciled(seconds_left(job, now))
+        return again_after(refused)
+    return Reconciled((yield from patience(uid)) or seconds_left(job, now))
 
 
 def counted(job: Job, pods: tuple[Pod, ...]) -> Tally:
@@ -82,29 +99,19 @@ def failure(job: Job, of: Tally, now: int) -> Condition | None:
     """
     is_new = of.failed > job.status.failed and len(of.active) != job.spec.parallelism
     if (is_new and of.failed > job.spec.backoff_limit) or past_restarts(job, of.pods):
-        what = "Job has reached the specified backoff limit"
-        return Condition("Failed", "True", now, "BackoffLimitExceeded", what)
-    left = seconds_left(job, now)
-    if left is not None and left <= 0:
-        what = "Job was active longer than specified deadline"
-        return Condition("Failed", "True", now, "DeadlineExceeded", what)
-    return None
+        return Condition("Failed", "True", now, *TOO_OFTEN)
+    return Condition("Failed", "True", now, *TOO_LATE) if is_too_late(job, now) else None
 
 
 def _resize(view: View, job: Job, of: Tally) -> Program[Ask, Any, tuple[int, Response | None]]:
     """(active pods, the answer that has failed) after some were made or deleted."""
     active, parallelism = len(of.active), job.spec.parallelism or 0
     if active > parallelism:
-        gone = ranked(of.active, None)[: active - parallelism]
-        refused = yield from delete_pods(view, job, gone, keep_tracking=False)
+        gone = ranked(of.active)[: active - parallelism]
+        refused = yield from delete_surplus(view, job, gone)
         return parallelism, refused
-    wanted = parallelism
-    if job.spec.completions is not None:
-        wanted = min(job.spec.completions - of.succeeded, parallelism)
-    elif of.succeeded:
-        wanted = active
-    count = wanted - active
-    if active == parallelism or count <= 0:
+    count = wanted_active(job, of) - active
+    if count <= 0:
         return active, None
     made = new_pod(job, None, None)
     made = evolve(made, metadata=evolve(made.metadata, finalizers=()))

@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.api.batch import CronJob, Job, JobStatus, UncountedTerminatedPods
+from wavetank.model.api.batch import CronJob, Job, JobStatus
 from wavetank.model.api.meta import (
     Condition,
     condition,
@@ -23,10 +23,18 @@ from wavetank.model.api.meta import (
 )
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Response, UpdateStatus
-from wavetank.model.client.asks import Ask, Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import (
+    Ask,
+    Recall,
+    Reconciled,
+    Reconciling,
+    Remember,
+    again_after,
+)
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
 from wavetank.model.client.view import View
-from wavetank.model.controllers.expectations import EXPECTATIONS_TTL, may_sync_pods
+from wavetank.model.controllers.adoption import claim, keys_for_orphan
+from wavetank.model.controllers.expectations import may_sync_pods
 from wavetank.model.controllers.job.failures import (
     back_off,
     counts,
@@ -40,19 +48,22 @@ from wavetank.model.controllers.job.memory import (
     forget,
     known_of,
     observe,
+    patience,
     remember,
     with_ends,
+    without_let_go,
 )
 from wavetank.model.controllers.job.pods import (
     create_pods,
-    delete_pods,
+    delete_active,
+    delete_surplus,
     missing,
     new_pod,
     pending_indexes,
     stop_tracking,
     surplus,
 )
-from wavetank.model.controllers.job.tally import Tally, is_tracked, tally
+from wavetank.model.controllers.job.tally import TRACKING, Tally, is_tracked, tally, uncounted_in
 from wavetank.model.controllers.job.verdict import (
     COMES_TO,
     completed,
@@ -66,6 +77,9 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
 from wavetank.model.sorts import ProcessName
+
+MANAGER = "kubernetes.io/job-controller"
+"""A Job whose ``managedBy`` says otherwise is left to that one, with its pods."""
 
 MOST_UNCOUNTED = 500
 """Pods that are named in the status at once."""
@@ -95,31 +109,46 @@ def reconcile(view: View, key: str) -> Reconciling:
     return (yield from sync(view, key))
 
 
-def sync(view: View, key: str) -> Program[Ask, Any, Reconciled]:
+@program
+def reconcile_1_34(view: View, key: str) -> Reconciling:
+    """The same as Kubernetes 1.34 does it: a Job that backs off tells of no active pods.
+
+    While one of them is ready the API server refuses that status, and nothing is counted.
+    """
+    return (yield from sync(view, key, as_of_1_34=True))
+
+
+def sync(view: View, key: str, *, as_of_1_34: bool = False) -> Program[Ask, Any, Reconciled]:
     """Make or delete pods, and count those that have ended."""
     job = view.get(Job, key)
+    if job is not None and job.spec.rest.get("managedBy", MANAGER) != MANAGER:
+        return Reconciled(note="another manages it")
     for pod in _uncounted_for_ever(view, key, job):
         answer = yield from stop_tracking(view, pod)
         if not answer.ok:
-            return try_again(f"{answer.reason}: {answer.message}")
+            return again_after(answer)
     if job is None:
         return Reconciled(note="it is gone")
     uid = job.metadata.uid
     if is_finished(job):
         yield from forget(uid)
         return Reconciled(note="it has come to its end")
+    if (yield from known_of(uid)).has_ended:
+        return Reconciled(note="it has come to its end, which the cache does not show yet")
+    pods = yield from claim(view, job, job.spec.selector, Pod, finalizers=(TRACKING,))
+    if isinstance(pods, Response):
+        return again_after(pods)
     known = yield from known_of(uid)
-    of = tally(job, view.managed_by(Pod, uid), known.let_go)
-    known = with_ends(known, of, finished_at)
+    of = tally(job, tuple(pods), known.let_go)
+    known = with_ends(known, of)
     managed = yield from _manage(view, job, of, known)
+    if as_of_1_34 and managed.wait:
+        managed = evolve(managed, active=0)
     failed = yield from _track(view, job, of, managed, known)
     failed = failed or managed.failed
     if failed is not None:
-        return try_again(f"{failed.reason}: {failed.message}")
-    expected = (yield from known_of(uid)).expected
-    waits = [managed.wait, seconds_left(job, view.now)]
-    if expected is not None and not expected.fulfilled:
-        waits.append(EXPECTATIONS_TTL + 1)
+        return again_after(failed)
+    waits = [managed.wait, seconds_left(job, view.now), (yield from patience(uid))]
     due = [wait for wait in waits if wait is not None and wait > 0]
     note = f"{managed.active} active, {of.succeeded} succeeded, {of.failed} failed"
     return Reconciled(min(due, default=None), note)
@@ -145,13 +174,14 @@ def _manage(view: View, job: Job, of: Tally, known: Known) -> Program[Ask, Any, 
     """Delete what is too much, or make what is missing."""
     now = view.now
     as_is = Managed(len(of.active), of.ready, of.terminating, decided=False)
-    settled = may_sync_pods(known.expected, now)
+    settled = may_sync_pods(known, now)
     over = verdict(job, of, now)
     if over is not None:
-        failed = yield from delete_pods(view, job, of.active, keep_tracking=True)
-        if failed is None:
-            as_is = Managed(0, 0, of.terminating + len(of.active), decided=False)
-        return evolve(as_is, over=over if settled and failed is None else None, failed=failed)
+        failed = yield from delete_active(job, of, now)
+        if failed is not None:
+            return evolve(as_is, failed=failed)
+        leaving = of.terminating + len(of.active)
+        return Managed(0, 0, leaving, over if settled else None, decided=False)
     if settled and not is_deleting(job):
         as_is = yield from _resize(view, job, of, known)
     return evolve(as_is, over=completed(job, of, as_is.active, now))
@@ -160,9 +190,9 @@ def _manage(view: View, job: Job, of: Tally, known: Known) -> Program[Ask, Any, 
 def _resize(view: View, job: Job, of: Tally, known: Known) -> Program[Ask, Any, Managed]:
     active, ready, now = len(of.active), of.ready, view.now
     as_is = Managed(active, ready, of.terminating)
-    gone = surplus(job, of, now)
+    gone = surplus(job, of)
     if gone:
-        failed = yield from delete_pods(view, job, gone, keep_tracking=False)
+        failed = yield from delete_surplus(view, job, gone)
         if failed is not None:
             return evolve(as_is, failed=failed)
         ready -= sum(pod.status.ready for pod in gone)
@@ -207,7 +237,7 @@ def _track(
     if status != job.status:
         told: Response = yield UpdateStatus(evolve(job, status=status), version)
         if not told.ok:
-            return None if told.code == 404 else told
+            return told
         version = told.resource_version
         yield from remember(uid, failures=known.failures, last_failure=known.last_failure)
     kept = set(of.tracked)
@@ -222,16 +252,18 @@ def _track(
             kept.discard(pod.metadata.uid)
             continue
         failed = answer
-        let_go = (yield from known_of(uid)).let_go
-        yield from remember(uid, let_go=tuple(each for each in let_go if each != pod.metadata.uid))
+        yield Remember(without_let_go((yield Recall()), pod))
     last = _counted(status, kept)
-    uncounted = last.uncounted_terminated_pods or UncountedTerminatedPods()
+    uncounted = uncounted_in(last)
     waits = uncounted.succeeded or uncounted.failed or managed.terminating
-    if over is not None and over.type in COMES_TO and not waits and failed is None:
+    if over is not None and not waits and failed is None:
         last = with_end(last, over, now)
     if last != status:
         answer = yield UpdateStatus(evolve(job, status=last), version)
-        failed = failed if answer.ok or answer.code == 404 else answer
+        if not answer.ok:
+            return answer
+        if is_finished(answer.obj):
+            yield from remember(uid, has_ended=True)
     return failed
 
 
@@ -256,7 +288,6 @@ def _with_counts(job: Job, managed: Managed, now: int) -> JobStatus:
         active=managed.active,
         ready=managed.ready,
         terminating=managed.terminating,
-        uncounted_terminated_pods=job.status.uncounted_terminated_pods or UncountedTerminatedPods(),
     )
     if status.start_time is None and not job.spec.suspend:
         status = evolve(status, start_time=now)
@@ -276,19 +307,16 @@ def _named(
     job: Job, status: JobStatus, of: Tally, leaving: list[Pod], over: Condition | None
 ) -> JobStatus:
     """The status that names the pods which are about to be counted."""
-    named = status.uncounted_terminated_pods or UncountedTerminatedPods()
-    succeeded, failed, indexes = list(named.succeeded), list(named.failed), set(of.told_indexes)
+    named = uncounted_in(status)
+    succeeded, failed = list(named.succeeded), list(named.failed)
     indexed, has_lost = job.spec.is_indexed, over is not None and COMES_TO[over.type] == "Failed"
     for pod in leaving:
-        uid, index = pod.metadata.uid, index_of(pod, job.spec.completions or 0)
-        if indexed and index is None:
+        uid = pod.metadata.uid
+        if uid in (*succeeded, *failed) or (indexed and index_of(job, pod) is None):
             continue
-        if pod.status.phase == "Succeeded" and uid not in failed:
-            if index is not None and indexed:
-                indexes.add(index)
-            elif uid not in succeeded:
-                succeeded.append(uid)
-        elif (has_failed(job, pod) or has_lost) and uid not in failed and counts(job, pod):
+        if pod.status.phase == "Succeeded":
+            succeeded += [] if indexed else [uid]
+        elif (has_failed(job, pod) or has_lost) and counts(job, pod):
             failed.append(uid)
     named = evolve(named, succeeded=tuple(succeeded), failed=tuple(failed))
     status = evolve(status, uncounted_terminated_pods=named)
@@ -297,15 +325,15 @@ def _named(
     of_index = of.failed_indexes
     return evolve(
         status,
-        succeeded=len(indexes),
-        completed_indexes=format_indexes(indexes),
+        succeeded=of.succeeded,
+        completed_indexes=format_indexes(of.succeeded_indexes),
         failed_indexes=None if of_index is None else format_indexes(of_index),
     )
 
 
 def _counted(status: JobStatus, tracked: tuple[str, ...] | set[str]) -> JobStatus:
     """The status with the pods that it names and whose finalizer is gone as numbers."""
-    named = status.uncounted_terminated_pods or UncountedTerminatedPods()
+    named = uncounted_in(status)
     succeeded, failed = (
         tuple(uid for uid in uids if uid in tracked) for uids in (named.succeeded, named.failed)
     )
@@ -321,7 +349,8 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Job.kind:
         return (event.key,)
     is_orphan = controller_of(event.obj) is None and is_tracked(event.obj)
-    return (*owner_key(Job.kind, event), *((event.key,) if is_orphan else ()))
+    owners = (*owner_key(Job.kind, event), *keys_for_orphan(view, event, Job))
+    return (*owners, *((event.key,) if is_orphan else ()))
 
 
 JOB = Controller(
@@ -334,3 +363,6 @@ JOB = Controller(
     reads_its_writes=True,
     for_kinds=(Job.kind, CronJob.kind),
 )
+
+JOB_1_34 = evolve(JOB, reconcile=reconcile_1_34)
+"""As of Kubernetes 1.34."""

@@ -61,7 +61,6 @@ def _fits(rule: PodFailurePolicyRule, pod: Pod) -> str | None:
             code = _exit_code(rule.on_exit_codes, each)
             if code is not None:
                 return f"Container {each.name} for pod {key_of(pod)} failed with exit code {code}"
-        return None
     for pattern in rule.on_pod_conditions:
         found = condition(pod.status.conditions, pattern.type)
         if found is not None and found.status == pattern.status:
@@ -93,25 +92,26 @@ def index_failures(pod: Pod) -> tuple[int, int]:
     return counted, ignored
 
 
-def finished_at(pod: Pod) -> int | None:
-    """When the pod has ended, as far as anything tells, None where nothing does."""
-    ends = [each.state.terminated for each in pod.status.container_statuses]
+def finished_at(pod: Pod) -> int:
+    """When the pod has ended, as far as anything tells (``getFinishedTime``)."""
+    status, about = pod.status, pod.metadata
+    ends = [each.state.terminated for each in status.container_statuses]
     times = [each.finished_at for each in ends if each is not None and each.finished_at is not None]
-    if times and None not in ends:
+    if times and len(times) == len(ends):
         return max(times)
-    if pod.status.ready_since is not None and not pod.status.ready:
-        return pod.status.ready_since
-    return pod.metadata.deletion_timestamp
+    if status.ready_since is not None and not status.ready:
+        return status.ready_since
+    if about.deletion_timestamp is not None:
+        return about.deletion_timestamp - (about.deletion_grace_period_seconds or 0)
+    return about.creation_timestamp
 
 
 def back_off(failures: int, last: int | None, now: int) -> int:
     """Seconds until a pod is made again after so many failures, the ``last`` of them then."""
-    if failures == 0 or last is None:
+    if last is None:
         return 0
-    wait = LONGEST_BACK_OFF
-    if failures <= 10:
-        wait = min(LONGEST_BACK_OFF, FIRST_BACK_OFF * 2 ** (failures - 1))
-    return max(0, last + wait - now)
+    doublings = min(failures - 1, LONGEST_BACK_OFF.bit_length())
+    return max(0, last + min(LONGEST_BACK_OFF, FIRST_BACK_OFF << doublings) - now)
 
 
 def past_restarts(job: Job, pods: tuple[Pod, ...]) -> bool:

@@ -6,8 +6,10 @@ a tuple in ascending order; what is no set of indexes is an empty one.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 
+from wavetank.model.api.batch import Job
 from wavetank.model.api.pod import Pod
 
 INDEX = "batch.kubernetes.io/job-completion-index"
@@ -15,14 +17,14 @@ INDEX = "batch.kubernetes.io/job-completion-index"
 
 Indexes = tuple[int, ...]
 
+_INTERVAL = re.compile(r"(\d+)(?:-(\d+))?")
+
 
 def parse_indexes(text: str, completions: int) -> Indexes:
     """``0,2-4`` as (0, 2, 3, 4), without those that are no index of so many completions."""
     found: set[int] = set()
-    for part in text.split(","):
-        first, _, last = part.partition("-")
-        if first.isdecimal() and (last or first).isdecimal():
-            found.update(range(int(first), min(int(last or first), completions - 1) + 1))
+    for part in filter(None, map(_INTERVAL.fullmatch, text.split(","))):
+        found.update(range(completions)[int(part[1]) : int(part[2] or part[1]) + 1])
     return tuple(sorted(found))
 
 
@@ -39,8 +41,12 @@ def format_indexes(indexes: Iterable[int]) -> str:
     )
 
 
-def index_of(pod: Pod, completions: int) -> int | None:
-    """Which index the pod has, None for none of so many."""
+def indexes_of(job: Job) -> range:
+    """All that the Job has; none unless it is indexed."""
+    return range(job.spec.completions or 0) if job.spec.is_indexed else range(0)
+
+
+def index_of(job: Job, pod: Pod) -> int | None:
+    """Which index the pod has, None for none of the Job's."""
     said = pod.metadata.annotations.get(INDEX, "")
-    index = int(said) if said.isdecimal() else completions
-    return index if index < completions else None
+    return int(said) if said.isdecimal() and int(said) in indexes_of(job) else None

@@ -8,17 +8,20 @@ which one is refused is the last.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
+from itertools import islice
 from typing import Any
 
 from wavetank.model.api.batch import Job
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of
-from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.apiserver.requests import Create, Delete, Get, Response, Update
+from wavetank.model.api.pod import Container, Pod, PodSpec, is_terminal
+from wavetank.model.api.wire import freeze
+from wavetank.model.apiserver.requests import Get, Response, Update
 from wavetank.model.client.asks import Ask
 from wavetank.model.client.view import View
-from wavetank.model.controllers.deletion_ranking import Candidate, rank_for_deletion
-from wavetank.model.controllers.expectations import Expectations
+from wavetank.model.controllers import expectations
+from wavetank.model.controllers.deletion_ranking import ranked
 from wavetank.model.controllers.job.failures import (
     INDEX_FAILURES,
     INDEX_IGNORED,
@@ -26,8 +29,8 @@ from wavetank.model.controllers.job.failures import (
     index_failures,
     replaces_only_failed,
 )
-from wavetank.model.controllers.job.indexes import INDEX, index_of
-from wavetank.model.controllers.job.memory import known_of, remember
+from wavetank.model.controllers.job.indexes import INDEX, index_of, indexes_of
+from wavetank.model.controllers.job.memory import remember
 from wavetank.model.controllers.job.tally import TRACKING, Tally, is_tracked
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program
@@ -35,8 +38,7 @@ from wavetank.model.program import Program
 MOST_AT_ONCE = 500
 """Pods that are made or deleted in one sync at most."""
 
-PATCHED_AGAIN = 5
-"""How often a finalizer is taken off again when somebody else has written the pod meanwhile."""
+VARIABLE = "JOB_COMPLETION_INDEX"
 
 
 def wanted_active(job: Job, of: Tally) -> int:
@@ -49,39 +51,14 @@ def wanted_active(job: Job, of: Tally) -> int:
     return max(0, min(job.spec.completions - of.succeeded, parallelism))
 
 
-def surplus(job: Job, of: Tally, now: int | None) -> list[Pod]:
+def surplus(job: Job, of: Tally) -> list[Pod]:
     """The pods to delete: those of an index that another has, then the first of the ranking."""
-    double: list[Pod] = []
-    left = list(of.active)
-    if job.spec.is_indexed:
-        taken: set[int] = set()
-        for pod in ranked(of.active, now)[::-1]:
-            index = index_of(pod, job.spec.completions or 0)
-            if index is None or index in taken:
-                double.append(pod)
-            else:
-                taken.add(index)
-        left = [pod for pod in left if pod not in double]
-    more = len(of.active) - wanted_active(job, of) - len(double)
-    return (double + ranked(left, now)[: max(0, more)])[:MOST_AT_ONCE]
-
-
-def ranked(pods: Sequence[Pod], now: int | None) -> list[Pod]:
-    """The pods, first to be deleted first (``ActivePods``)."""
-    by_name = {pod.metadata.name: pod for pod in pods}
-    candidates = [
-        Candidate(
-            name=pod.metadata.name,
-            node_name=pod.spec.node_name,
-            phase=pod.status.phase,
-            ready_since=(pod.status.ready_since or 0) if pod.status.ready else None,
-            restarts=pod.status.restart_count,
-            created=pod.metadata.creation_timestamp,
-            uid=pod.metadata.uid,
-        )
-        for pod in pods
-    ]
-    return [by_name[each.name] for each in rank_for_deletion(candidates, now)]
+    pods = ranked(of.active)
+    best = {index_of(job, pod): pod for pod in pods}
+    best.pop(None, None)
+    double = [pod for pod in pods if job.spec.is_indexed and pod not in best.values()]
+    count = max(len(double), len(pods) - wanted_active(job, of))
+    return (double + [pod for pod in pods if pod not in double])[: min(count, MOST_AT_ONCE)]
 
 
 def missing(job: Job, of: Tally) -> int:
@@ -92,16 +69,11 @@ def missing(job: Job, of: Tally) -> int:
 
 def pending_indexes(job: Job, of: Tally, count: int) -> list[int]:
     """The first indexes for which there is no pod and that are not done."""
-    completions = job.spec.completions or 0
-    busy = {index_of(pod, completions) for pod in of.active}
+    busy = {index_of(job, pod) for pod in of.active}
     if replaces_only_failed(job):
-        busy |= {
-            index_of(pod, completions)
-            for pod in of.pods
-            if is_deleting(pod) and not is_terminal(pod)
-        }
+        busy |= {index_of(job, pod) for pod in of.pods if is_deleting(pod) and not is_terminal(pod)}
     busy |= {*of.succeeded_indexes, *(of.failed_indexes or ())}
-    return [index for index in range(completions) if index not in busy][:count]
+    return list(islice((index for index in indexes_of(job) if index not in busy), count))
 
 
 def new_pod(job: Job, index: int | None, before: Pod | None) -> Pod:
@@ -129,77 +101,69 @@ def new_pod(job: Job, index: int | None, before: Pod | None) -> Pod:
         labels=labels,
         annotations=annotations,
         owner_references=(owner_of(job),),
-        finalizers=(TRACKING,),
+        finalizers=tuple(dict.fromkeys((*metadata.finalizers, TRACKING))),
     )
-    return Pod(about, template.spec)
+    return Pod(about, template.spec if index is None else _numbered(job, index))
+
+
+def _numbered(job: Job, index: int) -> PodSpec:
+    """The spec of a pod that has its index in the name of its host, and in a variable."""
+    spec = job.spec.template.spec
+    return evolve(
+        spec,
+        containers=tuple(map(_with_variable, spec.containers)),
+        init_containers=tuple(map(_with_variable, spec.init_containers)),
+        rest=spec.rest.set("hostname", f"{job.metadata.name}-{index}"),
+    )
+
+
+def _with_variable(container: Container) -> Container:
+    variables = container.rest.get("env") or ()
+    if any(each.get("name") == VARIABLE for each in variables):
+        return container
+    source = {"fieldRef": {"apiVersion": "v1", "fieldPath": f"metadata.labels['{INDEX}']"}}
+    variable = freeze({"name": VARIABLE, "valueFrom": source})
+    return evolve(container, rest=container.rest.set("env", (*variables, variable)))
 
 
 def create_pods(job: Job, pods: Sequence[Pod], now: int) -> Program[Ask, Any, Response | None]:
     """Make these pods. Gives the answer that has ended it, None when all are made."""
-    uid = job.metadata.uid
-    yield from remember(uid, expected=Expectations(len(pods), (), now))
-    begun, batch = 0, 1
-    while begun < len(pods):
-        refused: Response | None = None
-        for pod in pods[begun : begun + batch]:
-            made: Response = yield Create(pod)
-            if not made.ok:
-                yield from _expect_fewer(uid, 1)
-                refused = refused or made
-        begun = min(begun + batch, len(pods))
-        if refused is not None:
-            yield from _expect_fewer(uid, len(pods) - begun)
-            return refused
-        batch *= 2
-    return None
+    yield from remember(job.metadata.uid)
+    return (yield from expectations.create_pods(job.metadata.uid, pods, now))
 
 
-def _expect_fewer(uid: str, creations: int, deletion: str = "") -> Program[Ask, Any, None]:
-    expected = (yield from known_of(uid)).expected
-    if expected is not None:
-        expected = evolve(expected.without(deletion), creations=expected.creations - creations)
-        yield from remember(uid, expected=expected)
-
-
-def delete_pods(
-    view: View, job: Job, pods: Sequence[Pod], *, keep_tracking: bool
-) -> Program[Ask, Any, Response | None]:
-    """Delete these pods. ``keep_tracking``: they are still to be counted.
+def delete_active(job: Job, of: Tally, now: int) -> Program[Ask, Any, Response | None]:
+    """Delete the pods of a Job that is over, which are still to be counted; nobody waits for that.
 
     Gives the last answer that has failed, None when all are deleted.
     """
     uid = job.metadata.uid
-    if not keep_tracking:
-        uids = tuple(pod.metadata.uid for pod in pods)
-        yield from remember(uid, expected=Expectations(0, uids, view.now))
-    failed: Response | None = None
-    for pod in pods:
-        answer: Response = Response()
-        if not keep_tracking:
-            answer = yield from stop_tracking(view, pod)
-        if answer.ok:
-            answer = yield Delete(Pod.kind, key_of(pod), uid=pod.metadata.uid)
-        if not answer.ok:
-            yield from _expect_fewer(uid, 0, pod.metadata.uid)
-            failed = failed if answer.code == 404 else answer
-    return failed
+    return (yield from expectations.delete_pods(uid, of.active, now, are_expected=True))
+
+
+def delete_surplus(view: View, job: Job, pods: Sequence[Pod]) -> Program[Ask, Any, Response | None]:
+    """Delete pods that are not to be counted. Gives an answer that has failed, if any."""
+    uid = job.metadata.uid
+    yield from remember(uid)
+    first = partial(stop_tracking, view)
+    return (yield from expectations.delete_pods(uid, pods, view.now, first=first))
 
 
 def stop_tracking(view: View, pod: Pod) -> Program[Ask, Any, Response]:
-    """Take the tracking finalizer off the pod, whatever else is written to it meanwhile."""
-    if not is_tracked(pod):
-        return Response()
+    """Take the tracking finalizer off the pod, whatever else is written to it meanwhile.
+
+    The real controller sends a patch; this is what the API server does with one.
+    """
     version, uid = view.resource_version(pod), pod.metadata.uid
-    answer = Response()
-    for _ in range(PATCHED_AGAIN):
+    while pod.metadata.uid == uid and is_tracked(pod):
         left = tuple(each for each in pod.metadata.finalizers if each != TRACKING)
-        answer = yield Update(evolve(pod, metadata=evolve(pod.metadata, finalizers=left)), version)
-        if answer.code != 409:
+        freed = evolve(pod, metadata=evolve(pod.metadata, finalizers=left))
+        answer: Response = yield Update(freed, version)
+        if answer.ok:
             break
-        found: Response = yield Get(Pod.kind, key_of(pod))
-        if not found.ok and found.code != 404:
-            return found
-        if not found.ok or found.obj.metadata.uid != uid:
-            return Response()
-        pod, version = found.obj, found.resource_version
-    return Response() if answer.code == 404 else answer
+        if answer.code == 409:
+            answer = yield Get(Pod.kind, key_of(pod))
+        if not answer.ok:
+            return Response() if answer.code == 404 else answer
+        pod, version = answer.obj, answer.resource_version
+    return Response()

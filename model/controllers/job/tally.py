@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 from attrs import frozen
 
-from wavetank.model.api.batch import Job, UncountedTerminatedPods
+from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.controllers.job.failures import (
@@ -21,7 +21,7 @@ from wavetank.model.controllers.job.failures import (
     index_failures,
     matched,
 )
-from wavetank.model.controllers.job.indexes import Indexes, index_of, parse_indexes
+from wavetank.model.controllers.job.indexes import Indexes, index_of, indexes_of, parse_indexes
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -36,8 +36,8 @@ class Tally:
     ``pods``: all that there are; ``active``: those that run or wait; ``tracked``: uids of those
     that are in no count yet. ``succeeded``, ``failed``: how many have, from the beginning;
     ``new_successes``, ``new_failures``: those of them that no status tells yet. Of an indexed Job:
-    ``succeeded_indexes``, also those that the status does not tell yet, and ``told_indexes``, which
-    it does; ``failed_indexes``, None where failures count for the whole Job; ``replaced``: by
+    ``succeeded_indexes``, also those that the status does not tell yet;
+    ``failed_indexes``, None where failures count for the whole Job; ``replaced``: by
     index, the failed pod that is kept until another has taken its place.
     """
 
@@ -49,7 +49,6 @@ class Tally:
     new_successes: tuple[Pod, ...] = ()
     new_failures: tuple[Pod, ...] = ()
     succeeded_indexes: Indexes = ()
-    told_indexes: Indexes = ()
     failed_indexes: Indexes | None = None
     replaced: FrozenMap[int, Pod] = FrozenMap()
 
@@ -70,10 +69,14 @@ def is_tracked(pod: Pod) -> bool:
     return TRACKING in pod.metadata.finalizers
 
 
+def uncounted_in(status: JobStatus) -> UncountedTerminatedPods:
+    """The pods that the status names, and has in no number yet."""
+    return status.uncounted_terminated_pods or UncountedTerminatedPods()
+
+
 def tally(job: Job, pods: tuple[Pod, ...], let_go: tuple[str, ...]) -> Tally:
     """Count the pods. ``let_go``: uids of those whose finalizer is gone though they have it yet."""
-    uncounted = job.status.uncounted_terminated_pods or UncountedTerminatedPods()
-    completions = job.spec.completions or 0
+    uncounted = uncounted_in(job.status)
     tracked = tuple(p for p in pods if is_tracked(p) and p.metadata.uid not in let_go)
 
     def new(known: tuple[str, ...], wanted: Callable[[Pod], bool]) -> tuple[Pod, ...]:
@@ -81,7 +84,7 @@ def tally(job: Job, pods: tuple[Pod, ...], let_go: tuple[str, ...]) -> Tally:
             pod
             for pod in tracked
             if pod.metadata.uid not in known
-            and (not job.spec.is_indexed or index_of(pod, completions) is not None)
+            and (not job.spec.is_indexed or index_of(job, pod) is not None)
             and wanted(pod)
         )
 
@@ -104,46 +107,39 @@ def _has_succeeded(pod: Pod) -> bool:
 
 
 def _with_indexes(job: Job, of: Tally) -> Tally:
-    completions = job.spec.completions or 0
+    completions = len(indexes_of(job))
     told = parse_indexes(job.status.completed_indexes, completions)
-    new = {index_of(p, completions) for p in of.pods if _has_succeeded(p) and is_tracked(p)}
+    new = {index_of(job, p) for p in of.pods if _has_succeeded(p) and is_tracked(p)}
     succeeded = tuple(sorted({*told, *(index for index in new if index is not None)}))
-    of = evolve(of, succeeded=len(succeeded), succeeded_indexes=succeeded, told_indexes=told)
-    if job.spec.backoff_limit_per_index is None:
+    of = evolve(of, succeeded=len(succeeded), succeeded_indexes=succeeded)
+    limit = job.spec.backoff_limit_per_index
+    if limit is None:
         return of
     failed = set(parse_indexes(job.status.failed_indexes or "", completions))
     for pod in filter(is_tracked, of.pods):
-        index = index_of(pod, completions)
-        if index is not None and has_failed(job, pod) and index_has_failed(job, pod):
+        index = index_of(job, pod)
+        if index is not None and has_failed(job, pod) and index_has_failed(job, pod, limit):
             failed.add(index)
     of = evolve(of, failed_indexes=tuple(sorted(failed)))
     return evolve(of, replaced=_replaced(job, of))
 
 
-def index_has_failed(job: Job, pod: Pod) -> bool:
+def index_has_failed(job: Job, pod: Pod, limit: int) -> bool:
     """Whether the failure of this pod is the last that its index may have."""
     rule = matched(job, pod)
     if rule is not None and rule.action == "FailIndex":
         return True
-    if rule is not None and rule.action == "Ignore":
-        return False
-    return index_failures(pod)[0] >= (job.spec.backoff_limit_per_index or 0)
+    return counts(job, pod) and index_failures(pod)[0] >= limit
 
 
 def _replaced(job: Job, of: Tally) -> FrozenMap[int, Pod]:
     """The last failed pod of each index that has to be tried again: the next takes its counts."""
-    completions = job.spec.completions or 0
-    over = {index_of(pod, completions) for pod in of.active}
+    over = {index_of(job, pod) for pod in of.active}
     over |= {*of.succeeded_indexes, *(of.failed_indexes or ())}
-    last: dict[int, Pod] = {}
-    for pod in of.pods:
-        index = index_of(pod, completions)
-        if index is None or index in over or not is_tracked(pod) or not has_failed(job, pod):
-            continue
-        if index not in last or _later(pod) > _later(last[index]):
-            last[index] = pod
-    return FrozenMap(last)
+    failed = (pod for pod in of.pods if is_tracked(pod) and has_failed(job, pod))
+    last = {index_of(job, pod): pod for pod in sorted(failed, key=_later)}
+    return FrozenMap({i: pod for i, pod in last.items() if i is not None and i not in over})
 
 
 def _later(pod: Pod) -> tuple[int, int]:
-    return sum(index_failures(pod)), finished_at(pod) or 0
+    return sum(index_failures(pod)), finished_at(pod)

@@ -1,8 +1,7 @@
 """Jobs that have ended are deleted after a while, where they say so.
 
 Models ``pkg/controller/ttlafterfinished``. Rules of this file: before it deletes, it looks whether
-the Job is still as its cache has it: the time may have been changed. Its pods go after it, not
-before, since most worlds have no deletion in the foreground.
+the Job is still as its cache has it: the time may have been changed. Its pods go first.
 """
 
 from __future__ import annotations
@@ -10,7 +9,7 @@ from __future__ import annotations
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import condition, is_deleting
 from wavetank.model.apiserver.requests import Delete, Get, Response
-from wavetank.model.client.asks import Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import Reconciled, Reconciling, again_after, has_failed
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.view import View
 from wavetank.model.controllers.job.verdict import COMPLETE, FAILED, is_true
@@ -19,11 +18,13 @@ from wavetank.model.sorts import ProcessName
 
 
 def seconds_to_live(job: Job, now: int) -> int | None:
-    """How long the Job is still kept, None for ever."""
+    """How long the Job is still kept, None for ever, and for one that is deleted already."""
     keep = job.spec.ttl_seconds_after_finished
+    if keep is None or is_deleting(job):
+        return None
     for type in (COMPLETE, FAILED):
         ended = condition(job.status.conditions, type) if is_true(job, type) else None
-        if keep is not None and ended is not None:
+        if ended is not None:
             return (ended.last_transition_time or 0) + keep - now
     return None
 
@@ -32,18 +33,18 @@ def seconds_to_live(job: Job, now: int) -> int | None:
 def reconcile(view: View, key: str) -> Reconciling:
     """Delete one Job if its time is over."""
     job = view.get(Job, key)
-    left = None if job is None or is_deleting(job) else seconds_to_live(job, view.now)
+    left = None if job is None else seconds_to_live(job, view.now)
     if left is None or left > 0:
         return Reconciled(left)
     live: Response = yield Get(Job.kind, key)
     if not live.ok:
-        return None if live.code == 404 else try_again(f"{live.reason}: {live.message}")
+        return again_after(live) if has_failed(live) else Reconciled()
     left = seconds_to_live(live.obj, view.now)
     if left is None or left > 0:
         return Reconciled(left)
     uid = live.obj.metadata.uid
     gone: Response = yield Delete(Job.kind, key, uid=uid, propagation="Foreground")
-    return None if gone.ok or gone.code == 404 else try_again(f"{gone.reason}: {gone.message}")
+    return again_after(gone) if has_failed(gone) else Reconciled()
 
 
 TIME_TO_LIVE = Controller(

@@ -10,7 +10,7 @@ from __future__ import annotations
 from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.api.meta import Condition, condition
 from wavetank.model.controllers.job.failures import has_failed, matched, past_restarts
-from wavetank.model.controllers.job.indexes import parse_indexes
+from wavetank.model.controllers.job.indexes import indexes_of, parse_indexes
 from wavetank.model.controllers.job.tally import Tally
 from wavetank.model.evolve import evolve
 
@@ -18,6 +18,9 @@ FAILURE_TARGET, FAILED = "FailureTarget", "Failed"
 SUCCESS_CRITERIA_MET, COMPLETE = "SuccessCriteriaMet", "Complete"
 COMES_TO = {FAILURE_TARGET: FAILED, SUCCESS_CRITERIA_MET: COMPLETE}
 """What a Job says at first when it is over, and what in the end."""
+
+TOO_OFTEN = "BackoffLimitExceeded", "Job has reached the specified backoff limit"
+TOO_LATE = "DeadlineExceeded", "Job was active longer than specified deadline"
 
 
 def is_true(job: Job, type: str) -> bool:
@@ -49,21 +52,20 @@ def verdict(job: Job, of: Tally, now: int) -> Condition | None:
 def _failure(job: Job, of: Tally, now: int) -> tuple[str, str] | None:
     """(reason, message) of a Job that has failed."""
     spec = job.spec
-    for pod in of.pods if spec.pod_failure_policy is not None else ():
+    for pod in of.pods:
         rule = matched(job, pod) if has_failed(job, pod) else None
         if rule is not None and rule.action == "FailJob":
             return "PodFailurePolicy", rule.message
     if past_backoff_limit(job, of):
-        return "BackoffLimitExceeded", "Job has reached the specified backoff limit"
-    left = seconds_left(job, now)
-    if left is not None and left <= 0:
-        return "DeadlineExceeded", "Job was active longer than specified deadline"
+        return TOO_OFTEN
+    if is_too_late(job, now):
+        return TOO_LATE
     failed = of.failed_indexes
     if failed:
         if spec.max_failed_indexes is not None and len(failed) > spec.max_failed_indexes:
             what = "Job has exceeded the specified maximal number of failed indexes"
             return "MaxFailedIndexesExceeded", what
-        if len(failed) + len(of.succeeded_indexes) >= (spec.completions or 0):
+        if len(failed) + len(of.succeeded_indexes) >= len(indexes_of(job)):
             return "FailedIndexes", "Job has failed indexes"
     return None
 
@@ -71,6 +73,12 @@ def _failure(job: Job, of: Tally, now: int) -> tuple[str, str] | None:
 def past_backoff_limit(job: Job, of: Tally) -> bool:
     """Whether more has failed than the Job stands."""
     return of.failed > job.spec.backoff_limit or past_restarts(job, of.pods)
+
+
+def is_too_late(job: Job, now: int) -> bool:
+    """Whether the Job has run for as long as it may."""
+    left = seconds_left(job, now)
+    return left is not None and left <= 0
 
 
 def seconds_left(job: Job, now: int) -> int | None:
@@ -83,13 +91,13 @@ def seconds_left(job: Job, now: int) -> int | None:
 
 def _success_policy(job: Job, of: Tally) -> tuple[str, str] | None:
     policy = job.spec.success_policy
-    if policy is None or not job.spec.is_indexed:
+    if policy is None:
         return None
     for number, rule in enumerate(policy.rules):
         wanted = set(of.succeeded_indexes)
         enough = rule.succeeded_count
         if rule.succeeded_indexes is not None:
-            named = parse_indexes(rule.succeeded_indexes, job.spec.completions or 0)
+            named = parse_indexes(rule.succeeded_indexes, len(indexes_of(job)))
             wanted &= set(named)
             enough = len(named) if enough is None else enough
         if enough is not None and len(wanted) >= enough:

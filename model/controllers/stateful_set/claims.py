@@ -14,28 +14,27 @@ from typing import Any
 from wavetank.model.api.carried import items_of, within
 from wavetank.model.api.codec import decode
 from wavetank.model.api.kinds import owner_of
-from wavetank.model.api.meta import KubeObject, OwnerReference, is_deleting, key_of
+from wavetank.model.api.meta import OwnerReference, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import ClaimRetention, StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.wire import Json, Rest, thaw
+from wavetank.model.api.wire import Json, Rest, freeze, thaw
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.client.asks import Ask
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
 
 
 def claims_of(owner: StatefulSet, ordinal: int) -> tuple[PersistentVolumeClaim, ...]:
     """The claims that the pod of this ordinal has, as they are made."""
-    name, spec = owner.metadata.name, owner.spec
+    names, spec = _claim_names(owner, ordinal), owner.spec
     made = []
     for template in spec.volume_claim_templates:
         claim = _claim(template)
         metadata = evolve(
             claim.metadata,
-            name=f"{claim.metadata.name}-{name}-{ordinal}",
+            name=names[claim.metadata.name],
             namespace=owner.metadata.namespace,
             labels=claim.metadata.labels.update(spec.selector.match_labels),
         )
@@ -51,20 +50,19 @@ def _claim(template: Json) -> PersistentVolumeClaim:
 
 def volumes_for(owner: StatefulSet, ordinal: int, template: Rest) -> tuple[Rest, ...]:
     """The volumes of the pod of this ordinal: one a claim, then the template's own."""
-    templates = owner.spec.volume_claim_templates
-    names = [each["metadata"]["name"] for each in templates]
-    claims = claims_of(owner, ordinal)
-    claimed = tuple(
-        FrozenMap(
-            {
-                "name": name,
-                "persistentVolumeClaim": FrozenMap({"claimName": str(claim.metadata.name)}),
-            }
-        )
-        for name, claim in zip(names, claims, strict=True)
+    names = _claim_names(owner, ordinal)
+    claimed = (
+        freeze({"name": name, "persistentVolumeClaim": {"claimName": claim}})
+        for name, claim in names.items()
     )
     others = (each for _, each in items_of(template, "volumes") if each.get("name") not in names)
     return (*claimed, *others)
+
+
+def _claim_names(owner: StatefulSet, ordinal: int) -> dict[str, str]:
+    """By the name of their template, which is that of their volume."""
+    names = (_claim(each).metadata.name for each in owner.spec.volume_claim_templates)
+    return {name: f"{name}-{owner.metadata.name}-{ordinal}" for name in names}
 
 
 def has_its_volumes(owner: StatefulSet, pod: Pod, ordinal: int) -> bool:
@@ -76,10 +74,7 @@ def has_its_volumes(owner: StatefulSet, pod: Pod, ordinal: int) -> bool:
         (each.get("name"), within(each, "persistentVolumeClaim").get("claimName"))
         for _, each in items_of(pod.spec.rest, "volumes")
     }
-    templates = owner.spec.volume_claim_templates
-    claims = (str(claim.metadata.name) for claim in claims_of(owner, ordinal))
-    names = (each["metadata"]["name"] for each in templates)
-    return there.issuperset(zip(names, claims, strict=True))
+    return there.issuperset(_claim_names(owner, ordinal).items())
 
 
 def make_claims(view: View, owner: StatefulSet, ordinal: int) -> Program[Ask, Any, Response | None]:
@@ -88,7 +83,7 @@ def make_claims(view: View, owner: StatefulSet, ordinal: int) -> Program[Ask, An
         there = view.get(PersistentVolumeClaim, key_of(claim))
         if there is None:
             answer: Response = yield Create(claim)
-            if not answer.ok and answer.reason != "AlreadyExists":
+            if not answer.ok:
                 return answer
         elif is_deleting(there):
             return Response(409, "Conflict", f"claim {key_of(claim)} is being deleted")
@@ -114,7 +109,7 @@ def own_claims(
 ) -> Program[Ask, Any, Response | None]:
     """Give the pod's claims the owner that the policy says. Gives the answer that failed, if any.
 
-    ``condemned``: the pod is one too many.
+    ``condemned``: the pod is one too many. A claim that another manages gets no owner.
     """
     policy = owner.spec.persistent_volume_claim_retention_policy
     wanted = owner_by(policy, owner, pod, condemned=condemned)
@@ -124,15 +119,14 @@ def own_claims(
         if claim is None:
             continue
         owners = claim.metadata.owner_references
-        if {reference.uid for reference in owners if reference.uid in ours} == {
-            reference.uid for reference in wanted
-        }:
-            continue
         others = tuple(reference for reference in owners if reference.uid not in ours)
         names = {(it.kind, it.metadata.name) for it in (owner, pod)}
         if any((reference.kind, reference.name) in names for reference in others):
             continue  # it goes with a predecessor (``hasStaleOwnerRef``)
-        metadata = evolve(claim.metadata, owner_references=(*others, *wanted))
+        right = others if any(each.controller for each in others) else (*others, *wanted)
+        if set(right) == set(owners):
+            continue
+        metadata = evolve(claim.metadata, owner_references=right)
         answer: Response = yield view.update(evolve(claim, metadata=metadata))
         if not answer.ok:
             return answer
@@ -144,10 +138,5 @@ def owner_by(
 ) -> tuple[OwnerReference, ...]:
     """With whom a claim goes: with its pod, with the StatefulSet, or with nobody."""
     if policy.when_scaled == "Delete" and condemned:
-        return (_reference(pod),)
-    return (_reference(owner),) if policy.when_deleted == "Delete" else ()
-
-
-def _reference(owner: KubeObject) -> OwnerReference:
-    """An owner that does not manage what it owns."""
-    return evolve(owner_of(owner), controller=False, block_owner_deletion=False)
+        return (owner_of(pod),)
+    return (owner_of(owner),) if policy.when_deleted == "Delete" else ()

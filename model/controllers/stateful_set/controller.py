@@ -20,10 +20,17 @@ from wavetank.model.api.pod import Pod, available_in
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.client.asks import Ask, Reconciled, Reconciling, try_again
+from wavetank.model.client.asks import (
+    Ask,
+    Reconciled,
+    Reconciling,
+    again_after,
+    has_failed,
+)
 from wavetank.model.client.controller import Controller, WatchEvent, owner_key
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
+from wavetank.model.controllers.expectations import ends_a_batch
 from wavetank.model.controllers.revisions import Versions, forget_old, template_in, versions_of
 from wavetank.model.controllers.scaling import resolve_int_or_percent
 from wavetank.model.controllers.stateful_set.claims import (
@@ -34,6 +41,7 @@ from wavetank.model.controllers.stateful_set.claims import (
     volumes_for,
 )
 from wavetank.model.controllers.stateful_set.members import (
+    POD_INDEX,
     POD_NAME,
     Members,
     is_healthy,
@@ -50,7 +58,7 @@ from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName
 
 Working = Generator[Ask, Any, Response | None]
-"""Part of a sync; gives the answer that has failed, if any."""
+"""Part of a sync; gives None to go on, else the answer after which to stop, failed or not."""
 
 
 @frozen
@@ -68,7 +76,7 @@ class Sync:
     versions: Versions
     current: ControllerRevision
     in_order: bool
-    as_of_1_20: bool = False
+    as_of_1_20: bool
 
     def is_healthy(self, pod: Pod | None) -> bool:
         """Whether the pod is there, available, and stays."""
@@ -96,12 +104,12 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Reconciling:
     if owner is None:
         return Reconciled(note="it is gone")
     selector = owner.spec.selector
-    pods = yield from claim(view, owner, selector, Pod, lambda pod: is_member(owner, pod))
+    pods = yield from claim(view, owner, selector, Pod, belongs=lambda pod: is_member(owner, pod))
     if isinstance(pods, Response):
-        return try_again(f"{pods.reason}: {pods.message}")
+        return again_after(pods)
     versions = yield from versions_of(view, owner)
     if isinstance(versions, Response):
-        return try_again(f"{versions.reason}: {versions.message}")
+        return again_after(versions)
     in_order = owner.spec.pod_management_policy != "Parallel"
     members, current = Members.of(owner.spec, pods), current_of(owner, versions)
     sync = Sync(view, owner, members, versions, current, in_order, as_of_1_20)
@@ -116,7 +124,7 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Reconciling:
     forgotten = yield from forget_old(view, versions, owner.spec.revision_history_limit, live)
     failed = forgotten or failed
     if failed is not None and not failed.ok:
-        return try_again(f"{failed.reason}: {failed.message}")
+        return again_after(failed)
     wait = available_in(pods, owner.spec.min_ready_seconds, view.now)
     return Reconciled(wait, f"{len(pods)} of {owner.spec.replicas} pods")
 
@@ -149,18 +157,14 @@ def _work(sync: Sync) -> Working:
 def _for_all(sync: Sync, steps: Iterable[Working]) -> Working:
     """One after the other until one stops; at once: in batches that double until one fails."""
     failed: Response | None = None
-    left = batch = 1
-    for step in steps:
+    for asked, step in enumerate(steps, 1):
         stopped = yield from step
         if sync.in_order and stopped is not None:
             return stopped
         if stopped is not None and not stopped.ok:
-            failed = failed or stopped
-        left -= 1
-        if not left:
-            if failed is not None:
-                return failed
-            left = batch = 2 * batch
+            failed = stopped
+        if failed and ends_a_batch(asked):
+            break
     return failed
 
 
@@ -168,17 +172,15 @@ def _tend(sync: Sync, ordinal: int) -> Working:
     """One pod that should be there: made, made anew, waited for, or all right."""
     pod = sync.members.replicas[ordinal]
     if pod is not None and is_over(pod, as_of_1_20=sync.as_of_1_20):
-        if sync.as_of_1_20 or not is_deleting(pod):
-            gone: Response = yield sync.view.delete(pod)
-            if not gone.ok:
-                return gone
-        if not sync.as_of_1_20:
+        if is_deleting(pod) and not sync.as_of_1_20:
             return STOP  # the next one comes when this one is gone
+        gone: Response = yield sync.view.delete(pod)
+        if not gone.ok or not sync.as_of_1_20:
+            return gone
         pod = None
     if pod is None:
-        failed = yield from _make(sync, ordinal)
-        return failed or STOP
-    if pod.status.phase == "Pending" and not sync.as_of_1_20:
+        return (yield from _make(sync, ordinal))
+    if pod.status.phase == "Pending":
         lacks = yield from make_claims(sync.view, sync.owner, ordinal)
         if lacks is None and sync.in_order:
             lacks = yield from own_claims(sync.view, sync.owner, pod, ordinal, condemned=False)
@@ -187,14 +189,12 @@ def _tend(sync: Sync, ordinal: int) -> Working:
     if sync.in_order and not sync.is_healthy(pod):
         return STOP
     if not sync.as_of_1_20 and pod.metadata.labels.get(POD_NAME) != pod.metadata.name:
-        labels = pod.metadata.labels.set(POD_NAME, str(pod.metadata.name))
+        labels = pod.metadata.labels.update({POD_NAME: pod.metadata.name, POD_INDEX: str(ordinal)})
         named = evolve(pod, metadata=evolve(pod.metadata, labels=labels))
         told: Response = yield sync.view.update(named)
-        return STOP if told.ok else told
+        return told
     if not has_its_volumes(sync.owner, pod, ordinal):
-        refused = yield from _give_volumes(sync, pod, ordinal)
-        if refused is not None:
-            return refused
+        return (yield from _give_volumes(sync, pod, ordinal))
     return (yield from own_claims(sync.view, sync.owner, pod, ordinal, condemned=False))
 
 
@@ -206,7 +206,7 @@ def _give_volumes(sync: Sync, pod: Pod, ordinal: int) -> Working:
     rest = pod.spec.rest
     rest = rest.set("volumes", volumes_for(sync.owner, ordinal, rest))
     told: Response = yield sync.view.update(evolve(pod, spec=evolve(pod.spec, rest=rest)))
-    return None if told.ok else told
+    return told
 
 
 def is_over(pod: Pod, *, as_of_1_20: bool) -> bool:
@@ -224,7 +224,7 @@ def _make(sync: Sync, ordinal: int) -> Working:
     version = sync.current if keeps_version(owner, ordinal) else sync.versions.wanted
     template = template_in(version.data)
     made: Response = yield Create(new_pod(owner, template, version.metadata.name, ordinal))
-    return None if made.ok else made
+    return made
 
 
 def _bequeath(sync: Sync, pod: Pod) -> Working:
@@ -243,14 +243,14 @@ def _condemn(sync: Sync, pod: Pod) -> Working:
     if sync.in_order and not sync.runs(pod) and pod is not unwell[-1]:
         return STOP
     gone: Response = yield sync.view.delete(pod)
-    return STOP if gone.ok or gone.code == 404 else gone
+    return gone
 
 
 def _replace(sync: Sync) -> Working:
     """Delete outdated pods from the highest ordinal down, as many as may be unavailable."""
     for pod in outdated(sync):
         gone: Response = yield sync.view.delete(pod)
-        if not gone.ok and gone.code != 404:
+        if has_failed(gone):
             return gone
     return None
 

@@ -87,6 +87,7 @@ def new_pod(owner: StatefulSet, template: PodTemplate, revision: str, ordinal: i
         namespace=owner.metadata.namespace,
         labels=template.labels.update(own),
         annotations=template.annotations,
+        finalizers=template.metadata.finalizers,
         owner_references=(owner_of(owner),),
     )
     said: dict[str, object] = {"hostname": name}
