@@ -13,6 +13,7 @@ from collections.abc import Generator, Iterable, Iterator
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.jobs import JOBS, TRACKING, told
+from wavetank.invariants.kube.statuses import has_orphans, own_of
 from wavetank.model.api.batch import Job, JobStatus, PodFailurePolicyRule
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -104,7 +105,9 @@ def _wrong_ends(seen: Asked, *, may_go_on: bool) -> Iterator[str]:
     job, was = request.obj, seen.view.get(Job, str(seen.key))
     if was is None or _over(was.status) is not None or is_deleting(was):
         return
-    pods, now, said = seen.view.managed_by(Pod, job.metadata.uid), seen.view.now, seen.sentence()
+    if has_orphans(seen.view, job, Pod):
+        return
+    pods, now, said = own_of(seen.view, job, Pod), seen.view.now, seen.sentence()
     holds, over = dict(_reasons(was, pods, now)), _over(job.status)
     if over is None:
         for reason in () if may_go_on else holds:
@@ -117,7 +120,7 @@ KNOWN = ("PodFailurePolicy", "DeadlineExceeded", "SuccessPolicy", "MaxFailedInde
 """Reasons that can be told from what the controller sees at once."""
 
 
-def _reasons(job: Job, pods: tuple[Pod, ...], now: int) -> Iterator[tuple[str, str]]:
+def _reasons(job: Job, pods: list[Pod], now: int) -> Iterator[tuple[str, str]]:
     """(reason, in words) for all that ends the Job."""
     spec, status = job.spec, job.status
     for pod in _failures(pods):
@@ -145,7 +148,7 @@ def _number(pod: Pod) -> int:
     return int(said) if said.isdecimal() else -1
 
 
-def _lost(job: Job, pods: tuple[Pod, ...]) -> set[int]:
+def _lost(job: Job, pods: list[Pod]) -> set[int]:
     """The numbers that have failed as often as they may, or for good."""
     most = job.spec.backoff_limit_per_index
     if most is None:
@@ -185,7 +188,7 @@ def a_failed_pod_is_made_again_later(
     job = seen.view.get(Job, str(seen.key))
     if job is None:
         return
-    pods, now, said = seen.view.managed_by(Pod, job.metadata.uid), seen.view.now, seen.sentence()
+    pods, now, said = own_of(seen.view, job, Pod), seen.view.now, seen.sentence()
     number = _number(request.obj)
     if number in numbers(job.status.failed_indexes) | _lost(job, pods):
         yield f"{said}: number {number} has failed for good"

@@ -14,8 +14,7 @@ from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.jobs import JOBS, told
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import counts, has_ended, is_ready
-from wavetank.invariants.kube.statuses import has_orphans
-from wavetank.invariants.selection import selects
+from wavetank.invariants.kube.statuses import has_orphans, own_of
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -67,8 +66,8 @@ def a_job_tells_what_runs(
     job, status = request.obj, request.obj.status
     if has_orphans(seen.view, job, Pod):
         return syncs
-    own = seen.view.managed_by(Pod, job.metadata.uid)
-    pods = [p for p in own if not has_ended(p) and selects(job.spec.selector, p.metadata.labels)]
+    own = own_of(seen.view, job, Pod)
+    pods = [p for p in own if not has_ended(p)]
     staying = [pod for pod in pods if counts(pod) and key_of(pod) not in done.deleted]
     there = len(staying) + done.made, sum(map(is_ready, staying)), len(pods) - len(staying)
     said = status.active, status.ready, status.terminating

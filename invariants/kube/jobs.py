@@ -13,6 +13,7 @@ from attrs import frozen
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, sometimes, transition
+from wavetank.invariants.kube.statuses import own_of
 from wavetank.invariants.kube.views import stored
 from wavetank.invariants.kube.wellness import stay_well
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
@@ -212,14 +213,18 @@ def a_job_has_no_pods_too_many(
         return hidden
     uid = job.metadata.uid
     shown = {key_of(pod): pod for pod in seen.view.managed_by(Pod, uid)}
-    expected = seen.memory[uid].expected if uid in seen.memory else None
+    expected = seen.memory.get(uid)
     waited = 0 if expected is None else seen.view.now - expected.since
     if waited > GIVEN_UP_AFTER:
         return FrozenMap()
     hidden = FrozenMap({key: of for key, of in hidden.items() if key not in shown})
     if isinstance(seen, Asked) and isinstance(seen.request, Create):
         ended = ("Succeeded", "Failed")
-        run = [p for p in shown.values() if p.status.phase not in ended and not is_deleting(p)]
+        run = [
+            p
+            for p in own_of(seen.view, job, Pod)
+            if p.status.phase not in ended and not is_deleting(p)
+        ]
         unseen = sum(of == uid for of in hidden.values())
         most = 1 if job.spec.parallelism is None else job.spec.parallelism
         if len(run) + unseen >= most:

@@ -11,9 +11,10 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
-from wavetank.model.api.meta import controller_of
+from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.observed import ReconcileRan
+from wavetank.model.apiserver.requests import Delete
+from wavetank.model.client.observed import Asked, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
@@ -48,6 +49,26 @@ def a_new_pod_is_not_taken_for_an_old_one(
                 f"scheduler is done with {ran.key} ({cached.obj.metadata.uid}), and still goes by "
                 f"what it knows of {assumed.uid}: {ran.note}"
             )
+
+
+@transition("kube", source="controller_utils.go: ExpectDeletions [RS-1]", sees=(Asked,))
+def who_deletes_a_pod_waits_for_it_to_go(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
+) -> Iterator[str]:
+    """A ReplicaSet's controller notes each pod that it deletes, while its cache still counts it."""
+    for seen in observed:
+        request, name = seen.request, seen.process
+        if name != "replicaset-controller" or not isinstance(request, Delete):
+            continue
+        pod = after.informers[Pod.kind][name].objects.get(request.key)
+        rs = after.informers["ReplicaSet"][name].objects.get(str(seen.key))
+        if pod is None or rs is None or pod.obj.metadata.uid != request.uid:
+            continue
+        owner = controller_of(pod.obj)
+        if is_deleting(pod.obj) or owner is None or owner.uid != rs.obj.metadata.uid:
+            continue
+        if request.uid not in getattr(after.processes[name].memory.get(owner.uid), "deletions", ()):
+            yield f"{seen.sentence()}, and will count it again at its next look"
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))

@@ -11,6 +11,7 @@ from collections.abc import Generator, Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import history
+from wavetank.invariants.kube.statuses import own_of
 from wavetank.invariants.selection import selects
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.daemon_set import DaemonSet
@@ -180,7 +181,7 @@ def a_job_pod_has_work_of_its_own(nothing: None, seen: Asked) -> Generator[str, 
         return
     if pod.metadata.generate_name != f"{job.metadata.name}-{number}-":
         yield f"{said}: it is not called by its number, {number}"
-    for other in seen.view.managed_by(Pod, job.metadata.uid):
+    for other in own_of(seen.view, job, Pod):
         if other.metadata.annotations.get(INDEX) != number:
             continue
         phase = other.status.phase

@@ -43,7 +43,7 @@ def _differences(seen: Asked, status: Any, counted: Mapping[str, object]) -> Ite
             yield f"{seen.sentence()}: {field} is {getattr(status, field)}, it sees {count}"
 
 
-def _own(view: View, owner: Any, kind: type[Obj]) -> list[Obj]:
+def own_of(view: View, owner: Any, kind: type[Obj]) -> list[Obj]:
     """What it manages, those left out whose labels somebody has taken off."""
     found: list[Any] = [*view.managed_by(kind, owner.metadata.uid)]
     return [obj for obj in found if selects(owner.spec.selector, obj.metadata.labels)]
@@ -69,7 +69,7 @@ def a_deployment_tells_what_there_is(nothing: None, seen: Asked) -> Generator[st
         return
     if is_deleting(owner) or has_orphans(seen.view, owner, ReplicaSet):
         return
-    sets = owned_by(owner, _own(seen.view, owner, ReplicaSet))
+    sets = owned_by(owner, own_of(seen.view, owner, ReplicaSet))
     new = [rs for rs in sets if is_of_its_template(rs, owner)]
     of_making = ("NewReplicaSetCreated", "ReplicaSetCreateError")
     if not new and any(each.reason in of_making for each in owner.status.conditions):
@@ -111,7 +111,7 @@ def a_stateful_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[
     owner = _told(seen, StatefulSet)
     if owner is None or has_orphans(seen.view, owner, Pod):
         return
-    pods, now = _own(seen.view, owner, Pod), seen.view.now
+    pods, now = own_of(seen.view, owner, Pod), seen.view.now
     ready = [pod for pod in pods if pod.status.phase == "Running" and is_ready(pod)]
     seconds, status = owner.spec.min_ready_seconds, owner.status
     versions = [
@@ -175,7 +175,7 @@ def a_daemon_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[st
         return
     nodes = {node.metadata.name: wants(owner, node)[0] for node in view.list(Node)}
     first: dict[str, Pod] = {}
-    for pod in sorted(_own(view, owner, Pod), key=_age):
+    for pod in sorted(own_of(view, owner, Pod), key=_age):
         if not (has_ended(pod) and is_deleting(pod)):
             first.setdefault(node_of(pod), pod)
     counted = [pod for name, pod in first.items() if nodes.get(name)]

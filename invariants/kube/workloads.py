@@ -189,6 +189,8 @@ def who_takes_in_orphans_is_there(
     kind, key = request.obj.kind, f"{request.obj.metadata.namespace}/{request.obj.metadata.name}"
     if owner is None or kind not in seen.view.kinds or name == KUBECTL:  # users read live
         return found
+    if kind == "PersistentVolumeClaim":  # it is handed over by a policy, and nobody asks
+        return found
     before = seen.view.get(kind, key)
     if before is not None and controller_of(before) is None and found.get(name) != owner.uid:
         yield f"{seen.sentence()}: nobody has said that {owner.kind} {owner.name} is still there"

@@ -19,6 +19,7 @@ from wavetank.model.api.batch import (
 )
 from wavetank.model.api.meta import Condition, ObjectMeta, condition
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodTemplate
+from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.requests import Create, Delete, Response, Update, UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
@@ -136,7 +137,10 @@ def pod_of(of: Job, name: str, phase: str) -> Pod:
 def test_a_pod_is_named_in_the_status_before_its_finalizer_goes_and_counted_after(
     driven: Any,
 ) -> None:
-    of = evolve(job(JobSpec(1, 2)), metadata=ObjectMeta("work", uid=Uid("uid-job")))
+    of = evolve(
+        job(JobSpec(1, 2, selector=LabelSelector())),
+        metadata=ObjectMeta("work", uid=Uid("uid-job")),
+    )
     controller = driven(JOB)
     controller.sees(of, pod_of(of, "work-1", "Succeeded"))
     asked = controller.works()
@@ -149,7 +153,10 @@ def test_a_pod_is_named_in_the_status_before_its_finalizer_goes_and_counted_afte
 
 
 def test_a_pod_whose_finalizer_is_gone_is_not_counted_again_from_an_old_cache(driven: Any) -> None:
-    of = evolve(job(JobSpec(1, 2)), metadata=ObjectMeta("work", uid=Uid("uid-job")))
+    of = evolve(
+        job(JobSpec(1, 2, selector=LabelSelector())),
+        metadata=ObjectMeta("work", uid=Uid("uid-job")),
+    )
     controller = driven(JOB)
     controller.sees(of, pod_of(of, "work-1", "Succeeded"))
     last = controller.works()[-1]
@@ -159,7 +166,10 @@ def test_a_pod_whose_finalizer_is_gone_is_not_counted_again_from_an_old_cache(dr
 
 
 def test_surplus_pods_are_deleted_and_in_no_count(driven: Any) -> None:
-    of = evolve(job(JobSpec(1, 2)), metadata=ObjectMeta("work", uid=Uid("uid-job")))
+    of = evolve(
+        job(JobSpec(1, 2, selector=LabelSelector())),
+        metadata=ObjectMeta("work", uid=Uid("uid-job")),
+    )
     controller = driven(JOB)
     controller.sees(of, pod_of(of, "work-1", "Running"), pod_of(of, "work-2", "Pending"))
     asked = controller.works()
@@ -168,7 +178,10 @@ def test_surplus_pods_are_deleted_and_in_no_count(driven: Any) -> None:
 
 
 def test_after_a_refusal_no_further_pods_are_asked_for(driven: Any) -> None:
-    of = evolve(job(JobSpec(8, 8)), metadata=ObjectMeta("work", uid=Uid("uid-job")))
+    of = evolve(
+        job(JobSpec(8, 8, selector=LabelSelector())),
+        metadata=ObjectMeta("work", uid=Uid("uid-job")),
+    )
     controller = driven(JOB)
     controller.sees(of)
     asked = controller.works(lambda request: Response(403, "Forbidden"))
@@ -184,7 +197,10 @@ def test_indexes_are_written_as_runs(text: str, indexes: tuple[int, ...]) -> Non
 
 
 def test_a_pod_that_a_job_has_made_after_its_end_is_let_go(driven: Any) -> None:
-    of = evolve(job(JobSpec(1, 1)), metadata=ObjectMeta("work", uid=Uid("uid-job")))
+    of = evolve(
+        job(JobSpec(1, 1, selector=LabelSelector())),
+        metadata=ObjectMeta("work", uid=Uid("uid-job")),
+    )
     over = evolve(of, status=JobStatus((Condition("Complete"),)))
     controller = driven(JOB)
     controller.sees(over, pod_of(of, "work-2", "Running"))

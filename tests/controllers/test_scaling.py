@@ -108,7 +108,8 @@ def test_every_recorded_sync_of_a_deployment_gives_the_same_sizes() -> None:
         new = next((sets[rs["name"]] for rs in given["replicaSets"] if rs["new"]), None)
         rollout = Rollout.of(new, (rs for rs in sets.values() if rs is not new))
         strategy = Strategy.of(given["replicas"], given["maxSurge"], given["maxUnavailable"])
-        changed = (rolling_step if given["mode"] == "rolling" else scale)(strategy, rollout)
+        sizes = (rolling_step if given["mode"] == "rolling" else scale)(strategy, rollout)
+        changed = {name: size for name, size in sizes.items() if size != sets[name].replicas}
         if changed != expected["replicas"] or strategy.max_surge != expected["maxSurge"]:
             different.append((case["id"], changed, expected))
     assert not different, different[:5]

@@ -20,6 +20,7 @@ from wavetank.model.api.batch import CronJob, CronJobSpec, CronJobStatus, Job, J
 from wavetank.model.api.kinds import owner_of, store_key_of
 from wavetank.model.api.meta import Condition, ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.pod import Pod, PodStatus, with_ready
+from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.apiserver.requests import Create, Delete, Update, UpdateStatus
 from wavetank.model.apiserver.watch_cache import Cached
@@ -31,7 +32,9 @@ from wavetank.model.evolve import evolve as changed
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Uid
 
-JOB = evolve(batch_job(JobSpec(2, 2, backoff_limit=1)), metadata=ObjectMeta("work", uid=Uid("job")))
+JOB = evolve(
+    batch_job(JobSpec(2, 2, 1, LabelSelector())), metadata=ObjectMeta("work", uid=Uid("job"))
+)
 NEW = JobStatus()
 ONE_OF_EACH = jobs.Ended(frozenset({("job", "pod-1")}), frozenset({("job", "pod-2")}))
 

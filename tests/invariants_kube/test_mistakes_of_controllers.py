@@ -103,6 +103,12 @@ MISTAKES = {
         one_by_one,
         Scale("default/web", 5),
     ),
+    "who_deletes_a_pod_waits_for_it_to_go": (
+        "ports",
+        "controllers.expectations._expect",
+        idles(),
+        Scale("default/web", 1),
+    ),
     "only_orphans_are_taken_in": (
         "owners",
         "controllers.adoption.orphans_of",

@@ -118,7 +118,7 @@ def test_a_new_version_starts_within_the_surge(monkeypatch: pytest.MonkeyPatch) 
 def test_recreate_has_no_two_versions_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monitor = workloads.recreate_waits_for_old_pods
     assert told(monitor, rollout("Recreate").observed) == []
-    monkeypatch.setattr(deployment, "_has_ended", lambda pod: True)
+    monkeypatch.setattr(deployment, "is_terminal", lambda pod: True)
     assert "pod a is still there" in told(monitor, rollout("Recreate").observed)[0]
 
 
@@ -131,7 +131,7 @@ def test_a_ready_pod_is_not_deleted_before_one_that_is_not(monkeypatch: pytest.M
         return driven
 
     assert told(workloads.pods_that_serve_go_last, shrinks().observed) == []
-    monkeypatch.setattr(replica_set, "rank_for_deletion", lambda pods, now: tuple(pods))
+    monkeypatch.setattr(replica_set, "ranked", lambda pods, *_: pods)
     said = told(workloads.pods_that_serve_go_last, shrinks().observed)
     assert "default/a, though b is of less use" in said[0]
 

@@ -39,7 +39,8 @@ from wavetank.model.api.wire import freeze
 from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.cluster.config import KubeConfig, batch_job, web_deployment
 from wavetank.model.controllers.autoscaling.metrics import USAGE
-from wavetank.model.controllers.new_replica_set import ROLLBACK
+from wavetank.model.controllers.new_replica_set import ROLLBACK, new_replica_set
+from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.frozen_map import FrozenMap
 
 FAULTS = {
@@ -73,6 +74,16 @@ def histories() -> KubeConfig:
         images=("web:2", "web:3", "web:1"),
         scales=(1, 3),
     )
+
+
+def leftovers() -> KubeConfig:
+    """A Deployment finds an empty version of another size, and its own name on a stranger."""
+    web = web_deployment(2)
+    made = new_replica_set(with_spec(web, replicas=0), [], Strategy(0, 0, 0))
+    stranger = with_metadata(made, owner_references=(), labels=FrozenMap())
+    template = with_metadata(made.spec.template, annotations=FrozenMap({"of": "old"}))
+    old = with_metadata(with_spec(made, template=template), name="old", owner_references=())
+    return _busy((*ROLLING, "garbage-collector"), stranger, old, web, scales=(1, 3))
 
 
 def owners() -> KubeConfig:
@@ -210,6 +221,7 @@ def pools() -> KubeConfig:
 
 
 VARIANTS: Mapping[str, KubeConfig] = {
-    make.__name__: make() for make in (histories, owners, ports, metrics, cleanups, daemons, pools)
+    make.__name__: make()
+    for make in (histories, leftovers, owners, ports, metrics, cleanups, daemons, pools)
 }
 """All of them, by name."""

@@ -111,9 +111,9 @@ def reconcile(view: View, key: str) -> Reconciling:
 
 @program
 def reconcile_1_34(view: View, key: str) -> Reconciling:
-    """The same as Kubernetes 1.34 does it: a Job that backs off tells of no active pods.
+    """The same as Kubernetes 1.34.3 does it: a Job that backs off tells of no active pods.
 
-    While one of them is ready the API server refuses that status, and nothing is counted.
+    That is kubernetes/kubernetes#139428, which later releases have mended.
     """
     return (yield from sync(view, key, as_of_1_34=True))
 

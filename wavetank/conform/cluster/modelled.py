@@ -30,6 +30,7 @@ from wavetank.model.cluster.failures import RefuseWrite
 from wavetank.model.cluster.servers import follow_etcd
 from wavetank.model.cluster.work import ASKING, CatchUp, Receive, Reconcile, Send
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.controllers.job.controller import JOB, JOB_1_34
 from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
 from wavetank.model.controllers.pod_garbage import POD_GARBAGE_COLLECTOR
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
@@ -58,7 +59,7 @@ BESIDES = {
 """The real controllers that run only for stories that ask for them, and what they are here."""
 
 _OFF = tuple(each for some in BESIDES.values() for each in some)
-PLAYING = tuple(each for each in FOR_CLIENTS if each not in _OFF)
+PLAYING = tuple(JOB_1_34 if each is JOB else each for each in FOR_CLIENTS if each not in _OFF)
 
 _STAYS_NEAR = Service(
     ObjectMeta("near"), ServiceSpec(rest=Rest({"trafficDistribution": "PreferClose"}))
@@ -135,7 +136,8 @@ class _Cluster:
 
     def move(self, move: Any) -> str:
         refused = self.stage.move(*move)
-        self._catch_up()
+        if move[0] != "ALLOW":  # real controllers still back off
+            self._catch_up()
         return refused
 
     def wait(self, seconds: int) -> None:
@@ -181,8 +183,10 @@ class _Cluster:
                 yield following.send(self.plane)
         for informer in self.plane.streams:
             process, _, stream = informer.rpartition("/")
-            if process == name and stream.partition("@")[0] not in self._gate.held:
-                yield from while_enabled(Receive(informer))
+            while process == name and (change := self.plane.next_change(name, stream)):
+                if change.obj.kind in self._gate.held:
+                    break  # the collector has one stream of all kinds, which waits as a whole
+                yield Receive(informer)
         for _ in free_keys(self.plane.processes[name]):
             yield from islice(while_enabled(Reconcile(name)), 1)
             yield from while_enabled(Send(name))
