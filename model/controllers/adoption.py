@@ -33,7 +33,7 @@ def _any(obj: Any) -> bool:
 def claim(
     view: View,
     owner: KubeObject,
-    selector: LabelSelector,
+    selector: LabelSelector | None,
     kind: type[Obj],
     wanted: Callable[[Obj], bool] = _any,
     *,
@@ -60,16 +60,16 @@ def claim(
     if refused := (yield from is_still_there(owner)):
         return refused
     for obj in found:
-        answer = yield view.update(_with(_without(obj, owner), owner, finalizers))
-        if has_failed(answer):
-            return answer
-        if answer.ok:
-            mine.append(answer.obj)
+        taken: Response = yield view.update(_with(_without(obj, owner), owner, finalizers))
+        if has_failed(taken):
+            return taken
+        if taken.ok:
+            mine.append(taken.obj)
     return sorted(mine, key=key_of)
 
 
 def orphans_of(
-    view: View, owner: KubeObject, selector: LabelSelector, kind: type[Obj]
+    view: View, owner: KubeObject, selector: LabelSelector | None, kind: type[Obj]
 ) -> Iterable[Obj]:
     """The objects that nobody manages, that are not on their way out, and that it could take in."""
     namespace = owner.metadata.namespace

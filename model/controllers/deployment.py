@@ -99,7 +99,7 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
         if told != deployment:
             yield view.update(told)
             return None
-    rollout = Rollout.of(new and _size(new), [_size(rs) for rs in owned if rs is not new])
+    rollout = Rollout.of(_size(new) if new else None, [_size(rs) for rs in owned if rs is not new])
     recreates = deployment.spec.strategy.type == "Recreate"
     sizes: dict[str, int] | None
     if is_scaling(deployment, rollout):

@@ -259,10 +259,10 @@ def _track(
     if over is not None and not waits and failed is None:
         last = with_end(last, over, now)
     if last != status:
-        answer = yield UpdateStatus(evolve(job, status=last), version)
-        if not answer.ok:
-            return answer
-        if is_finished(answer.obj):
+        ended: Response = yield UpdateStatus(evolve(job, status=last), version)
+        if not ended.ok:
+            return ended
+        if is_finished(ended.obj):
             yield from remember(uid, has_ended=True)
     return failed
 

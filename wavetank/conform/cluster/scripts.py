@@ -31,7 +31,7 @@ def read_script(path: Path) -> list[Plot]:
     """The stories of a file. Raises :class:`BadInput` with the story and the move that is none."""
     script = _loaded(path)
     match script:
-        case {"kinds": [*_], "words": {**words}, "stories": {**stories}}:
+        case {"kinds": [*_], "words": dict(words), "stories": {**stories}}:
             plots = []
         case _:
             raise BadInput(f"{path}: expected kinds (a list), words and stories (mappings)")
