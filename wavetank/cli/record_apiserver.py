@@ -46,7 +46,12 @@ def add_record_options(parser: argparse.ArgumentParser) -> None:
 
 def record(options: argparse.Namespace) -> None:
     """Write the file; after an interrupt it has the sequences that were complete."""
-    from wavetank.conform.kubernetes.record.cases import by_plugins, read_cases, recorded_cases
+    from wavetank.conform.kubernetes.record.cases import (
+        by_plugins,
+        need_a_proxy,
+        read_cases,
+        recorded_cases,
+    )
     from wavetank.conform.kubernetes.record.real_server import release_of, running
     from wavetank.conform.kubernetes.record.themes import THEMES, recorded
 
@@ -74,7 +79,9 @@ def record(options: argparse.Namespace) -> None:
             with running(options.record, options.etcd) as server:
                 yield from recorded(server, themes, options.seed, options.sequences)
         for plugins, some in by_plugins(cases).items():
-            with running(options.record, options.etcd, plugins=plugins) as server:
+            with running(
+                options.record, options.etcd, plugins=plugins, proxied=need_a_proxy(some)
+            ) as server:
                 yield from recorded_cases(server, some)
 
     with status("kube-apiserver starts") as tell, closing(lines()) as told:

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from attrs import define
+from typing import Any
+
+from attrs import define, field
 
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.atomic import Handled, to_the_end
+from wavetank.model.apiserver.atomic import Handled, Running, ask_itself, to_the_end
 from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, HttpResponse, serve
 from wavetank.model.apiserver.release import CURRENT, Release
 from wavetank.model.apiserver.transaction import Mint
 from wavetank.model.apiserver.watch_cache import WatchCache, fill, receive
-from wavetank.model.apiserver.watching import WatchEvent, next_events, open_watch
+from wavetank.model.apiserver.watching import Watch, WatchEvent, next_events, open_watch
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.program import begin
+from wavetank.model.etcd.requests import Txn
+from wavetank.model.program import Waiting, begin, resume
 
 EVENTS_KEPT = 10_000
 
@@ -22,7 +25,8 @@ class OneApiServer:
     """An API server that has seen all that its store did.
 
     ``release``: as which it answers. ``now``: its clock, in seconds. ``store``, ``mint``,
-    ``cache``: as in a world. ``admission``: who has a say in what is written.
+    ``cache``: as in a world. ``admission``: who has a say in what is written. ``lags``: the
+    cache hears nothing for now.
     """
 
     release: Release = CURRENT
@@ -31,6 +35,8 @@ class OneApiServer:
     mint: Mint = Mint()
     cache: WatchCache = WatchCache()
     admission: Admission = ON_BY_DEFAULT
+    lags: bool = False
+    _open: list[tuple[Watch, list[WatchEvent]]] = field(factory=list)
 
     @property
     def revision(self) -> int:
@@ -39,12 +45,47 @@ class OneApiServer:
 
     def answer(self, request: HttpRequest) -> HttpResponse:
         """The answer to a request, all of whose writes are made at once."""
-        running = Handled(begin(serve, request, self.now, self.release, self.admission), self.mint)
-        self.store, self.mint, response = to_the_end(self.store, self.cache, running)
-        for event in self.store.events_after(self.cache.revision):
-            self.cache = receive(self.cache, event, EVENTS_KEPT)
+        return self.finish(begin(serve, request, self.now, self.release, self.admission))
+
+    def hold(self, request: HttpRequest, key: str) -> Running:
+        """The request's handler, gone on until it is about to write a key with this text in it."""
+        running: Any = begin(serve, request, self.now, self.release, self.admission)
+        while True:
+            handled = ask_itself(Handled(running, self.mint), self.cache)
+            running, self.mint = handled.running, handled.mint
+            asked: Any = running.asked if isinstance(running, Waiting) else None
+            writes: Any = asked.success if isinstance(asked, Txn) else ()
+            if asked is None or any(key in each.key for each in writes):
+                self.follow()
+                return handled.running
+            self.store, reply = self.store.do(asked)
+            running = resume(running, reply)
+
+    def finish(self, running: Running) -> HttpResponse:
+        """The answer of a handler that has begun."""
+        handled = Handled(running, self.mint)
+        self.store, self.mint, response = to_the_end(self.store, self.cache, handled)
+        self.follow()
         found: HttpResponse = response
         return found
+
+    def follow(self) -> None:
+        """The cache and the open watches receive what has happened."""
+        for event in () if self.lags else self.store.events_after(self.cache.revision):
+            self.cache = receive(self.cache, event, EVENTS_KEPT)
+        for place, (watch, received) in enumerate(self._open):
+            further, events = next_events(watch, self.cache)
+            received.extend(events)
+            self._open[place] = further, received
+
+    def open(self, request: HttpRequest) -> HttpResponse | list[WatchEvent]:
+        """What a watch receives, in a list that grows."""
+        watch = open_watch(request, self.cache, self.release, self.admission)
+        if isinstance(watch, HttpResponse):
+            return watch
+        self._open.append((watch, []))
+        self.follow()
+        return self._open[-1][1]
 
     def forget(self) -> None:
         """Etcd is compacted, and the server starts again."""

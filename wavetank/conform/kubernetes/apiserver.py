@@ -9,27 +9,38 @@ texts of messages, unless an answer says ``verbatim``.
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from difflib import unified_diff
+from itertools import pairwise
 from typing import Any, Protocol
 from urllib.parse import urlencode
 
 from attrs import frozen
 
+from wavetank.bad_input import BadInput
 from wavetank.cel_rules import cel_rules
 from wavetank.conform.kubernetes.api_server import OneApiServer
 from wavetank.conform.kubernetes.names import Names, as_recorded_event
 from wavetank.conform.kubernetes.recording import (
+    COMPACT,
+    FOLLOW,
+    HOLD,
+    LAG,
+    OPEN,
     OTHERS,
+    RELEASE,
+    TYPED,
     Sequence,
     Step,
     plugins_in,
     text_of_body,
     warned_of,
 )
+from wavetank.conform.kubernetes.typed import gist, typed_gist
 from wavetank.conform.kubernetes.webhooks import WEBHOOKS
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.http import HttpRequest, HttpResponse
+from wavetank.model.apiserver.http import HttpRequest, HttpResponse, is_watch
 from wavetank.model.apiserver.release import V1_20, Release
 from wavetank.model.apiserver.watching import WatchEvent
 
@@ -60,10 +71,6 @@ class Outcome:
 
 def _lines(value: Any) -> list[str]:
     return [line + "\n" for line in json.dumps(value, indent=1, sort_keys=True).splitlines()]
-
-
-COMPACT = "COMPACT"
-"""The method of a step that is no request."""
 
 
 class Server(Protocol):
@@ -110,13 +117,13 @@ _ANOTHERS_WRITE = HttpRequest(
 
 def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outcome, ...]:
     """``others``: the step before which somebody else writes once, None for none."""
-    names = Names()
+    names = Names(is_strict=sequence.release not in ("", V1_20.name))
     is_managed = any("managedFields" in str(step.answer) for step in sequence.steps[:1])
     if is_managed:
         names.left_out = ("selfLink",)
     for address in () if sequence.release else _taken_by_others(sequence):
         _take(server, address)
-    outcomes = []
+    outcomes, watches, held, is_typed = [], [], [], False
     for number, step in enumerate(sequence.steps):
         if number == others:
             server.answer(_ANOTHERS_WRITE)
@@ -128,30 +135,26 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
         if step.method == COMPACT:
             server.forget()
             continue
-        request = HttpRequest(
-            "GET" if step.method == "WATCH" else step.method,
-            step.path,
-            urlencode(_params(step, names)),
-            step.content_type,
-            body=text_of_body(names.to_ours(step.body)),
-        )
-        if step.method == "WATCH":
-            seen = server.watch(request)
-            if isinstance(seen, HttpResponse):
-                ours: Any = _answer(seen, names)
-            else:
-                events = [{"type": each.type, "object": thaw(each.object)} for each in seen]
-                ours = {"code": 200, "events": [*map(as_recorded_event, names.to_recorded(events))]}
-            expected: Any = {"code": step.code, "events": list(step.events)}
-            if step.code != 200:
-                expected = {"code": step.code, "body": _comparable(step.answer)}
-            if (
-                step.params.get("resourceVersion", "0") == "0"
-                or step.params.get("sendInitialEvents") == "true"
-            ):
-                _put_in_order(expected, ours)
+        if step.method == HOLD:
+            later = pairwise(sequence.steps[number:])
+            for each in [after for before, after in later if before.method == RELEASE][:1]:
+                held.append(_within(server).hold(_request(each, names), step.path))
+        if step.method in (LAG, FOLLOW):
+            _within(server).lags = step.method == LAG
+            _within(server).follow()
+        if step.method in (HOLD, RELEASE, LAG, FOLLOW, TYPED):
+            is_typed |= step.method == TYPED and isinstance(server, OneApiServer)
+            continue
+        request = _request(step, names)
+        if step.method == OPEN:
+            watches.append((number + 1, step, _within(server).open(request)))
+            continue
+        if is_watch(request):
+            expected, ours = _watched(step, server.watch(request), names)
         else:
-            response = server.answer(request)
+            is_held = held and sequence.steps[number - 1].method == RELEASE
+            typed = typed_gist(_within(server), request) if is_typed and not is_held else None
+            response = _within(server).finish(held.pop()) if is_held else server.answer(request)
             if not number:
                 names.base = server.revision
             names.learn(
@@ -159,6 +162,10 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             )
             ours = _answer(response, names)
             expected = {"code": step.code, "body": _comparable(step.answer)}
+            if typed is not None:
+                is_done = typed == "done" and step.code < 400
+                expected["typed"] = "done" if is_done else gist(step.code, step.answer)
+                ours["typed"] = names.to_recorded(typed)
             if step.verbatim:
                 expected["message"] = (step.answer or {}).get("message")
                 ours["message"] = (response.body or {}).get("message")
@@ -178,7 +185,50 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
         verb, kind = verb_and_kind(step.method, step.path)
         if not step.differs:
             outcomes.append(Outcome(sequence.name, number + 1, verb, kind, expected, ours))
+    for number, step, seen in watches:
+        if not step.differs:
+            called = verb_and_kind("WATCH", step.path)
+            outcomes.append(Outcome(sequence.name, number, *called, *_watched(step, seen, names)))
     return tuple(outcomes)
+
+
+def _within(server: Server) -> OneApiServer:
+    """The server, for what no client can ask of it."""
+    if not isinstance(server, OneApiServer):
+        raise BadInput("a recording with races, lags or open watches cannot be asked over HTTP")
+    return server
+
+
+def _request(step: Step, names: Names) -> HttpRequest:
+    watches = step.method in ("WATCH", OPEN)
+    return HttpRequest(
+        "GET" if watches else step.method,
+        step.path,
+        urlencode(_params(step, names) | ({"watch": "true"} if watches else {})),
+        step.content_type,
+        body=text_of_body(names.to_ours(step.body)),
+    )
+
+
+def _watched(
+    step: Step, seen: HttpResponse | Iterable[WatchEvent], names: Names
+) -> tuple[Any, Any]:
+    """What a watch was recorded to receive, and what it receives of the model."""
+    is_open = step.method == OPEN
+    if isinstance(seen, HttpResponse):
+        ours: Any = _answer(seen, names)
+    else:
+        events = names.to_recorded([{"type": e.type, "object": thaw(e.object)} for e in seen])
+        ours = {"code": 200, "events": [as_recorded_event(each, whole=is_open) for each in events]}
+    expected: Any = {"code": step.code, "events": list(step.events)}
+    if step.code != 200:
+        expected = {"code": step.code, "body": _comparable(step.answer)}
+    if not is_open and (
+        step.params.get("resourceVersion", "0") == "0"
+        or step.params.get("sendInitialEvents") == "true"
+    ):
+        _put_in_order(expected, ours)
+    return expected, ours
 
 
 def _params(step: Step, names: Names) -> dict[str, str]:

@@ -13,8 +13,8 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.bad_input import BadInput
-from wavetank.conform.kubernetes.apiserver import COMPACT, verb_and_kind
-from wavetank.conform.kubernetes.recording import Step, read_recording
+from wavetank.conform.kubernetes.apiserver import verb_and_kind
+from wavetank.conform.kubernetes.recording import COMPACT, Step, read_recording
 from wavetank.conform.kubernetes.storage_states import Exchange
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.model.api.wire import thaw

@@ -8,12 +8,14 @@ learned where both answer the same request, and put into what follows.
 from __future__ import annotations
 
 import re
+from datetime import datetime
 from typing import Any
 
 from attrs import define, field
 
 SOME_TIME = "<time>"
-TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z\Z")
+TIME = re.compile(r"(?!2019)\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z\Z")
+"""Times of 2019 stay as they are: so cases see whose time is kept."""
 _PORTS = ("nodePort", "healthCheckNodePort")
 _GIVEN = ("uid", "clusterIP", "clusterIPs", "continue", *_PORTS)
 
@@ -24,7 +26,8 @@ class Names:
 
     ``base``: the model's revision that the recording counts from. ``ours``: the model's name, by
     the recorded one; ``recorded``: the other way round. ``left_out``: fields that the recording
-    has not. ``now``: the model's time, as it tells it.
+    has not. ``now``: the model's time, as it tells it. ``is_strict``: the server had the
+    model's ranges, and only what both have newly drawn from the same band is the same.
     """
 
     base: int = 0
@@ -32,6 +35,8 @@ class Names:
     recorded: dict[Any, Any] = field(factory=dict)
     left_out: tuple[str, ...] = ("selfLink", "managedFields")
     now: str = SOME_TIME
+    is_strict: bool = False
+    _sent: set[Any] = field(factory=set)
 
     def learn(self, recorded: Any, ours: Any, key: str = "", is_generated: bool = False) -> None:
         """Take the names that the server has given from two answers to the same request.
@@ -48,10 +53,17 @@ class Names:
         elif isinstance(recorded, list) and isinstance(ours, list):
             for left, right in zip(recorded, ours, strict=False):
                 self.learn(left, right, key)
-        elif key in _GIVEN:
+        elif key in _GIVEN and (not self.is_strict or self._may_pair(key, recorded, ours)):
             self._pair(recorded, ours)
         elif key == "creationTimestamp" and ours:
             self.now = ours
+
+    def _may_pair(self, key: str, recorded: Any, ours: Any) -> bool:
+        if key == "continue":
+            return True
+        if key == "uid":
+            return ours not in self.recorded and recorded not in self.ours
+        return recorded not in self._sent and _band(recorded) == _band(ours) != ""
 
     def _pair_generated(self, recorded: str, ours: str) -> None:
         if len(recorded) > 5 and ours[:-1].startswith(recorded[:-5]):
@@ -74,21 +86,50 @@ class Names:
     def _renamed(self, value: Any, is_sent: bool, key: str = "") -> Any:
         if isinstance(value, dict):
             kept = (name for name in value if is_sent or name not in self.left_out)
-            return {name: self._renamed(value[name], is_sent, name) for name in kept}
+            renamed = {name: self._renamed(value[name], is_sent, name) for name in kept}
+            return renamed if is_sent else renamed | hours_of_grace(value)
         if isinstance(value, list):
             return [self._renamed(item, is_sent, key) for item in value]
         names = self.ours if is_sent else self.recorded
+        if is_sent and key in _GIVEN and value not in names:
+            self._sent.add(value)
         if not isinstance(value, str):
             return names.get(value, value) if key in _PORTS else value
-        if key == "resourceVersion" and value.isdecimal():
+        if key == "resourceVersion" and is_counted(value):
             return str(int(value) + (self.base if is_sent else -self.base))
         if is_sent:
             return self.now if value == SOME_TIME else names.get(value, value)
         return SOME_TIME if TIME.match(value) else names.get(value, value)
 
 
-def as_recorded_event(event: dict[str, Any]) -> dict[str, Any]:
+def _band(given: Any) -> str:
+    """From where a node port or an address is (KEP-3070, KEP-3668); "" for nowhere."""
+    if isinstance(given, int):
+        return "upper" if 30086 <= given <= 32767 else ""
+    if found := re.fullmatch(r"10\.0\.0\.(\d+)", str(given)):
+        return "upper" if 17 <= int(found[1]) <= 254 else "lower" * (2 <= int(found[1]) <= 16)
+    return "IPv6" if re.fullmatch(r"fd00:10:96::\w{3,4}", str(given)) else ""
+
+
+def is_counted(version: str) -> bool:
+    """Whether a resourceVersion is one that is counted from the namespace's."""
+    return re.fullmatch(r"[0-9]{1,15}", version) is not None
+
+
+def hours_of_grace(metadata: dict[str, Any]) -> dict[str, str]:
+    """Its ``deletionTimestamp`` in hours from its creation, where it is one or more."""
+    times = [metadata.get("deletionTimestamp"), metadata.get("creationTimestamp")]
+    if not all(isinstance(each, str) and TIME.match(each) for each in times):
+        return {}
+    end, begin = (datetime.fromisoformat(str(each)) for each in times)
+    hours = int((end - begin).total_seconds() / 3600)
+    return {"deletionTimestamp": f"{SOME_TIME}{hours:+}h"} if hours else {}
+
+
+def as_recorded_event(event: dict[str, Any], *, whole: bool = False) -> dict[str, Any]:
     """An event as recordings have it: of the object its kind and metadata, of a Status the code."""
     found = event["object"]
+    if whole and found["kind"] != "Status":
+        return event
     kept = ("kind", "code", "reason") if found["kind"] == "Status" else ("kind", "metadata")
     return {"type": event["type"], "object": {key: found.get(key) for key in kept}}

@@ -32,6 +32,14 @@ def text_of_body(body: Any) -> str:
     return "" if body is None else json.dumps(body, separators=(",", ":"))
 
 
+COMPACT, HOLD, RELEASE, LAG, FOLLOW, TYPED = "COMPACT", "HOLD", "RELEASE", "LAG", "FOLLOW", "TYPED"
+"""More methods of steps that are no requests. At HOLD the request after the next RELEASE begins,
+and waits before it writes a key with the step's path in it. From LAG to FOLLOW the server's caches
+hear nothing. From TYPED on requests are also asked as the model's controllers ask."""
+OPEN = "OPEN"
+"""The method of a watch that stays open to the end; its events have whole objects."""
+
+
 @frozen
 class Step:
     """A request and its answer: ``method``, ``path``, ``params``, ``body`` (None: without one),

@@ -12,6 +12,7 @@ import time
 from collections.abc import Iterator
 from itertools import product
 from pathlib import Path
+from threading import Thread
 from typing import Any
 
 import yaml
@@ -23,13 +24,22 @@ from wavetank.conform.kubernetes.record.real_server import RealApiServer
 from wavetank.conform.kubernetes.record.tape import Tape
 from wavetank.conform.kubernetes.record.themes import lines_of, path_of, send
 from wavetank.conform.kubernetes.record.webhook_server import webhooks_for
-from wavetank.conform.kubernetes.recording import TEXT, plugins_in
+from wavetank.conform.kubernetes.recording import (
+    COMPACT,
+    FOLLOW,
+    HOLD,
+    LAG,
+    RELEASE,
+    TEXT,
+    TYPED,
+    plugins_in,
+)
 
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 _TOLD = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")
 _REPEATED = re.compile(r"<([^<>*\"]+)\*(\d+)>")
 _SHORT = {"rv": "metadata.resourceVersion", "uid": "metadata.uid", "continue": "metadata.continue"}
-_WORDS = ("MANAGED", "WARNINGS", "WAIT", "OTHERS", "PLUGINS")
+_WORDS = ("MANAGED", "WARNINGS", "WAIT", "OTHERS", "PLUGINS", COMPACT, RELEASE, LAG, FOLLOW, TYPED)
 
 
 @frozen
@@ -96,6 +106,11 @@ def _variants(data: Any) -> list[Any]:
     return [*map(list, product(*map(_variants, data)))] if isinstance(data, list) else [data]
 
 
+def need_a_proxy(cases: dict[str, list[list[Any]]]) -> bool:
+    """Whether something has to stand between the server and its etcd."""
+    return any(step[0].startswith((HOLD, LAG, COMPACT)) for case in cases.values() for step in case)
+
+
 def recorded_cases(server: RealApiServer, cases: dict[str, list[list[Any]]]) -> Iterator[str]:
     """A line of a recording for each."""
     with webhooks_for(server) as words:
@@ -106,6 +121,7 @@ def _asked(server: RealApiServer, name: str, steps: list[list[Any]], words: dict
     tape = Tape(server, name, managed=["MANAGED"] in steps)
     tape.keeps_warnings = ["WARNINGS"] in steps
     told: dict[str, Any] = {}
+    proxy, key, held = server.proxy, "", Thread()
     for step in steps:
         text = _REPEATED.sub(lambda found: found[1] * int(found[2]), json.dumps(step, default=str))
         for word, meant in (words | {"NAMESPACE": name}).items():
@@ -118,18 +134,60 @@ def _asked(server: RealApiServer, name: str, steps: list[list[Any]], words: dict
             time.sleep(float(target or 0.3))
         elif word == "OTHERS":
             tape.let_others_write()
-        elif word == "EDIT":
-            found = tape.unrecorded("GET", path_of(tape, target.partition("?")[0]))[1]
-            told["last"] = send(tape, f"PUT {target}", _edited(to_send_again(found), *more[:1]))
+        elif word == HOLD:
+            key = target
+        elif word == RELEASE and held.is_alive():
+            tape.note(word)
+            proxy.may_write.set()
+            held.join()
+        elif word in (LAG, FOLLOW):
+            proxy.may_follow.set()
+            time.sleep(0.3)
+            if word == LAG:
+                proxy.may_follow.clear()
+            tape.note(word)
+        elif word in (COMPACT, TYPED):
+            if word == COMPACT:
+                proxy.compact(tape.revision())
+            tape.note(word)
+        elif key:
+            held, key = _held(tape, key, line, *more), ""
         elif word not in _WORDS:
-            told["last"] = send(tape, line, *more)
+            told["last"] = _sent(tape, line, *more)
     return tape
+
+
+def _sent(tape: Tape, line: str, *more: Any) -> Any:
+    word, _, target = line.partition(" ")
+    if word != "EDIT":
+        return send(tape, line, *more)
+    found = tape.unrecorded(
+        "GET", path_of(tape, target.partition("?")[0].removesuffix("/finalize"))
+    )[1]
+    return send(tape, f"PUT {target}", _edited(to_send_again(found), *more[:1]))
+
+
+def _held(tape: Tape, key: str, *request: Any) -> Thread:
+    """A client whose request waits before it writes that key; or is done, without such a write."""
+    proxy, client = tape.server.proxy, Thread(target=_sent, args=(tape.beside(), *request))
+    proxy.may_write.clear()
+    proxy.is_holding.clear()
+    proxy.wanted = key.encode()
+    client.start()
+    while client.is_alive():
+        if proxy.is_holding.wait(0.05):
+            tape.note(HOLD, key)
+            break
+    proxy.wanted = b""
+    return client
 
 
 def _field(told: dict[str, Any], found: re.Match[str]) -> str:
     """Of an earlier answer; nothing where that lacks it."""
     value, way = told.get(found[1]), found[2][1:]
     for key in _SHORT.get(way, way).split("."):
+        if isinstance(value, list):
+            value = {str(place): each for place, each in enumerate(value)}
         value = value.get(key) if isinstance(value, dict) else None
     return str(value or "")
 

@@ -14,9 +14,10 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, nullcontext, suppress
 from http.client import HTTPException, HTTPSConnection
 from pathlib import Path
+from typing import Any
 
 from attrs import frozen
 
@@ -32,13 +33,15 @@ PATIENCE_S = 120
 @frozen
 class RealApiServer:
     """A server that runs: its ``port``, the ``token`` of its administrator, the file with its
-    ``certificate``, and its ``release`` (``1.34``); ``plugins``: ``+ServiceAccount -Priority``."""
+    ``certificate``, and its ``release`` (``1.34``); ``plugins``: ``+ServiceAccount -Priority``;
+    the ``proxy`` before its etcd, if any."""
 
     port: int
     token: str
     certificate: str
     release: str
     plugins: str = ""
+    proxy: Any = None
 
     def connect(self) -> HTTPSConnection:
         """A connection of its own."""
@@ -65,7 +68,11 @@ def release_of(binary: str) -> str:
 
 @contextmanager
 def running(
-    binary: str, etcd_binary: str | None = None, *options: str, plugins: str = ""
+    binary: str,
+    etcd_binary: str | None = None,
+    *options: str,
+    plugins: str = "",
+    proxied: bool = False,
 ) -> Iterator[RealApiServer]:
     """A new server, from the moment at which it is ready to the end of the block."""
     release = release_of(binary)
@@ -75,15 +82,16 @@ def running(
         tempfile.TemporaryDirectory(prefix="wavetank-apiserver-") as folder,
         etcd.running(etcd.find_binary(etcd_binary), "--unsafe-no-fsync") as store,
         Path(folder, "log").open("wb") as log,
+        _proxy(store.address) if proxied else nullcontext() as proxy,
     ):
         (port,) = etcd.free_ports(1)
         server = RealApiServer(
-            port, secrets.token_hex(), f"{folder}/apiserver.crt", release, plugins
+            port, secrets.token_hex(), f"{folder}/apiserver.crt", release, plugins, proxy
         )
         Path(folder, "tokens").write_text(f"{server.token},admin,1,system:masters\n")
         key = ["openssl", "genrsa", "-out", f"{folder}/key", "2048"]
         subprocess.run(key, capture_output=True, check=True)
-        command = [binary, *_options(server, folder, store.address), *options]
+        command = [binary, *_options(server, folder, (proxy or store).address), *options]
         process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT)
         try:
             _wait_until_ready(process, server, Path(log.name))
@@ -91,6 +99,14 @@ def running(
         finally:
             process.kill()
             process.wait()
+
+
+def _proxy(etcd_address: str) -> closing[Any]:
+    try:
+        from wavetank.conform.kubernetes.record.etcd_proxy import EtcdProxy
+    except ImportError:
+        raise BadInput("these cases need gRPC: pip install 'wavetank[etcd]'") from None
+    return closing(EtcdProxy(etcd_address))
 
 
 def _options(server: RealApiServer, folder: str, store: str) -> list[str]:

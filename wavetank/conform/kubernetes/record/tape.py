@@ -10,11 +10,18 @@ from __future__ import annotations
 import json
 import re
 import time
+from copy import copy
 from http.client import HTTPResponse, RemoteDisconnected
 from typing import Any
 from urllib.parse import urlencode
 
-from wavetank.conform.kubernetes.names import SOME_TIME, TIME, as_recorded_event
+from wavetank.conform.kubernetes.names import (
+    SOME_TIME,
+    TIME,
+    as_recorded_event,
+    hours_of_grace,
+    is_counted,
+)
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
 from wavetank.conform.kubernetes.recording import OTHERS, text_of_body, warned_of
 from wavetank.model.apiserver.patch import MERGE_PATCH
@@ -39,7 +46,7 @@ class Tape:
         self._made: dict[str, None] = {}
         self._uids: dict[str, str] = {}
         first = self.ask("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
-        self._base = int(first["metadata"]["resourceVersion"])
+        self._base = self._end = int(first["metadata"]["resourceVersion"])
 
     def ask(self, method: str, path: str, body: Any = None, type: str = JSON, **params: str) -> Any:
         """The body of the answer to a request that is recorded; ``type``: of its content."""
@@ -55,6 +62,7 @@ class Tape:
             step["response"]["warnings"] = warned_of(self._warned)
         self._steps.append(json.loads(json.dumps(step)))
         if code == 201 and answer["kind"] not in ("Status", "Namespace"):
+            path = path.removesuffix("/status")
             self._made[f"{path}/{answer['metadata']['name']}" if method == "POST" else path] = None
         return answer
 
@@ -68,31 +76,46 @@ class Tape:
         answer, self._warned = response.read(), response.getheader("Warning", "")
         return response.status, json.loads(answer) if answer.startswith(b"{") else None
 
-    def watch(self, path: str, **params: str) -> None:
-        """Record what a watch receives of all that has happened so far."""
-        now = self.unrecorded("GET", f"{path}?limit=1")[1]["metadata"].get("resourceVersion", 0)
+    def watch(self, path: str, method: str = "WATCH", **params: str) -> None:
+        """Record what a watch receives of all that has happened so far; ``OPEN``: and will."""
+        now = self.revision() if method == "WATCH" else 0
         if params.get("resourceVersion", "0") == "0":
             self.let_caches_follow()
         connection = self.server.connect()
-        target = f"{path}?watch=true&timeoutSeconds=2&{urlencode(params)}"
+        target = f"{path}?watch=true&timeoutSeconds={2 if now else 8}&{urlencode(params)}"
         connection.request("GET", target, headers=self.server.headers | {"Connection": "close"})
         stream = connection.getresponse()
         response: dict[str, Any] = {"code": stream.status}
-        request = {"method": "WATCH", "path": path, "params": params}
+        request = {"method": method, "path": path, "params": params}
         self._steps.append({"request": request, "response": response})
-        self._watches.append((response, stream, int(now)))
+        self._watches.append((response, stream, now))
         if params.get("resourceVersion", "0") == "0":
             self.let_caches_follow()  # it may take what is there after it has answered
 
+    def revision(self) -> int:
+        """Of the last write. Events have no cache that could lag."""
+        return int(
+            self.unrecorded("GET", "/api/v1/events?limit=1")[1]["metadata"]["resourceVersion"]
+        )
+
+    def note(self, method: str, path: str = "/", **params: str) -> None:
+        """Record a step that is no request."""
+        request = {"method": method, "path": path, "params": params}
+        self._steps.append({"request": request, "response": {"code": 200}})
+
+    def beside(self) -> Tape:
+        """The same tape for a second client."""
+        other = copy(self)
+        other._connection = self.server.connect()
+        return other
+
     def let_others_write(self) -> None:
         """Wait until the controllers within the server are done, and note how far they came."""
-        before, now = "", None
+        before, now = -1, 0
         while now != before:
             time.sleep(0.3)
-            listed = self.unrecorded("GET", "/api/v1/namespaces?limit=1")[1]
-            before, now = now or "", listed["metadata"]["resourceVersion"]
-        request = {"method": OTHERS, "path": "/", "params": {"resourceVersion": now}}
-        self._steps.append({"request": request, "response": {"code": 200}})
+            before, now = now, self.revision()
+        self.note(OTHERS, resourceVersion=str(now))
 
     def let_caches_follow(self) -> None:
         """Wait until the server's watch caches and informers will have seen the last write."""
@@ -100,6 +123,7 @@ class Tape:
 
     def clean_up(self) -> None:
         """Remove what later sequences would meet: objects of the cluster, and addresses."""
+        self._end = self.revision()
         for path in reversed(self._made):
             if "/namespaces/" not in path or "/services/" in path:
                 self.unrecorded("PATCH", path, {"metadata": {"finalizers": None}}, MERGE_PATCH)
@@ -119,9 +143,9 @@ class Tape:
                 response["body"] = told[0]
                 continue
             response["events"] = [
-                as_recorded_event(each)
+                as_recorded_event(each, whole=not until)
                 for each in told
-                if int(each["object"]["metadata"].get("resourceVersion", 0)) <= until
+                if int(each["object"]["metadata"].get("resourceVersion", 0)) <= (until or self._end)
                 and not _is_by_the_clock(each)
             ]
         steps = [
@@ -138,12 +162,13 @@ class Tape:
     def _renamed(self, value: Any, is_sent: bool, key: str = "") -> Any:
         if isinstance(value, dict):
             kept = (name for name in value if is_sent or name not in self._left_out)
-            return {name: self._renamed(value[name], is_sent, name) for name in kept}
+            renamed = {name: self._renamed(value[name], is_sent, name) for name in kept}
+            return renamed if is_sent else renamed | hours_of_grace(value)
         if isinstance(value, list):
             return [self._renamed(item, is_sent) for item in value]
         if not isinstance(value, str) or (is_sent and value.startswith(_OF_CLIENTS)):
             return value
-        if key == "resourceVersion" and value.isdecimal() and value != "0":
+        if key == "resourceVersion" and is_counted(value) and value != "0":
             return str(int(value) - self._base)
         return SOME_TIME if TIME.match(value) else value
 

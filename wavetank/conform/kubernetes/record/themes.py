@@ -170,8 +170,8 @@ def send(tape: Tape, line: str, body: Any = None, type: str = "json", **of_write
     path, _, query = target.partition("?")
     path = path_of(tape, path)
     params = dict(each.split("=", 1) for each in query.split("&") if each)
-    if method == "WATCH":
-        return tape.watch(path, **params)
+    if method in ("WATCH", "OPEN"):
+        return tape.watch(path, method, **params)
     params = params if method == "GET" else of_writes | params
     return tape.ask(method, path, body, f"application/{type}", **params)
 
