@@ -65,6 +65,8 @@ def _typed(request: HttpRequest, route: Route) -> requests.Request | None:
     if request.method == "PATCH" or query.keys() - {"resourceVersion", "resourceVersionMatch"}:
         return None
     said = data.get("metadata", query).get("resourceVersion")
+    if said and not said.isdecimal():
+        return None
     version = int(said) if said else None
     match request.method, route.subresource:
         case "GET", "" if route.name:
