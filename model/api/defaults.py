@@ -226,6 +226,9 @@ def service(obj: Service) -> Service:
         for port in obj.spec.ports
     )
     spec = _with(obj.spec, ports=ports)
+    if spec.type == "ClusterIP" and spec.rest.get("externalIPs"):
+        policy = spec.rest.get("externalTrafficPolicy") or "Cluster"
+        spec = _with(spec, rest=spec.rest.set("externalTrafficPolicy", policy))
     if spec.rest.get("sessionAffinity") == "ClientIP" and not within(
         spec.rest, "sessionAffinityConfig", "clientIP"
     ):

@@ -367,7 +367,6 @@ ROWS = (
         validate=network_validation.ip_address,
         validate_name=validation.address_name,
         namespaced=False,
-        has_generation=True,
     ),
     row(
         "apiextensions.k8s.io",

@@ -65,7 +65,7 @@ def service(obj: Service) -> Causes:
     if spec.type == "ExternalName":
         yield from _elsewhere(spec)
     else:
-        yield from _addresses(spec)
+        yield from addresses_are_good(spec)
     for number, address in enumerate(carried.get("externalIPs") or ()):
         if (why := not_an_address(str(address))) is not None:
             yield Cause(f"spec.externalIPs[{number}]", INVALID, f"{address!r}: {why}")
@@ -140,7 +140,7 @@ def _elsewhere(spec: ServiceSpec) -> Causes:
         yield Cause("spec.externalName", INVALID, f"{name!r}: {why}")
 
 
-def _addresses(spec: ServiceSpec) -> Causes:
+def addresses_are_good(spec: ServiceSpec) -> Causes:
     """At most one address of each family, and of the families that are asked for."""
     at, said, families = "spec.clusterIPs", addresses_of(spec), spec.rest.get("ipFamilies") or ()
     if spec.cluster_ip and said[0] != spec.cluster_ip:
@@ -217,15 +217,17 @@ def service_change(old: Service, new: Service) -> Causes:
     classes = [each.spec.rest.get("loadBalancerClass") for each in (old, new)]
     if types == ("LoadBalancer", "LoadBalancer") and classes[0] != classes[1]:
         yield Cause("spec.loadBalancerClass", INVALID, "may not change once set")
+    if types[1] != "LoadBalancer" and classes[1] is not None:
+        yield Cause("spec.loadBalancerClass", FORBIDDEN, "is for the type LoadBalancer")
     checked = [each.spec.rest.get("healthCheckNodePort") for each in (old, new)]
-    if all(checked) and checked[0] != checked[1]:
+    if types[1] == "LoadBalancer" and all(checked) and checked[0] != checked[1]:
         yield Cause("spec.healthCheckNodePort", FORBIDDEN, "field is immutable")
     if "ExternalName" in types:
         return
     was, now = addresses_of(old.spec), addresses_of(new.spec)
     if was[:1] == now[:1] == ("None",):
         return
-    if was[:1] != ("None",) and now and any(_addresses(new.spec)):
+    if was[:1] != ("None",) and now and any(addresses_are_good(new.spec)):
         return  # the allocator has refused them before anybody compares
     if was and not now:
         yield Cause("spec.clusterIPs[0]", INVALID, "primary clusterIP can not be unset")

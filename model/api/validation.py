@@ -81,12 +81,17 @@ def metadata_is_good(obj: KubeObject, not_a_name: NameRule) -> Causes:
     yield from _owners(metadata.owner_references)
     for number, finalizer in enumerate(metadata.finalizers):
         yield from key_is_good(finalizer, "metadata.finalizers")
-        if is_built_in(obj):
+        if is_built_in(obj) and obj.kind not in _TAKE_ANY_FINALIZER:
             yield from named(finalizer, not_a_finalizer, f"metadata.finalizers[{number}]")
     if {"orphan", "foregroundDeletion"} <= set(metadata.finalizers):
         what = "finalizer orphan and foregroundDeletion cannot be both set"
         yield Cause("metadata.finalizers", INVALID, what)
 
+
+_TAKE_ANY_FINALIZER = (
+    *("Event", "Lease", "PodDisruptionBudget", "RuntimeClass"),
+    *("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
+)
 
 STANDARD_FINALIZERS = ("kubernetes", "orphan", "foregroundDeletion")
 """Finalizers without a domain."""
@@ -123,10 +128,9 @@ def _owners(owners: tuple[OwnerReference, ...]) -> Causes:
 
 
 def _name(metadata: ObjectMeta, not_a_name: NameRule) -> Causes:
-    if metadata.name:
-        if (why := not_a_name(metadata.name)) is not None:
-            yield Cause("metadata.name", INVALID, f"{metadata.name!r}: {why}")
-    elif metadata.generate_name:
+    if metadata.name and (why := not_a_name(metadata.name)) is not None:
+        yield Cause("metadata.name", INVALID, f"{metadata.name!r}: {why}")
+    if metadata.generate_name and not (metadata.name and metadata.uid):
         prefix = metadata.generate_name
         masked = prefix[:-1] + "a" if prefix.endswith("-") else prefix
         if (why := not_a_name(masked)) is not None:

@@ -7,15 +7,16 @@ is repaired in ``controllers/address_repair.py``.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Any
-
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.api.service_validation import FAMILIES, addresses_of, family_of
+from wavetank.model.api.service_validation import (
+    addresses_of,
+    family_of,
+)
 from wavetank.model.apiserver.asks import Part
 from wavetank.model.apiserver.errors import invalid
+from wavetank.model.apiserver.ip_families import FAMILIES_AT, IPS, saying, with_families
 from wavetank.model.apiserver.ranges import (
     ADDRESSES,
     NETWORKS,
@@ -23,15 +24,15 @@ from wavetank.model.apiserver.ranges import (
     PORTS,
     Holder,
     address_at,
+    is_taken,
     number_of,
     put_back,
     take,
 )
 from wavetank.model.apiserver.release import Release
+from wavetank.model.apiserver.requests import Response, Told
 from wavetank.model.apiserver.terms import Terms
 from wavetank.model.evolve import evolve
-
-_FAMILIES, _POLICY, _IPS = "ipFamilies", "ipFamilyPolicy", "clusterIPs"
 
 
 def has_address(spec: ServiceSpec) -> bool:
@@ -46,21 +47,22 @@ def has_node_ports(spec: ServiceSpec) -> bool:
 
 def node_port(port: ServicePort) -> int:
     """The port of every node that leads to it, 0 for none."""
-    said = port.rest.get("nodePort")
-    return said if isinstance(said, int) else 0
+    said: int = port.rest.get("nodePort", 0)
+    return said
 
 
 def health_check_port(spec: ServiceSpec) -> int:
     """The port on which each node tells load balancers whether it has pods of it, 0 for none."""
-    said = spec.rest.get("healthCheckNodePort")
-    return said if isinstance(said, int) and spec.type == "LoadBalancer" else 0
+    said: int = spec.rest.get("healthCheckNodePort", 0)
+    return said
 
 
 def node_ports(spec: ServiceSpec) -> tuple[int, ...]:
     """All that the Service has of the ports of the nodes."""
     if not has_node_ports(spec):
         return ()
-    return tuple(filter(None, (*map(node_port, spec.ports), health_check_port(spec))))
+    checked = (health_check_port(spec),) if is_health_checked(spec) else ()
+    return tuple(filter(None, (*map(node_port, spec.ports), *checked)))
 
 
 def _own(service: Service | None) -> tuple[str, ...]:
@@ -70,134 +72,128 @@ def _own(service: Service | None) -> tuple[str, ...]:
     return tuple(each for each in addresses_of(service.spec) if each != "None")
 
 
-def _holder(service: Service, family: str, release: Release) -> Holder:
+def _holder(service: Service, family: str, release: Release) -> Holder | None:
     about = service.metadata
-    return Holder(
-        family, about.namespace, about.name, about.creation_timestamp, release.keeps_ip_addresses
-    )
+    holder = Holder(family, about.namespace, about.name, about.creation_timestamp)
+    return holder if release.keeps_ip_addresses else None
 
 
 def give_to(service: Service, before: Service | None, terms: Terms) -> Part:
     """The Service with all the addresses and ports that it has to have, or why it gets none.
 
-    ``before``: as it was, None for a new one. What it has already is not taken again.
+    ``before``: as it was, None for a new one. What it has already is not taken again. The rest of
+    it is not yet known to be valid.
     """
-    key = key_of(service)
-    spec = service.spec
-    if has_address(spec):
-        spec = with_families(spec, terms.release)
-        causes = tuple(_two_of_one(spec))
-        if causes:
-            return invalid(service.kind, key, causes)
-        if spec.cluster_ip == "None":
-            spec = _said(spec, _IPS, addresses_of(spec))
-        else:
-            given = yield from _addresses_for(evolve(service, spec=spec), _own(before), terms)
-            if isinstance(given, Cause):
-                return invalid(service.kind, key, (given,))
-            spec = _said(evolve(spec, cluster_ip=given[0]), _IPS, given)
-    service = evolve(service, spec=spec)
-    ports = yield from _ports_for(spec, () if before is None else node_ports(before.spec), terms)
-    if isinstance(ports, Cause):
-        if not terms.dry_run:
-            fresh = tuple(each for each in _own(service) if each not in _own(before))
-            yield from give_addresses_back(service, fresh, terms.release)
-        return invalid(service.kind, key, (ports,))
-    return evolve(service, spec=ports)
-
-
-def with_families(spec: ServiceSpec, release: Release) -> ServiceSpec:
-    """The spec with the families that its addresses are of (``initIPFamilyFields``)."""
-    if not release.says_ip_families:
-        return spec
-    headless = spec.cluster_ip == "None"
-    alone = headless and not spec.selector
-    policy = spec.rest.get(_POLICY) or ("RequireDualStack" if alone else "SingleStack")
-    said = () if headless else addresses_of(spec)
-    families = spec.rest.get(_FAMILIES) or tuple(map(family_of, said)) or FAMILIES[:1]
-    if policy != "SingleStack" and len(families) == 1:
-        families = (*families, *(each for each in FAMILIES if each not in families))
-    return _said(_said(spec, _POLICY, policy), _FAMILIES, families)
-
-
-def _two_of_one(spec: ServiceSpec) -> Iterator[Cause]:
-    """What a Service of one family has of two."""
-    if spec.rest.get(_POLICY) != "SingleStack":
-        return
-    for what, given in (("addresses", addresses_of(spec)), ("families", spec.rest.get(_FAMILIES))):
-        if len(given or ()) > 1:
-            why = f"must be RequireDualStack or PreferDualStack where there are two {what}"
-            yield Cause(f"spec.{_POLICY}", INVALID, why)
-
-
-def _said(spec: ServiceSpec, key: str, value: Any) -> ServiceSpec:
-    return evolve(spec, rest=spec.rest.set(key, value))
-
-
-def _addresses_for(service: Service, own: tuple[str, ...], terms: Terms) -> Part:
-    """An address of each family; or what is wrong, and then none is taken."""
-    said = addresses_of(service.spec)
-    fresh: list[str] = []
-    given: list[str] = []
-    for place, family in enumerate(service.spec.rest.get(_FAMILIES) or FAMILIES[:1]):
-        address = said[place] if place < len(said) else ""
-        if terms.dry_run:
-            address = address or address_at(0, family)
-        elif address not in own:
-            number = number_of(address, family) if address else None
-            taken = None
-            if number is not None or not address:
-                wanted = () if number is None else (number,)
-                holder = _holder(service, family, terms.release)
-                taken = yield from take(ADDRESSES[family], wanted, not wanted, holder)
-            if taken is None:
-                yield from give_addresses_back(service, tuple(fresh), terms.release)
-                what = f"failed to allocate {address}: it is taken, or not in {NETWORKS[family]}"
-                return Cause(f"spec.{_IPS}", INVALID, what)
-            address = address_at(taken[0], family)
-            fresh.append(address)
-        given.append(address)
-    return tuple(given)
-
-
-def _ports_for(spec: ServiceSpec, own: tuple[int, ...], terms: Terms) -> Part:
-    """The spec with all the node ports that it has to have, taken one by one; or what is wrong."""
-    if not has_node_ports(spec):
-        return spec
+    if has_address(service.spec):
+        given = yield from _with_addresses(service, before, terms)
+        if isinstance(given, Response):
+            return given
+        service = given
+    if not has_node_ports(service.spec):
+        return service
     fresh: list[int] = []
+    given = yield from _with_ports(service, before, fresh, terms)
+    if isinstance(given, Response):
+        yield from _give_back(service, before, fresh, terms)
+    return given
 
-    def taken(said: int, path: str) -> Part:
-        if said in own:
-            return said
-        numbers = None
-        if terms.dry_run:
-            numbers = (said or NODE_PORTS.stop + 1 + len(fresh),)
-        elif not said or said in NODE_PORTS:
-            numbers = yield from take(PORTS, (said,) if said else (), not said)
-        if numbers is None:
-            yield from _give_ports_back(() if terms.dry_run else tuple(fresh))
-            what = f"{said} is already allocated, or not in {NODE_PORTS.start} to {NODE_PORTS[-1]}"
-            return Cause(path, INVALID, what)
-        fresh.extend(numbers)
-        return numbers[0]
 
-    by_port: dict[int, int] = {}  # ports that differ in their protocol alone share one
-    ports = list(spec.ports)
+def _with_addresses(service: Service, before: Service | None, terms: Terms) -> Part:
+    """With one of each family. Where the second is refused the first leaks, as it really does."""
+    spec, own = service.spec, _own(before)
+    if terms.release.says_ip_families:
+        settled = with_families(spec, ServiceSpec() if before is None else before.spec)
+        if isinstance(settled, tuple):
+            return invalid(service.kind, key_of(service), settled)
+        spec = settled
+    addresses = list(addresses_of(spec))
+    is_headless = "None" in (spec.cluster_ip, before and before.spec.cluster_ip)
+    families = () if is_headless else spec.rest.get(FAMILIES_AT, ("IPv4",))
+    for place in range(len(own), len(families)):
+        family, said = families[place], "".join(addresses[place : place + 1])
+        number = yield from _address_taken(service, family, said, terms)
+        if number is None:
+            what = f"failed to allocate {said}: it is taken, or not in {NETWORKS[family]}"
+            if not said:
+                return _internal("failed to allocate a serviceIP: range is full")
+            return invalid(service.kind, key_of(service), (Cause(f"spec.{IPS}", INVALID, what),))
+        addresses[place : place + 1] = [address_at(number, family)]
+    spec = evolve(spec, cluster_ip=addresses[0])
+    return evolve(service, spec=saying(spec, IPS, tuple(addresses)))
+
+
+def _address_taken(service: Service, family: str, said: str, terms: Terms) -> Part:
+    """The number of that address, or of any for ""; None if it cannot be had."""
+    number = number_of(said, family)
+    if said and number is None:
+        return None
+    if terms.dry_run:
+        return number or 0
+    if not service.metadata.name:  # no IPAddress can refer to it
+        return None
+    return (yield from take(ADDRESSES[family], number, _holder(service, family, terms.release)))
+
+
+def _with_ports(service: Service, before: Service | None, fresh: list[int], terms: Terms) -> Part:
+    """With its node ports; ``fresh`` gets those that are taken, one by one.
+
+    Of a new Service, ports that differ in their protocol alone share one.
+    """
+    spec, ports = service.spec, list(service.spec.ports)
+    own = () if before is None else node_ports(before.spec)
+    shared: dict[int, int] = {}
     for place, port in enumerate(spec.ports):
-        number = node_port(port) or by_port.get(port.port, 0)
-        if not number and spec.rest.get("allocateLoadBalancerNodePorts") is False:
+        number = node_port(port)
+        if not number and not wants_node_ports(spec):
             continue
-        if number != by_port.get(port.port):
-            number = yield from taken(number, f"spec.ports[{place}].nodePort")
-            if isinstance(number, Cause):
-                return number
-        by_port[port.port] = number
+        if before is None:
+            alike = (node_port(each) for each in ports if each.port == port.port)
+            number = number or next(filter(None, alike), 0)
+        if number not in ((shared.get(port.port),) if before is None else (*own, *fresh)):
+            what = f"{number} is already allocated, or not in {NODE_PORTS[0]} to {NODE_PORTS[-1]}"
+            number = yield from _port_taken(number, fresh, terms)
+            if number is None:
+                cause = Cause(f"spec.ports[{place}].nodePort", INVALID, what)
+                return invalid(service.kind, key_of(service), (cause,))
+        if (port.protocol, number) in (
+            (each.protocol, node_port(each)) for each in ports[:place]
+        ) and before:
+            return Response(500, "", f"duplicate nodePort: {{{port.protocol} {number}}}")
+        shared.setdefault(port.port, number)
         ports[place] = evolve(port, rest=port.rest.set("nodePort", number))
     spec = evolve(spec, ports=tuple(ports))
-    if not is_health_checked(spec):
-        return spec
-    checked = yield from taken(health_check_port(spec), "spec.healthCheckNodePort")
-    return checked if isinstance(checked, Cause) else _said(spec, "healthCheckNodePort", checked)
+    if is_health_checked(spec) and not (before and is_health_checked(before.spec)):
+        number = yield from _port_taken(health_check_port(spec), fresh, terms)
+        if number is None:
+            return _internal(f"failed to allocate HealthCheck NodePort {health_check_port(spec)}")
+        spec = saying(spec, "healthCheckNodePort", number)
+    return evolve(service, spec=spec)
+
+
+def _port_taken(said: int, fresh: list[int], terms: Terms) -> Part:
+    """That port, or any for 0; None if it cannot be had. A dry run counts on, beyond the range."""
+    number = None
+    if terms.dry_run:
+        if said not in fresh and not (yield from is_taken(PORTS, said)):
+            number = said or max(fresh[-1] if fresh else NODE_PORTS.stop, 0) + 1
+    elif not said or said in NODE_PORTS:
+        number = yield from take(PORTS, said or None)
+    if number is not None:
+        fresh.append(number)
+    return number
+
+
+def _internal(why: str) -> Response:
+    return Told(
+        500, "InternalError", f"Internal error occurred: {why}", causes=(Cause("", "", why),)
+    )
+
+
+def wants_node_ports(spec: ServiceSpec) -> bool:
+    """Whether it is given those that it does not name."""
+    if spec.type == "LoadBalancer":
+        return spec.rest.get("allocateLoadBalancerNodePorts") is not False
+    return spec.type == "NodePort"
 
 
 def is_health_checked(spec: ServiceSpec) -> bool:
@@ -205,24 +201,28 @@ def is_health_checked(spec: ServiceSpec) -> bool:
     return spec.type == "LoadBalancer" and spec.rest.get("externalTrafficPolicy") == "Local"
 
 
-def _give_ports_back(numbers: tuple[int, ...]) -> Part:
-    for number in numbers:
-        yield from put_back(PORTS, (number,))
+def give_back(service: Service, terms: Terms, after: Service | None = None) -> Part:
+    """Give back what the Service has; ``after``: but what it goes on to have.
+
+    What cannot change is known by its place: another number there was never taken.
+    """
+    ports = set(node_ports(service.spec))
+    if after is not None:
+        ports -= set(node_ports(after.spec))
+        if is_health_checked(after.spec) and is_health_checked(service.spec):
+            ports.discard(health_check_port(service.spec))
+    yield from _give_back(service, after, sorted(ports), terms)
 
 
-def give_addresses_back(service: Service, addresses: tuple[str, ...], release: Release) -> Part:
-    """Give these addresses back."""
-    for address in addresses:
+def _give_back(service: Service, after: Service | None, ports: list[int], terms: Terms) -> Part:
+    """These ports, and its addresses beyond as many as it has ``after``."""
+    if terms.dry_run:
+        return
+    kept = addresses_of(after.spec) if after else ()
+    for address in _own(service)[len(kept) :]:
         family = family_of(address)
         number = number_of(address, family)
         if number is not None:
-            holder = _holder(service, family, release)
-            yield from put_back(ADDRESSES[family], (number,), holder)
-
-
-def give_back(service: Service, release: Release, after: Service | None = None) -> Part:
-    """Give back what the Service had; ``after``: but what it still has as it is now."""
-    left = tuple(each for each in _own(service) if each not in _own(after))
-    yield from give_addresses_back(service, left, release)
-    still = () if after is None else node_ports(after.spec)
-    yield from _give_ports_back(tuple(n for n in node_ports(service.spec) if n not in still))
+            yield from put_back(ADDRESSES[family], number, _holder(service, family, terms.release))
+    for number in ports:
+        yield from put_back(PORTS, number)

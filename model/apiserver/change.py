@@ -13,11 +13,12 @@ from typing import Any
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause
 from wavetank.model.api.kinds import causes_of_change, kind_named
-from wavetank.model.api.meta import ObjectMeta, key_of, with_condition
+from wavetank.model.api.meta import Condition, ObjectMeta, condition, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.objects import as_stored
 from wavetank.model.api.pod import Pod, is_gated
 from wavetank.model.api.status_validation import status_refused
+from wavetank.model.api.validation import metadata_is_good
 from wavetank.model.apiserver.admission.chain import weighed
 from wavetank.model.apiserver.asks import Handler, Part
 from wavetank.model.apiserver.custom import as_in_storage, custom_causes
@@ -63,18 +64,16 @@ def update_status(request: UpdateStatus, terms: Terms = IN_WORLDS) -> Handler:
     return guaranteed_update(obj.kind, key_of(obj), decide)
 
 
-def bind(request: Bind, now: Moment = 0, terms: Terms = IN_WORLDS) -> Handler:
+def bind(request: Bind, now: Moment) -> Handler:
     """Give a pod its node. Only the pod is looked at."""
-    return guaranteed_update(
-        Pod.kind, request.key, lambda found: bound(found, request, now, terms), terms
-    )
+    return guaranteed_update(Pod.kind, request.key, lambda found: bound(found, request, now))
 
 
 def updated(
     found: KeyValue, obj: Any, resource_version: int | None, terms: Terms = IN_WORLDS
 ) -> Prepared | Response:
     """The transaction that writes the object's spec and metadata, or why it cannot."""
-    why = _expected(found, obj.metadata.uid, resource_version)
+    why = why_not_expected(found, obj.metadata.uid, resource_version)
     if why is not None:
         return conflict(obj.kind, key_of(obj), why)
     return replaced(found, with_servers_part(found.value, obj, terms), terms)
@@ -90,11 +89,10 @@ def replaced(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepare
         *(asked_of_clients(stored, changed, terms.api_version) if terms.api_version else ()),
     )
     if causes:
-        if terms.in_full:
-            again = tuple(each for each in causes if each.field.startswith(_LOOKED_AT_AGAIN))
-            causes += again * (2 if stored.kind in _LOOKED_AT_ONCE or terms.row else 3)
+        looks = (stored.kind not in _LOOKED_AT_ONCE) + (stored.kind not in _NOT_AS_NEW)
         if stored.kind in terms.release.validated_twice:
-            causes = (*causes, *kind_named(stored.kind).validate(changed))
+            causes, looks = (*causes, *kind_named(stored.kind).validate(changed)), looks + 1
+        causes = _as_often(causes, 1 if terms.row else looks)
         return invalid(stored.kind, key_of(stored), causes)
     return _written(found, changed, terms)
 
@@ -116,7 +114,7 @@ def status_updated(
 ) -> Prepared | Response:
     """The transaction that writes the object's status, or why it cannot."""
     obj = request.obj
-    why = _expected(found, obj.metadata.uid, request.resource_version)
+    why = why_not_expected(found, obj.metadata.uid, request.resource_version)
     if why is not None:
         return conflict(obj.kind, key_of(obj), why)
     return with_status(found, evolve(found.value, status=obj.status), terms)
@@ -138,10 +136,15 @@ def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prep
         changed = evolve(changed, status=evolve(changed.status, rest=rest))
     if stored == changed:
         return Response(obj=stored, resource_version=found.mod_revision)
+    row = kind_named(stored.kind)
+    about = (
+        () if changed.metadata is stored.metadata else metadata_is_good(changed, row.validate_name)
+    )
     causes = (
+        *_as_often(tuple(about), stored.kind not in _STATUS_LOOKED_AT_ONCE),
         *metadata_refused(stored, changed, status=True),
         *(status_refused(stored, changed, of_jobs=guards) if terms.in_full else ()),
-        *kind_named(stored.kind).validate_status(stored, changed),
+        *row.validate_status(stored, changed),
         *custom_causes(changed, stored, terms, status=True),
     )
     if causes:
@@ -150,7 +153,7 @@ def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prep
 
 
 def bound(
-    found: KeyValue, request: Bind, now: Moment = 0, terms: Terms = IN_WORLDS
+    found: KeyValue, request: Bind, now: Moment, terms: Terms = IN_WORLDS
 ) -> Prepared | Response:
     """The transaction that gives a pod its node, or why it cannot."""
     pod: Pod = found.value
@@ -158,16 +161,26 @@ def bound(
     if why is not None:
         return conflict(Pod.kind, request.key, why)
     pod = evolve(pod, spec=evolve(pod.spec, node_name=request.node_name))
-    if pod.status.nominated_node_name:  # since 1.35 (ClearingNominatedNodeNameAfterBinding)
-        pod = evolve(pod, status=evolve(pod.status, nominated_node_name=""))
-    conditions = pod.status.conditions
-    if conditions:  # that it was held back is over
-        conditions = tuple(c for c in conditions if (c.type, c.status) != ("PodScheduled", "False"))
+    status = pod.status
+    if terms.release.clears_nominations:
+        status = evolve(status, nominated_node_name="")
     if terms.in_full:
-        conditions = with_condition(conditions, "PodScheduled", "True", now)
-    if conditions != pod.status.conditions:
-        pod = evolve(pod, status=evolve(pod.status, conditions=conditions))
-    return put_over(found, pod)
+        conditions = with_pod_condition(status.conditions, Condition("PodScheduled", "True", now))
+    else:  # that it was held back is over
+        conditions = tuple(
+            c for c in status.conditions if (c.type, c.status) != ("PodScheduled", "False")
+        )
+    return put_over(found, evolve(pod, status=evolve(status, conditions=conditions)))
+
+
+def with_pod_condition(conditions: tuple[Condition, ...], told: Condition) -> tuple[Condition, ...]:
+    """With this one in the place of its type, whose time stays if its status does."""
+    was = condition(conditions, told.type)
+    if was is None:
+        return (*conditions, told)
+    if was.status == told.status:
+        told = evolve(told, last_transition_time=was.last_transition_time)
+    return tuple(told if each is was else each for each in conditions)
 
 
 def binding_refused(pod: Pod, uid: str | None) -> str | None:
@@ -188,7 +201,7 @@ def is_stale(found: KeyValue, resource_version: int | None) -> bool:
     return resource_version is not None and resource_version != found.mod_revision
 
 
-def _expected(found: KeyValue, uid: str, resource_version: int | None) -> str | None:
+def why_not_expected(found: KeyValue, uid: str, resource_version: int | None) -> str | None:
     """Why what was found is not what the request expects, None when it is."""
     if uid and uid != found.value.metadata.uid:
         return f"its uid is {found.value.metadata.uid}, not {uid}"
@@ -210,17 +223,32 @@ def metadata_refused(old: Any, new: Any, *, status: bool = False) -> Iterator[Ca
         yield from found
 
 
+def _as_often(causes: tuple[Cause, ...], looks: int) -> tuple[Cause, ...]:
+    """Each as often as it is told, where a kind's own validation ``looks`` so often at metadata."""
+    told: list[Cause] = []
+    for each in causes:
+        times = looks if each.field.startswith("metadata.finalizers[") else 1
+        told += [each] * (2 + looks if each.field.startswith(_LOOKED_AT_AGAIN) else times)
+    return tuple(told)
+
+
+_NOT_AS_NEW = (
+    *("CronJob", "DaemonSet", "Deployment", "Event", "HorizontalPodAutoscaler", "Lease"),
+    *("NetworkPolicy", "Node", "PodDisruptionBudget", "PriorityClass", "ReplicaSet"),
+    *("ReplicationController", "ResourceQuota", "Service", "StatefulSet"),
+)
+"""Kinds that do not also validate a changed object's metadata as that of a new one."""
 _LOOKED_AT_AGAIN = ("metadata.labels", "metadata.annotations", "metadata.ownerReferences")
 _STATUS_LOOKED_AT_ONCE = ("CronJob", "PodDisruptionBudget")
 _LOOKED_AT_ONCE = (
-    *("Event", "LimitRange", "PersistentVolume", "PodDisruptionBudget", "ServiceAccount"),
+    *("Event", "LimitRange", "PersistentVolume", "PodDisruptionBudget"),
     *("EndpointSlice", "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
 )
 
 
 def finalizers_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
     """Once deletion was asked for, finalizers can go but not come."""
-    if stored.deletion_timestamp is None or stored.finalizers is wanted.finalizers:
+    if stored.deletion_timestamp is None:
         return
     added = [name for name in wanted.finalizers if name not in stored.finalizers]
     if added:

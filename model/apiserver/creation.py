@@ -45,16 +45,15 @@ def create(
     """
     given = request.obj if terms.whole else kind_named(request.obj.kind).new(request.obj)
     obj = as_stored(given)
-    metadata = obj.metadata
-    name = metadata.name or metadata.generate_name
-    key = f"{metadata.namespace}/{name}" if metadata.namespace else name
     about = About(CREATE, obj, defined=terms.row)
     obj = yield from admitted(about, terms)
     if isinstance(obj, Response):
         return obj
+    if terms.in_full:  # else what is refused uses up no name
+        obj = yield from _named(obj)
     if isinstance(obj, Service) and terms.in_full:
-        return (yield from _with_addresses(evolve(about, obj=obj), key, now, terms, version))
-    obj = yield from _found_good(about, obj, key, now, terms)
+        return (yield from _with_addresses(evolve(about, obj=obj), now, terms, version))
+    obj = yield from _found_good(about, obj, now, terms)
     if isinstance(obj, Response):
         return obj
     is_definition = isinstance(obj, CustomResourceDefinition) and terms.in_full
@@ -64,43 +63,45 @@ def create(
     return answer
 
 
-def _with_addresses(about: About, key: str, now: Moment, terms: Terms, version: int) -> Handler:
+def _named(obj: Any) -> Part:
+    said = obj.metadata
+    if said.name or not said.generate_name:
+        return obj
+    name = yield NewName(said.generate_name[:LONGEST_PREFIX])
+    return evolve(obj, metadata=evolve(said, name=name))
+
+
+LONGEST_PREFIX = 58
+"""Characters of ``generateName`` that a name begins with."""
+
+
+def _with_addresses(about: About, now: Moment, terms: Terms, version: int) -> Handler:
     """A Service is given its addresses, of late even one that is then refused, for that moment."""
-    causes = tuple(causes_of_new(about.obj))
-    is_early = any(cause.field.startswith(("spec.ip", "spec.clusterIP")) for cause in causes)
-    if is_early or (causes and terms.release.looks_at_services_first):
-        return invalid(Service.kind, key, causes)
-    said = about.obj.metadata
-    name = said.name or (said.generate_name and (yield NewName(said.generate_name)))
-    asking = evolve(about.obj, metadata=evolve(said, name=name, creation_timestamp=now))
+    causes = tuple(causes_of_new(about.obj)) if terms.release.looks_at_services_first else ()
+    if causes:
+        return invalid(Service.kind, key_of(about.obj), causes)
+    asking = evolve(about.obj, metadata=evolve(about.obj.metadata, creation_timestamp=now))
     given = yield from give_to(asking, None, terms)
     if isinstance(given, Response):
         return given
-    good = yield from _found_good(about, given, key, now, terms)
+    good = yield from _found_good(about, given, now, terms)
     answer = good if isinstance(good, Response) else (yield from _stored(good, terms, version))
-    if not answer.ok and not terms.dry_run:
-        yield from give_back(given, terms.release)
+    if not answer.ok:
+        yield from give_back(given, terms)
     return answer
 
 
-def _found_good(about: About, obj: Any, key: str, now: Moment, terms: Terms) -> Part:
+def _found_good(about: About, obj: Any, now: Moment, terms: Terms) -> Part:
     """The object as it begins, if it is valid and nobody refuses it; else the refusal."""
-    metadata = obj.metadata
-    name = metadata.name
     causes = (*causes_of_sent(obj, terms.api_version), *custom_causes(obj, None, terms))
-    for cause in causes:
-        if cause.field == "metadata.generateName":  # and so is the name that was made of it
-            causes = (*causes, evolve(cause, field="metadata.name"))
-    if not name and (not causes or (terms.in_full and metadata.generate_name)):
-        name = yield NewName(metadata.generate_name)
-        key = key.removesuffix(metadata.generate_name) + name if terms.in_full else key
+    said = obj.metadata
     if causes:
-        return invalid(obj.kind, key, causes)
-    uid = yield NewUid()
-    obj = as_created(obj, name, uid, now, terms)
+        return invalid(obj.kind, key_of(obj) + ("" if said.name else said.generate_name), causes)
+    name = said.name or (yield NewName(said.generate_name))
+    obj = as_created(obj, name, (yield NewUid()), now, terms)
     causes = tuple(new_selector_is_good(obj)) if isinstance(obj, Job) else ()
     if causes:
-        return invalid(obj.kind, key, causes)
+        return invalid(obj.kind, key_of(obj), causes)
     why: Response | None = yield from refused(evolve(about, obj=obj), terms)
     if why is not None:
         return why
@@ -112,8 +113,6 @@ HAS_VERSION = "resourceVersion should not be set on objects to be created"
 
 def _stored(obj: Any, terms: Terms, version: Revision) -> Handler:
     """Put the object where nothing is yet."""
-    if version and not terms.dry_run:
-        return Response(500, "", HAS_VERSION)
     if terms.dry_run:
         there = yield from read(store_key_of(obj))
         return (
@@ -121,12 +120,14 @@ def _stored(obj: Any, terms: Terms, version: Revision) -> Handler:
             if there is None
             else exists(obj, there.value)
         )
+    if version:
+        return Response(500, "", HAS_VERSION)
     prepared = put_new(obj)
     result: TxnReply = yield prepared.txn
     if result.succeeded:
         return respond(prepared, result)
     (found,) = ranges_in(result)
-    return exists(obj, found.kvs[0].value if found.kvs else None)
+    return exists(obj, found.kvs[0].value)
 
 
 GATED = Condition(
@@ -138,8 +139,8 @@ GATED = Condition(
 
 
 def exists(obj: Any, there: Any) -> Response:
-    """The name is taken; ``there``: by what, None when that is gone again."""
-    is_going = there is not None and there.metadata.deletion_timestamp is not None
+    """The name is taken; ``there``: by what."""
+    is_going = there.metadata.deletion_timestamp is not None
     return already_exists(obj.kind, key_of(obj), is_going)
 
 
@@ -151,9 +152,7 @@ def as_created(obj: Any, name: str, uid: str, now: Moment, terms: Terms = IN_WOR
         obj.metadata,
         name=name,
         uid=uid,
-        generation=1
-        if counted
-        else obj.metadata.generation * (terms.in_full and not row.has_generation),
+        generation=1 if counted else obj.metadata.generation * terms.in_full,
         creation_timestamp=now,
         deletion_timestamp=None,
         deletion_grace_period_seconds=None,

@@ -31,7 +31,7 @@ ORPHAN = "orphan"
 VERSION_IS_LOST = "the version in the precondition is compared with none"
 """A deletion that takes the last finalizer away forgets the version that it was to look for, and
 refuses itself (``Store.Delete``, where ``out`` is still empty)."""
-_FINALIZER_OF = {"Foreground": FOREGROUND, "Orphan": ORPHAN}
+_FINALIZER_OF: dict[str | None, str] = {"Foreground": FOREGROUND, "Orphan": ORPHAN}
 
 
 def delete(request: Delete, now: Moment, terms: Terms = IN_WORLDS) -> Handler:
@@ -43,23 +43,18 @@ def delete(request: Delete, now: Moment, terms: Terms = IN_WORLDS) -> Handler:
         lambda found: weighed_deletion(found, deleted(found, request, now, terms), terms),
         terms,
     )
-    if not answer.ok:
+    if not answer.ok or not terms.in_full or terms.dry_run:
         return answer
     is_gone = isinstance(answer, Removed)
     is_free = is_gone or terms.release.looks_at_services_first
-    if isinstance(answer.obj, Service) and is_free and terms.in_full and not terms.dry_run:
-        yield from give_back(answer.obj, terms.release)
-    if is_gone or not terms.in_full or not _ends_now(answer.obj):
+    if isinstance(answer.obj, Service) and is_free:
+        yield from give_back(answer.obj, terms)
+    if is_gone or not may_be_removed(answer.obj.metadata):
         return answer
     gone: Response = yield from guaranteed_update(
         kind, key, lambda found: remove(found, found.value), terms
     )
     return gone if gone.ok else Removed(obj=answer.obj)
-
-
-def _ends_now(obj: Any) -> bool:
-    """Whether the object was only marked to be removed in the next write."""
-    return _is_given_time(obj) and may_be_removed(obj.metadata)
 
 
 def deleted(
@@ -73,10 +68,8 @@ def deleted(
     grace = grace_of(obj, request)
     if grace is None:
         return Response(obj=obj, resource_version=found.mod_revision)
-    finalizers = _finalizers(obj, request)
-    is_first = obj.metadata.deletion_timestamp is None or bool(
-        obj.metadata.deletion_grace_period_seconds
-    )
+    finalizers = finalizers_left(obj, request)
+    is_first = obj.metadata.deletion_grace_period_seconds != 0
     is_marked_first = terms.in_full and _is_given_time(obj) and is_first
     if grace == 0 and not finalizers and not is_marked_first:
         if obj.metadata.finalizers and request.resource_version is not None and terms.in_full:
@@ -114,7 +107,7 @@ def grace_of(obj: Any, request: Delete) -> int | None:
         return 0
     if wanted is not None and wanted < 0:
         wanted = 1
-    if obj.metadata.deletion_timestamp is not None and before:
+    if before:
         return None if wanted is None or wanted >= before else wanted
     own = row.grace(obj)
     if own is None or obj.metadata.deletion_timestamp is not None:
@@ -122,7 +115,7 @@ def grace_of(obj: Any, request: Delete) -> int | None:
     return max(own, 0) if wanted is None else wanted
 
 
-def _finalizers(obj: Any, request: Delete) -> tuple[str, ...]:
+def finalizers_left(obj: Any, request: Delete) -> tuple[str, ...]:
     """The finalizers that the deletion leaves on the object.
 
     What happens to dependents says the request, else a finalizer that is there, else the kind.
@@ -131,7 +124,7 @@ def _finalizers(obj: Any, request: Delete) -> tuple[str, ...]:
     row = kind_named(obj.kind)
     if row.uncollected:
         return had
-    wanted = _FINALIZER_OF.get(request.propagation or "")
+    wanted = _FINALIZER_OF.get(request.propagation)
     if request.propagation is None:
         own = [name for name in had if name in (ORPHAN, FOREGROUND)]
         wanted = own[0] if own else ORPHAN if row.orphans else None

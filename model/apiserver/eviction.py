@@ -8,13 +8,14 @@ between the two the API server can die, and then the budget is spent for nothing
 from __future__ import annotations
 
 from wavetank.model.api.kinds import store_key, store_prefix
-from wavetank.model.api.meta import Condition, condition, key_of
+from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.times import format_time
 from wavetank.model.api.wire import Json, freeze
 from wavetank.model.apiserver.asks import Handler, Part, read, read_all
+from wavetank.model.apiserver.change import with_pod_condition
 from wavetank.model.apiserver.deletion import delete, precondition_failed
 from wavetank.model.apiserver.errors import conflict, forbidden, not_found, too_many_requests
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
@@ -35,16 +36,20 @@ def evict(
 
     ``how``: the deletion with the client's options, None for none.
     """
-    found = yield from read(store_key(Pod.kind, request.key))
-    if found is None:
-        return not_found(Pod.kind, request.key)
-    pod: Pod = found.value
     whatever = how or Delete(Pod.kind, request.key, propagation=None)
-    as_found = evolve(whatever, resource_version=found.mod_revision)
-    if can_ignore_budgets(pod):
-        is_going = pod.metadata.deletion_timestamp is not None
-        pending = pod.status.phase == "Pending" and not is_going
-        return (yield from _told_and_deleted(as_found if pending else whatever, now, terms))
+    while True:
+        found = yield from read(store_key(Pod.kind, request.key))
+        if found is None:
+            return not_found(Pod.kind, request.key)
+        pod: Pod = found.value
+        as_found = evolve(whatever, resource_version=found.mod_revision)
+        if not can_ignore_budgets(pod):
+            break
+        if pod.status.phase != "Pending" or precondition_failed(found, whatever):
+            return (yield from _told_and_deleted(whatever, now, terms))
+        answer: Response = yield from _told_and_deleted(as_found, now, terms)
+        if answer.reason != "Conflict":  # else it may have begun to run since
+            return answer
     budgets = yield from budgets_of(pod)
     if not budgets:
         return (yield from _told_and_deleted(whatever, now, terms))
@@ -52,7 +57,7 @@ def evict(
         return Response(500, "InternalError", SEVERAL)
     budget: PodDisruptionBudget = budgets[0].value
     if not pod.status.ready and may_go_unready(budget):
-        answer: Response = yield from _told_and_deleted(as_found, now, terms)
+        answer = yield from _told_and_deleted(as_found, now, terms)
         if answer.reason == "Conflict":  # it may have become ready since
             return too_many_requests(budget.kind, budget.metadata.name, NOT_PROCESSED)
         return answer
@@ -69,7 +74,7 @@ def evict(
 
 def _told_and_deleted(request: Delete, now: Moment, terms: Terms) -> Handler:
     """Delete the pod; a current server first writes into it that it was evicted."""
-    if terms.in_full and terms.release.marks_evicted and not terms.dry_run:
+    if terms.in_full and terms.release.marks_evicted:
 
         def marked(found: KeyValue) -> Prepared | Response:
             why = precondition_failed(found, request)
@@ -89,11 +94,9 @@ def _marked(found: KeyValue, now: Moment) -> Prepared | Response:
     """The transaction that tells why the pod ends, if it is not told already."""
     pod: Pod = found.value
     before = pod.status.conditions
-    others = tuple(each for each in before if each.type != EVICTED.type)
-    told = condition(before, EVICTED.type)
-    if told is not None and (told.status, told.reason) == (EVICTED.status, EVICTED.reason):
+    conditions = with_pod_condition(before, evolve(EVICTED, last_transition_time=now))
+    if conditions == before:
         return Response(obj=pod, resource_version=found.mod_revision)
-    conditions = (*others, evolve(EVICTED, last_transition_time=now))
     return put_over(found, evolve(pod, status=evolve(pod.status, conditions=conditions)))
 
 
@@ -119,7 +122,7 @@ def may_go_unready(budget: PodDisruptionBudget) -> bool:
     return budget.status.current_healthy >= budget.status.desired_healthy > 0
 
 
-def spent(found: KeyValue, pod: Pod, now: Moment, in_full: bool = False) -> Prepared | Response:
+def spent(found: KeyValue, pod: Pod, now: Moment, in_full: bool) -> Prepared | Response:
     """The transaction that takes one disruption, for this pod, from the budget; or its refusal."""
     budget: PodDisruptionBudget = found.value
     refused = disruption_refused(budget)
@@ -132,7 +135,9 @@ def spent(found: KeyValue, pod: Pod, now: Moment, in_full: bool = False) -> Prep
         disrupted_pods=status.disrupted_pods.set(pod.metadata.name, now),
     )
     if in_full and not left.disruptions_allowed:
-        left = evolve(left, rest=left.rest.set("conditions", (_none_left(budget, now),)))
+        every = (*left.rest.get("conditions", ()), _none_left(budget, now))
+        by_type = {each.get("type"): each for each in every}
+        left = evolve(left, rest=left.rest.set("conditions", tuple(by_type.values())))
     return put_over(found, evolve(budget, status=left))
 
 

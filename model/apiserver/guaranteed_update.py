@@ -51,7 +51,9 @@ def guaranteed_update(kind: str, key: str, decide: Decide, terms: Terms = IN_WOR
         elif is_live:
             return decided
         else:
-            found = yield from read(store_key(kind, key))
+            version, found = found.mod_revision, (yield from read(store_key(kind, key)))
+            if found is not None and found.mod_revision == version:
+                return decided
         is_live = True
     return not_found(kind, key)
 

@@ -9,6 +9,7 @@ connection, from the same rows and from these answers.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 
 from attrs import frozen
@@ -32,7 +33,6 @@ from wavetank.model.apiserver.routes import Place, Route, route_of, served_rows,
 from wavetank.model.apiserver.subresources import (
     bind_pod,
     evict_pod,
-    finalize_namespace,
     get_scale,
     path_of_binding,
     write_scale,
@@ -95,17 +95,18 @@ def serve(
     except Unreadable as error:
         return failure(error.code, str(error))
     except Refused as error:
-        details = {"group": "meta.k8s.io", "kind": error.kind}
-        return failure(422, str(error), "Invalid", details, error.causes)
+        return error.answer
     except Unpatchable as error:
         return failure(error.code, error.message, error.reason, causes=error.causes)
     return answer
 
 
 def is_watch(request: HttpRequest) -> bool:
-    """Whether the request opens a watch."""
-    asks = request.method == "GET" and "watch" in request.query
-    return asks and flag_in(query_of(request.query), "watch")
+    """Whether the request opens a watch: only a collection has one."""
+    if request.method != "GET" or not flag_in(query_of(request.query), "watch"):
+        return False
+    place = take_apart(request.path)
+    return place is not None and len(place.within) == 1
 
 
 Verb = Callable[[Call], Part]
@@ -132,26 +133,31 @@ _OF_SUBRESOURCES: Mapping[str, Mapping[str, Verb]] = {
     "scale": {"GET": get_scale, "PUT": write_scale, "PATCH": write_scale},
     "binding": {"POST": bind_pod},
     "eviction": {"POST": evict_pod},
-    "finalize": {"PUT": finalize_namespace},
+    "finalize": {"PUT": replace_object},
 }
 
 
+_BINDINGS = re.compile("/api/v1/namespaces/[^/]+/bindings")
+_NOT_ALLOWED = failure(405, "the server does not allow this method on the requested resource")
+
+
 def _served(request: HttpRequest, now: Moment, release: Release, admission: Admission) -> Part:
-    if request.method == "POST" and request.path.endswith("/bindings"):
+    if _BINDINGS.fullmatch(request.path):
+        if request.method != "POST":
+            return _NOT_ALLOWED
         request = evolve(request, path=path_of_binding(request.path, request.body))
     route = yield from find_route(request.path, release)
-    if route is None and request.path.endswith(("/status", "/scale")):
+    if route is None:
         whole = yield from find_route(request.path.rpartition("/")[0], release)
         if whole is not None and whole.row.cls is CustomResource:  # which has no such part
             return refusal(whole, Response(404, "NotFound"))
-    if route is None:
         return failure(404, "the server could not find the requested resource")
     verb = _verb(request.method, route, release)
     media_type = request.content_type.partition(";")[0].strip()
     if verb is patch_object and media_type == APPLY_PATCH:
         verb = apply_object
     if verb is None:
-        return failure(405, "the server does not allow this method on the requested resource")
+        return _NOT_ALLOWED
     if request.method == "PATCH":
         accepted = patch_types(is_custom=route.row.cls is CustomResource)
         if media_type not in accepted:
@@ -187,7 +193,7 @@ def find_route(path: str, release: Release) -> Part:
     if place is None:
         return None
     row: Kind | None = served_rows(release).get((place.api_version, place.plural))
-    if row is None and "." in place.group:
+    if row is None:
         row = yield from _custom_row(place)
     route = None if row is None else route_of(place, row)
     return None if route is None or route.subresource in release.lacks else route

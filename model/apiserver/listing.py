@@ -7,12 +7,14 @@ as new, or exactly that old; 0 is whatever the cache has. A list in pieces stays
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 from attrs import frozen
 
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.kinds import kind_named, store_key, store_prefix
+from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.asks import AllFromCache, Handler, Part
 from wavetank.model.apiserver.options import EXACT, NOT_OLDER, ListOptions, token_of
 from wavetank.model.apiserver.release import Release
@@ -29,7 +31,7 @@ _TOO_LARGE = Cause("", "ResourceVersionTooLarge", "Too large resource version")
 TOO_OLD = "The resourceVersion for the provided list is too old."
 TOKEN_TOO_OLD = (
     "The provided continue parameter is too old to display a consistent list result. You can start "
-    "a new list without the continue parameter."
+    "a new list without the continue parameter, or go on with the one of this answer."
 )
 
 
@@ -48,9 +50,12 @@ def listed(route: Route, options: ListOptions) -> Part:
     """The objects that are asked for: a :class:`Listed`, or the refusal."""
     row, kind = route.row, route.row.name
     prefix = store_prefix(kind) + (f"{route.namespace}/" if route.namespace else "")
+    wanted = options.version or 0
+    if options.selecting.name and (route.namespace or not row.namespaced):
+        options = evolve(options, limit=0)  # it reads that one key, and no further
     if is_for_the_cache(options):
         cache: WatchCache = yield AllFromCache()
-        late = too_new(options.version or 0, cache)
+        late = too_new(wanted, cache.revision)
         if late is not None:
             return late
         objects = cache.objects.get(kind, NO_OBJECTS)
@@ -58,20 +63,25 @@ def listed(route: Route, options: ListOptions) -> Part:
             KeyValue(store_key(kind, key), each.obj, 0, each.resource_version, 0)
             for key, each in objects.items()
         )
-        every = tuple(each for each in items if each.key.startswith(prefix))
-        taken = tuple(each for each in every if options.selecting.takes(each.value))
-        return Listed(taken, cache.revision)
-    if options.selecting.name and not options.start and (route.namespace or not row.namespaced):
-        options = evolve(options, limit=0)  # it reads that one key, and no further
+        every = (each for each in items if each.key.startswith(prefix))
+        return _piece(every, cache.revision, options)
     first, last = prefixed(prefix)
-    reply: RangeReply | Refused = yield Range(first, last, revision=options.version or 0)
+    reply: RangeReply | Refused = yield Range(first, last, revision=wanted)
     if isinstance(reply, Refused):
         newest: RangeReply = yield Range(first)
-        if (options.version or 0) > newest.revision:
-            message = TOO_NEW.format(wanted=options.version, now=newest.revision)
+        if wanted > newest.revision:
+            message = TOO_NEW.format(wanted=wanted, now=newest.revision)
             return failure(504, message, causes=(_TOO_LARGE,))
-        return failure(410, TOKEN_TOO_OLD if options.start else TOO_OLD)
-    return _piece(reply, options)
+        return _too_old(options.start)
+    return _piece(reply.kvs, wanted or reply.revision, options)
+
+
+def _too_old(start: str) -> HttpResponse:
+    """Who is in the middle of a list may go on with what is there now."""
+    if not start:
+        return failure(410, TOO_OLD)
+    told = failure(410, TOKEN_TOO_OLD)
+    return evolve(told, body=told.body.set("metadata", freeze({"continue": token_of(0, start)})))
 
 
 def is_for_the_cache(options: ListOptions) -> bool:
@@ -82,19 +92,18 @@ def is_for_the_cache(options: ListOptions) -> bool:
     return options.version is not None and options.match != EXACT
 
 
-def too_new(wanted: Revision, cache: WatchCache) -> HttpResponse | None:
-    """The refusal of a read at least as new as ``wanted`` by a cache that is older, else None."""
-    if wanted <= cache.revision:
+def too_new(wanted: Revision, now: Revision) -> HttpResponse | None:
+    """The refusal of a read at least as new as ``wanted`` by who is older ``now``, else None."""
+    if wanted <= now:
         return None
 
-    message = TOO_NEW.format(wanted=wanted, now=cache.revision)
+    message = TOO_NEW.format(wanted=wanted, now=now)
     return failure(504, message, details={"retryAfterSeconds": 1}, causes=(_TOO_LARGE,))
 
 
-def _piece(reply: RangeReply, options: ListOptions) -> Listed:
-    """Of what etcd has found as much as was asked for."""
-    revision = options.version or reply.revision
-    every = [kv for kv in reply.kvs if kv.key > options.start]
+def _piece(found: Iterable[KeyValue], revision: Revision, options: ListOptions) -> Listed:
+    """Of what was found as much as was asked for."""
+    every = [kv for kv in found if kv.key > options.start]
     taken: list[KeyValue] = []
     for place, kv in enumerate(every):
         if options.selecting.takes(kv.value):

@@ -47,7 +47,7 @@ UNOWNED: Fields = frozenset(
 )
 """What nobody owns: it tells which object it is, or is the server's."""
 
-RESET: Mapping[str | None, str] = {"": "f:status", "status": "f:spec"}
+RESET: Mapping[str | None, str] = {"": "f:status", "status": "f:spec", "finalize": "f:status"}
 """By subresource, what a write there does not come to own, whatever it says."""
 
 

@@ -11,7 +11,11 @@ from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.admission.chain import weighed_deletion
 from wavetank.model.apiserver.asks import Handler
 from wavetank.model.apiserver.change import may_be_removed
-from wavetank.model.apiserver.deletion import FOREGROUND, ORPHAN, precondition_failed
+from wavetank.model.apiserver.deletion import (
+    deleted,
+    finalizers_left,
+    precondition_failed,
+)
 from wavetank.model.apiserver.errors import conflict, forbidden
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
 from wavetank.model.apiserver.requests import Delete, Response
@@ -46,16 +50,13 @@ def terminated(found: KeyValue, request: Delete, now: Moment) -> Prepared | Resp
         return conflict(Namespace.kind, request.key, why)
     metadata = namespace.metadata
     if metadata.deletion_timestamp is None:
-        finalizers = metadata.finalizers
-        wanted = {"Orphan": ORPHAN, "Foreground": FOREGROUND}.get(request.propagation or "")
-        if wanted is not None and wanted not in finalizers:
-            finalizers = (*finalizers, wanted)
+        finalizers = finalizers_left(namespace, request)
         marked = evolve(metadata, deletion_timestamp=now, finalizers=finalizers)
         status = evolve(namespace.status, phase="Terminating")
         return put_over(found, evolve(namespace, metadata=marked, status=status))
-    if namespace.spec.finalizers or metadata.finalizers:
+    if namespace.spec.finalizers:
         return Response(obj=namespace, resource_version=found.mod_revision)
-    return remove(found, namespace)
+    return deleted(found, request, now)
 
 
 def finalized(found: KeyValue, finalizers: tuple[str, ...]) -> Prepared | Response:

@@ -7,6 +7,7 @@ their validation. Rules of this file: an option that makes no sense raises
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any
 from urllib.parse import parse_qsl
@@ -21,8 +22,9 @@ from wavetank.model.api.causes import (
     TOO_LONG,
     Cause,
 )
-from wavetank.model.api.kind import Kind
 from wavetank.model.apiserver.reading import Unreadable
+from wavetank.model.apiserver.rendering import failure
+from wavetank.model.apiserver.routes import Route
 from wavetank.model.apiserver.selecting import (
     EVERYTHING,
     BadSelector,
@@ -37,11 +39,15 @@ _MATCHES = ("", EXACT, NOT_OLDER)
 
 
 class Refused(ValueError):
-    """Options that are not valid: 422 for ``causes``; ``kind``: of the options."""
+    """Options that are not valid: 422 for ``causes``; ``kind``: of the options.
+
+    ``answer``: what the client is told.
+    """
 
     def __init__(self, kind: str, *causes: Cause) -> None:
         super().__init__(f"{kind} is invalid")
-        self.kind, self.causes = kind, causes
+        details = {"group": "meta.k8s.io", "kind": kind}
+        self.answer = failure(422, str(self), "Invalid", details, causes)
 
 
 def query_of(text: str) -> Mapping[str, str]:
@@ -54,10 +60,10 @@ def query_of(text: str) -> Mapping[str, str]:
 
 def number_in(query: Mapping[str, str], key: str) -> int | None:
     """A whole number of the query, None when it is not there. Raises :class:`Unreadable`."""
-    text = query.get(key, "")
-    if not text:
+    text = query.get(key)
+    if text is None:
         return None
-    if not text.removeprefix("-").isdecimal() or len(text) > 19:
+    if not re.fullmatch(r"[+-]?[0-9]{1,19}", text) or abs(int(text)) >= 2**63:
         raise Unreadable(f"{key}: expected a whole number, found {text[:40]!r}")
     return int(text)
 
@@ -81,7 +87,7 @@ def version_of(text: Any, field: str, code: int = 400) -> int:
 
 def is_version(text: Any) -> bool:
     """Whether this can be the resourceVersion of anything."""
-    return isinstance(text, str) and text.isascii() and text.isdecimal() and len(text) < 20
+    return isinstance(text, str) and bool(re.fullmatch("[0-9]{1,20}", text)) and int(text) < 2**64
 
 
 _OF_NOTHING = -1
@@ -104,42 +110,66 @@ class ListOptions:
     match: str = NOT_OLDER
 
 
-def selecting_in(query: Mapping[str, str], row: Kind) -> Selecting:
-    """The selectors of a query. Raises :class:`Unreadable`."""
+def selecting_in(query: Mapping[str, str], route: Route) -> Selecting:
+    """The selectors of the query of a list or a watch. Raises :class:`Unreadable`."""
+    for key in ("limit", "timeoutSeconds"):
+        number_in(query, key)
     try:
         labels = parse_labels(query.get("labelSelector", ""))
-        more = () if row.schema is None else row.schema.selectable
-        return Selecting(labels, parse_fields(query.get("fieldSelector", ""), row.name, more))
+        return Selecting(labels, parse_fields(query.get("fieldSelector", ""), route))
     except BadSelector as error:
         raise Unreadable(str(error)) from None
 
 
-def list_options(query: Mapping[str, str], row: Kind) -> ListOptions:
-    """The options of a list. Raises :class:`Unreadable` and :class:`Refused`."""
-    selecting = selecting_in(query, row)
-    limit = max(number_in(query, "limit") or 0, 0)
-    said, match = query.get("resourceVersion", ""), query.get("resourceVersionMatch", "")
-    version = version_of(said, "resourceVersion") if said else None
-    token = query.get("continue", "")
-    at = "resourceVersionMatch"
-    number_in(query, "timeoutSeconds")
-    wrong = {
-        Cause(at, FORBIDDEN, "is forbidden together with continue"): match and token,
-        Cause(at, FORBIDDEN, "is forbidden unless resourceVersion is"): match and version is None,
-        Cause(at, NOT_SUPPORTED, f"expected {EXACT} or {NOT_OLDER}"): match not in _MATCHES,
-        Cause(at, FORBIDDEN, "Exact is forbidden for version 0"): match == EXACT and version == 0,
-        Cause("sendInitialEvents", FORBIDDEN, "is for watches"): "sendInitialEvents" in query,
-    }
+def _refuse(kind: str, wrong: Mapping[Cause, object]) -> None:
+    """Raises :class:`Refused` with those of the causes that are so."""
     if any(wrong.values()):
-        raise Refused("ListOptions", *(cause for cause, is_so in wrong.items() if is_so))
+        raise Refused(kind, *(cause for cause, is_so in wrong.items() if is_so))
+
+
+_MATCH, _INITIAL = "resourceVersionMatch", "sendInitialEvents"
+_WITH_TOKEN = Cause(_MATCH, FORBIDDEN, "is forbidden together with continue")
+
+
+def list_options(query: Mapping[str, str], route: Route) -> ListOptions:
+    """The options of a list. Raises :class:`Unreadable` and :class:`Refused`."""
+    selecting = selecting_in(query, route)
+    limit = max(number_in(query, "limit") or 0, 0)
+    said, match, token = (query.get(key, "") for key in ("resourceVersion", _MATCH, "continue"))
+    wrong = {
+        _WITH_TOKEN: match and token,
+        Cause(_MATCH, FORBIDDEN, "is forbidden unless resourceVersion is"): match and not said,
+        Cause(_MATCH, NOT_SUPPORTED, f"expected {EXACT} or {NOT_OLDER}"): match not in _MATCHES,
+        Cause(_MATCH, FORBIDDEN, "Exact is forbidden for version 0"): (match, said) == (EXACT, "0"),
+        Cause(_INITIAL, FORBIDDEN, "is for watches"): _INITIAL in query,
+    }
+    _refuse("ListOptions", wrong)
+    version = version_of(said, "resourceVersion") if said else None
     if token:
         if version:
             raise Unreadable("specifying resource version is not allowed when using continue")
         revision, start = _from_token(token)
         return ListOptions(selecting, limit, start, revision, EXACT)
-    if not match and version and limit:
-        match = EXACT
-    return ListOptions(selecting, limit, "", version, match or NOT_OLDER)
+    if version == 0:
+        limit = 0
+    return ListOptions(selecting, limit, "", version, match or (EXACT if limit else NOT_OLDER))
+
+
+def wants_initial_events(query: Mapping[str, str]) -> bool | None:
+    """Whether a watch is to be told what is there first; None when it does not say.
+
+    Raises :class:`Refused`.
+    """
+    match, says = query.get(_MATCH, ""), _INITIAL in query
+    wrong = {
+        Cause(_MATCH, FORBIDDEN, f"is forbidden for a watch without {_INITIAL}"): match
+        and not says,
+        Cause(_MATCH, FORBIDDEN, f"{_INITIAL} needs {NOT_OLDER}"): says and match != NOT_OLDER,
+        Cause(_MATCH, NOT_SUPPORTED, f"expected {NOT_OLDER}"): match not in ("", NOT_OLDER),
+        _WITH_TOKEN: match and query.get("continue"),
+    }
+    _refuse("ListOptions", wrong)
+    return flag_in(query, _INITIAL) if says else None
 
 
 def token_of(revision: int, start: str) -> str:
@@ -179,7 +209,8 @@ def check_write_options(method: str, query: Mapping[str, str], *, applies: bool)
         causes.append(Cause("fieldManager", TOO_LONG, what))
     if not manager.isprintable():
         causes.append(Cause("fieldManager", INVALID, "should only contain printable characters"))
-    causes += _wrong_dry_run(query.get("dryRun"))
+    if query.get("dryRun", "All") != "All":
+        causes.append(_NO_DRY_RUN)
     validation = query.get("fieldValidation", "")
     if validation not in ("", "Ignore", "Warn", "Strict"):
         what = f"expected Ignore, Warn or Strict, found {validation[:40]!r}"
@@ -188,14 +219,7 @@ def check_write_options(method: str, query: Mapping[str, str], *, applies: bool)
         raise Refused(_OPTIONS_OF[method], *causes)
 
 
-def _wrong_dry_run(said: Any) -> list[Cause]:
-    """What is said of a dry run and means nothing."""
-    values = said if isinstance(said, list) else [said] if said else []
-    return [
-        Cause("dryRun", NOT_SUPPORTED, f"expected All, found {str(value)[:40]!r}")
-        for value in values
-        if value != "All"
-    ]
+_NO_DRY_RUN = Cause("dryRun", NOT_SUPPORTED, "expected All")
 
 
 @frozen
@@ -203,45 +227,50 @@ class DeleteOptions:
     """How something is to be deleted, as :class:`~wavetank.model.apiserver.requests.Delete` says.
 
     ``grace``: in seconds. ``propagation``: None for the kind's own. ``uid``, ``version``: of the
-    object that is meant. ``dry_run``: nothing is written.
+    object that is meant. ``dry_run``: nothing is written. ``cascades``: the client has said
+    ``orphanDependents: false``, and is told by a 202 that the object is still there.
     """
 
-    grace: int | None = None
-    propagation: str | None = None
-    uid: Uid | None = None
-    version: int | None = None
-    dry_run: bool = False
+    grace: int | None
+    propagation: str | None
+    uid: Uid | None
+    version: int | None
+    dry_run: bool
+    cascades: bool
 
 
 def delete_options(query: Mapping[str, str], body: Any) -> DeleteOptions:
     """The options of a deletion: its body, or its query. Raises ``Unreadable`` and ``Refused``."""
     if body is None:
-        body = {key: query[key] for key in ("propagationPolicy", "dryRun") if key in query}
+        body = {"propagationPolicy": query.get("propagationPolicy"), "preconditions": dict(query)}
         body["gracePeriodSeconds"] = number_in(query, "gracePeriodSeconds")
+        if "dryRun" in query:
+            body["dryRun"] = [query["dryRun"]]
         if "orphanDependents" in query:
             body["orphanDependents"] = flag_in(query, "orphanDependents")
     if not isinstance(body, dict) or body.get("kind", "DeleteOptions") != "DeleteOptions":
-        raise Unreadable("expected DeleteOptions", 400 if isinstance(body, dict) else 500)
-    grace, policy = body.get("gracePeriodSeconds"), body.get("propagationPolicy")
-    orphan, wanted = body.get("orphanDependents"), body.get("preconditions") or {}
-    if not (grace is None or type(grace) is int) or not isinstance(wanted, dict):
-        raise Unreadable("DeleteOptions: gracePeriodSeconds or preconditions are not as expected")
-    if orphan is not None and policy is not None:
-        what = "orphanDependents and propagationPolicy cannot be both set"
-        raise Refused("DeleteOptions", Cause("propagationPolicy", INVALID, what))
-    if policy is not None and policy not in _POLICIES:
-        what = f"expected one of {', '.join(_POLICIES)}, found {str(policy)[:40]!r}"
-        raise Refused("DeleteOptions", Cause("propagationPolicy", NOT_SUPPORTED, what))
+        raise Unreadable("expected DeleteOptions", 500)
+    grace, policy = _field(body, "gracePeriodSeconds", int), _field(body, "propagationPolicy", str)
+    orphan, dry_run = _field(body, "orphanDependents", bool), _field(body, "dryRun", list) or ()
+    wanted = _field(body, "preconditions", dict) or {}
+    uid, version = _field(wanted, "uid", str), _field(wanted, "resourceVersion", str)
+    at, known = "propagationPolicy", ", ".join(_POLICIES)
+    wrong = {
+        Cause(at, INVALID, "cannot be set beside orphanDependents"): None not in (orphan, policy),
+        Cause(at, NOT_SUPPORTED, f"expected one of {known}"): policy not in (None, *_POLICIES),
+        _NO_DRY_RUN: any(each != "All" for each in dry_run),
+    }
+    _refuse("DeleteOptions", wrong)
     if orphan is not None:
         policy = "Orphan" if orphan else "Background"
-    wrong = _wrong_dry_run(body.get("dryRun"))
-    if wrong:
-        raise Refused("DeleteOptions", *wrong)
-    version = wanted.get("resourceVersion")
-    return DeleteOptions(
-        grace,
-        policy,
-        wanted.get("uid"),
-        None if version is None else int(version) if is_version(version) else _OF_NOTHING,
-        bool(body.get("dryRun")),
-    )
+    if version is not None:
+        version = int(version) if is_version(version) else _OF_NOTHING
+    return DeleteOptions(grace, policy, uid, version, bool(dry_run), orphan is False)
+
+
+def _field(data: dict[str, Any], key: str, expected: type) -> Any:
+    """None where it is not said. Of another type it is an error that the server takes on itself."""
+    value = data.get(key)
+    if value is not None and type(value) is not expected:
+        raise Unreadable(f"DeleteOptions: {key}: expected a value of type {expected.__name__}", 500)
+    return value

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from ipaddress import ip_address, ip_network
-from itertools import chain, islice
+from itertools import chain
 from typing import Any, ClassVar
 
 from attrs import frozen
@@ -36,12 +36,13 @@ NETWORKS: dict[str, str] = {"IPv4": "10.0.0.0/24", "IPv6": "fd00:10:96::/112"}
 """By family: the network of which Services have their addresses."""
 
 NODE_PORTS = range(30000, 32768)
-_CHOSEN = {
-    ADDRESSES["IPv4"]: range(17, 255),
-    ADDRESSES["IPv6"]: range(257, 65536),
-    PORTS: NODE_PORTS[86:],
+_BANDS = {
+    ADDRESSES["IPv4"]: (range(2, 255), 17),
+    ADDRESSES["IPv6"]: (range(2, 65536), 257),
+    PORTS: (NODE_PORTS, 30086),
 }
-"""What is chosen from; numbers below are left to those who ask for one (KEP-3070, KEP-3668)."""
+"""What is chosen from, and where its upper band begins: the lower one is left to those who ask for
+a number, as long as there are others (KEP-3070, KEP-3668)."""
 
 
 @frozen
@@ -77,17 +78,15 @@ def address_at(number: int, family: str) -> str:
 
 @frozen
 class Holder:
-    """For whom addresses are given out.
+    """The Service for whose address an IPAddress is kept.
 
-    ``family``: of the addresses. ``namespace``, ``name``: of the Service. ``since``: when, in
-    seconds. ``is_kept``: whether an IPAddress is kept for each.
+    ``family``: of the address. ``namespace``, ``name``: of the Service. ``since``: in seconds.
     """
 
-    family: str = "IPv4"
-    namespace: str = ""
-    name: str = ""
-    since: int = 0
-    is_kept: bool = False
+    family: str
+    namespace: str
+    name: str
+    since: int
 
     def key(self, number: int) -> str:
         """The key of the IPAddress of this number."""
@@ -103,61 +102,45 @@ def is_mirrored() -> bool:
 
 
 def _has_objects_alone(holder: Holder | None) -> bool:
-    return holder is not None and holder.is_kept and not is_mirrored()
+    return holder is not None and not is_mirrored()
 
 
-def take(
-    range_: str, wanted: tuple[int, ...], count: int = 0, holder: Holder | None = None
-) -> Part:
-    """Take these numbers of a range, and ``count`` more that are free.
+def take(range_: str, wanted: int | None, holder: Holder | None = None) -> Part:
+    """Take this number of a range, or for None one that is free.
 
-    The numbers taken; None, and nothing is taken, when one that is wanted is taken already, or when
-    the range has nothing left.
+    Gives the number; None when it is taken already, or when the range has nothing left.
     """
-    held: set[int] = set()  # addresses for which somebody else has made an IPAddress
+    alone = _has_objects_alone(holder)
     while True:
-        alone = _has_objects_alone(holder)
         found = None if alone else (yield from read(store_key(RangeAllocation.kind, range_)))
         before = RangeAllocation(ObjectMeta(range_, "")) if found is None else found.value
-        if not held.union(before.given).isdisjoint(wanted) or len(set(wanted)) < len(wanted):
+        for number in _in_order(before) if wanted is None else (wanted,):
+            if number not in before.given and not (
+                holder and (yield from read(holder.key(number)))
+            ):
+                break
+        else:
             return None
-        chosen = tuple(islice(_free(before, _CHOSEN[range_], {*wanted, *held}), count))
-        if len(chosen) < count:
-            return None
-        taken = (*wanted, *chosen)
-        writes = yield from _kept(taken, holder, held)
-        if not held.isdisjoint(taken):
-            continue
-        if alone:
-            if (yield from _made(writes)):
-                return taken
-            continue
-        last = chosen[-1] if chosen else before.last
-        given = tuple(sorted({*before.given, *taken}))
-        now = evolve(before, given=given, last=last)
-        if not taken or (yield from _keep(range_, found, now, writes)):
-            return taken
+        writes: tuple[Put, ...] = ()
+        if holder is not None:
+            writes = (Put(holder.key(number), _ip_address(number, holder, (yield NewUid()))),)
+        last = number if wanted is None else before.last
+        now = evolve(before, given=tuple(sorted((*before.given, number))), last=last)
+        if (yield from (_made(writes) if alone else _keep(range_, found, now, writes))):
+            return number
 
 
-def _free(before: RangeAllocation, of: range, but: set[int]) -> Iterator[int]:
-    """The free numbers after the one that was chosen last; from the start after the end."""
-    taken = but.union(before.given)
-    start = max(before.last + 1, of.start)
-    in_order = chain(range(start, of.stop), range(of.start, min(start, of.stop)))
-    return (number for number in in_order if number not in taken)
+def _in_order(before: RangeAllocation) -> Iterator[int]:
+    """The upper band, round from the number that was chosen last; then the lower one."""
+    every, upper = _BANDS[before.metadata.name]
+    start = max(before.last + 1, upper)
+    return chain(range(start, every.stop), range(upper, start), every)
 
 
-def _kept(taken: tuple[int, ...], holder: Holder | None, held: set[int]) -> Part:
-    """The writes of the IPAddresses of these numbers; ``held``: gets those that are there."""
-    writes: list[Put] = []
-    for number in taken if holder is not None and holder.is_kept else ():
-        assert holder is not None
-        if (yield from read(holder.key(number))) is not None:
-            held.add(number)
-            continue
-        uid = yield NewUid()
-        writes.append(Put(holder.key(number), _ip_address(number, holder, uid)))
-    return tuple(writes)
+def is_taken(range_: str, number: int) -> Part:
+    """Whether somebody has this number."""
+    found = yield from read(store_key(RangeAllocation.kind, range_))
+    return found is not None and number in found.value.given
 
 
 def _ip_address(number: int, holder: Holder, uid: Any) -> IPAddress:
@@ -170,25 +153,23 @@ def _ip_address(number: int, holder: Holder, uid: Any) -> IPAddress:
         address_at(number, holder.family),
         "",
         uid,
-        1,
-        FrozenMap(labels),
+        labels=FrozenMap(labels),
         creation_timestamp=holder.since,
     )
     return IPAddress(metadata, Unread(FrozenMap({"parentRef": FrozenMap(parent)})))
 
 
-def put_back(range_: str, numbers: tuple[int, ...], holder: Holder | None = None) -> Part:
-    """Give numbers of a range back; those that nobody has are passed over."""
-    if holder is not None and _has_objects_alone(holder):
-        yield Txn((), tuple(DeleteRange(holder.key(number)) for number in numbers))
+def put_back(range_: str, number: int, holder: Holder | None = None) -> Part:
+    """Give a number of a range back, if somebody has it."""
+    gone = () if holder is None else (DeleteRange(holder.key(number)),)
+    if _has_objects_alone(holder):
+        yield Txn((), gone)
         return None
     while True:
         found = yield from read(store_key(RangeAllocation.kind, range_))
-        if found is None or set(found.value.given).isdisjoint(numbers):
+        if found is None or number not in found.value.given:
             return None
-        left = tuple(number for number in found.value.given if number not in numbers)
-        is_kept = holder is not None and holder.is_kept
-        gone = tuple(DeleteRange(holder.key(n)) for n in numbers) if is_kept and holder else ()
+        left = tuple(each for each in found.value.given if each != number)
         if (yield from _keep(range_, found, evolve(found.value, given=left), gone)):
             return None
 

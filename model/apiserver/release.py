@@ -33,6 +33,7 @@ class Release:
     ``shares_grace``: pods deleted by the collection get the grace period of the one before.
     ``guards_statuses``: a pod keeps its QoS class, and a Job's counts only grow.
     ``misses_scales``: what is not found is called the scale, not its workload.
+    ``clears_nominations``: a pod that is bound is nominated for no node.
     ``lacks``: subresources that only later releases have; ``untold``: fields, as kind and path.
     """
 
@@ -60,6 +61,7 @@ class Release:
     shares_grace: bool = False
     guards_statuses: bool = True
     misses_scales: bool = False
+    clears_nominations: bool = True
     lacks: tuple[str, ...] = ()
     untold: tuple[tuple[str, ...], ...] = ()
 
@@ -87,6 +89,7 @@ V1_20 = Release(
     shares_grace=True,
     guards_statuses=False,
     misses_scales=True,
+    clears_nominations=False,
     lacks=("ephemeralcontainers", "resize"),
     untold=(
         ("Namespace", "metadata", "labels", "kubernetes.io/metadata.name"),
@@ -100,7 +103,7 @@ V1_20 = Release(
 )
 """Kubernetes 1.20."""
 
-V1_34 = Release("1.34", numbers_owners=False)
+V1_34 = Release("1.34", numbers_owners=False, clears_nominations=False)
 """Kubernetes 1.34."""
 
 RELEASES = {release.name: release for release in (CURRENT, V1_34, V1_20)}

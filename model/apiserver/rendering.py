@@ -97,6 +97,8 @@ def object_data(
     metadata = data["metadata"]
     if resource_version:
         metadata["resourceVersion"] = str(resource_version)
+    if obj.kind == "Namespace" and not obj.spec.finalizers:
+        data["spec"] = {}
     data = told_in(data, api_version)
     if not is_custom:
         spell_out(data, obj, release)

@@ -14,14 +14,15 @@ from attrs import frozen
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
-from wavetank.model.api.kinds import kind_named, store_key
+from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.label_validation import named
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.service import Service
-from wavetank.model.api.wire import NOTHING
+from wavetank.model.api.validation import not_a_finalizer
 from wavetank.model.apiserver.addresses import give_back, give_to
 from wavetank.model.apiserver.admission.chain import weighed
-from wavetank.model.apiserver.asks import Handler, Part, read
+from wavetank.model.apiserver.asks import Handler, Part
 from wavetank.model.apiserver.change import (
     replaced,
     with_servers_metadata,
@@ -29,14 +30,14 @@ from wavetank.model.apiserver.change import (
     with_status,
 )
 from wavetank.model.apiserver.definitions import after_the_last, served_as_defined
-from wavetank.model.apiserver.errors import conflict, invalid, not_found
+from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
 from wavetank.model.apiserver.pod_parts import PARTS, with_part
 from wavetank.model.apiserver.requests import Removed, Response
-from wavetank.model.apiserver.services import with_kept_addresses
+from wavetank.model.apiserver.services import with_kept_addresses, without_needless
 from wavetank.model.apiserver.terms import Terms
-from wavetank.model.apiserver.transaction import Prepared, put_over, respond
-from wavetank.model.etcd.requests import KeyValue, TxnReply
+from wavetank.model.apiserver.transaction import Prepared
+from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 
 MODIFIED = (
@@ -68,43 +69,46 @@ def rewrite(kind: str, key: str, make: Make, terms: Terms, subresource: str = ""
         wanted = make(found)
         if isinstance(wanted, Response):
             return wanted
-        return (
-            yield from weighed(
-                found,
-                wanted.obj,
-                lambda obj: rewritten(found, evolve(wanted, obj=obj), terms, subresource),
-                terms,
-                subresource,
-            )
-        )
+        if kind == Service.kind and not subresource:
+            return (yield from _service_rewritten(found, wanted, terms))
 
-    if kind == Service.kind and not subresource:
-        return (yield from _rewrite_service(key, decide, terms))
+        def of(obj: Any) -> Prepared | Response:
+            return _unexpected(found, wanted) or _rewritten(found, obj, terms, subresource)
+
+        return (yield from weighed(found, wanted.obj, of, terms, subresource))
+
     answer = yield from guaranteed_update(kind, key, decide, terms)
     if isinstance(answer, Removed):
         yield from after_the_last(terms)
+        if kind == Service.kind and not terms.release.looks_at_services_first:
+            yield from give_back(answer.obj, terms)
     return answer
 
 
-def rewritten(
-    found: KeyValue, wanted: Wanted, terms: Terms, subresource: str = ""
-) -> Prepared | Response:
-    """The transaction that changes the object to what is wanted, or why it cannot be."""
-    stored, obj = found.value, wanted.obj
+def _unexpected(found: KeyValue, wanted: Wanted) -> Response | None:
+    """Why this is not what the client has meant to change, None when it is."""
+    stored = found.value
     kind, key = stored.kind, key_of(stored)
-    early = (
-        isinstance(stored, Service) and terms.release.looks_at_services_first and not subresource
-    )
-    if wanted.uid and wanted.uid != stored.metadata.uid and not early:
+    if wanted.uid and wanted.uid != stored.metadata.uid:
         return conflict(kind, key, f"its uid is {stored.metadata.uid}, not {wanted.uid}")
-    if early:
-        refused = _service_refused(found, wanted, terms)
-        if refused is not None:
-            return refused
     if not wanted.version and kind_named(kind).conditional:
         return invalid(kind, key, (NO_VERSION,))
     if wanted.version and wanted.version != found.mod_revision:
         return conflict(kind, key, MODIFIED)
+    return None
+
+
+def _rewritten(found: KeyValue, obj: Any, terms: Terms, subresource: str) -> Prepared | Response:
+    """The transaction that changes the object to what is wanted, or why it cannot be."""
+    stored = found.value
+    if subresource == "finalize":
+        names = enumerate(obj.spec.finalizers)
+        causes = [
+            c for n, name in names for c in named(name, not_a_finalizer, f"spec.finalizers[{n}]")
+        ]
+        if causes:
+            return invalid(stored.kind, key_of(stored), tuple(causes))
+        return replaced(found, with_servers_part(stored, obj, terms), terms)
     if subresource == "status":
         return with_status(found, status_part(stored, obj), terms)
     if subresource in PARTS:
@@ -116,17 +120,14 @@ NO_VERSION = Cause("metadata.resourceVersion", INVALID, "must be specified for a
 
 
 def _prepared(stored: Any, obj: Any, terms: Terms) -> Any:
-    if isinstance(stored, Service):
-        obj = with_kept_addresses(stored, obj, terms.release)
     if isinstance(stored, Namespace):
         obj = evolve(obj, spec=stored.spec)
     if isinstance(stored, CustomResource):  # it is the same object in whatever version
         obj = evolve(obj, api_version=stored.api_version)
     changed = with_servers_part(stored, obj, terms)
-    if isinstance(stored, Service) and obj.spec.type != "LoadBalancer":
-        status = changed.status
-        changed = evolve(changed, status=evolve(status, rest=status.rest.discard("loadBalancer")))
-    if isinstance(stored, CustomResourceDefinition) and terms.in_full:
+    if isinstance(stored, Service):
+        return without_needless(stored, changed)
+    if isinstance(stored, CustomResourceDefinition):
         return served_as_defined(changed)
     return changed
 
@@ -155,41 +156,45 @@ def status_part(stored: Any, obj: Any) -> Any:
             stored,
             status=obj.status,
             rest=rest,
-            metadata=evolve(stored.metadata, rest=about or NOTHING),
+            metadata=evolve(stored.metadata, rest=about),
         )
     changed = with_servers_metadata(
         stored, evolve(stored, status=obj.status, metadata=obj.metadata)
     )
     was = stored.metadata
     if stored.kind == "Pod":
-        return evolve(
-            changed, metadata=evolve(changed.metadata, owner_references=was.owner_references)
+        about = evolve(
+            changed.metadata,
+            owner_references=was.owner_references,
+            deletion_timestamp=was.deletion_timestamp,
         )
+        return evolve(changed, metadata=about)
     if stored.kind == "Deployment":
         return evolve(changed, metadata=evolve(changed.metadata, labels=was.labels))
     return changed
 
 
-def _rewrite_service(key: str, decide: Callable[[KeyValue], Part], terms: Terms) -> Handler:
-    """A Service that changes may need another address, or have one that it needs no longer."""
-    while True:
-        found = yield from read(store_key(Service.kind, key))
-        if found is None:
-            return not_found(Service.kind, key)
-        decided = yield from decide(found)
-        if isinstance(decided, Response):
-            return decided
-        if decided.verb == "updated":
-            given = yield from give_to(decided.obj, found.value, terms)
-            if isinstance(given, Response):
-                return given
-            decided = put_over(found, given)
-        if terms.dry_run:
-            return Response(obj=decided.obj, resource_version=found.mod_revision)
-        result: TxnReply = yield decided.txn
-        if result.succeeded and decided.verb == "updated":
-            yield from give_back(found.value, terms.release, decided.obj)
-        elif result.succeeded and not terms.release.looks_at_services_first:
-            yield from give_back(found.value, terms.release)
-        if result.succeeded:
-            return respond(decided, result, terms)
+def _service_rewritten(found: KeyValue, wanted: Wanted, terms: Terms) -> Part:
+    """A Service takes what it needs before it is validated, and gives back before it is written.
+
+    So an attempt that loses its race leaks what it took (``beginUpdate``).
+    """
+    stored = given = found.value
+
+    def of(obj: Service) -> Part:
+        nonlocal given
+        obj = with_kept_addresses(stored, with_servers_metadata(stored, obj), terms.release)
+        is_early = terms.release.looks_at_services_first
+        why = _service_refused(found, evolve(wanted, obj=obj), terms) if is_early else None
+        got = why or _unexpected(found, wanted) or (yield from give_to(obj, stored, terms))
+        if isinstance(got, Response):
+            return got
+        given = got
+        return replaced(found, _prepared(stored, given, terms), terms)
+
+    decided = yield from weighed(found, wanted.obj, of, terms)
+    if isinstance(decided, Prepared):
+        yield from give_back(stored, terms, decided.obj)
+    else:
+        yield from give_back(given, terms, stored)
+    return decided

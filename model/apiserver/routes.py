@@ -65,12 +65,16 @@ class Place:
         return f"{self.group}/{self.version}" if self.group else self.version
 
     @property
+    def within(self) -> tuple[str, ...]:
+        """The parts after the namespace: the plural, then maybe a name and a subresource."""
+        parts = self.parts
+        is_inside = len(parts) > 2 and parts[0] == "namespaces" and parts[2] not in _OF_NAMESPACES
+        return parts[2:] if is_inside else parts
+
+    @property
     def plural(self) -> str:
-        """The resource that is asked for; "" when the path ends before it."""
-        in_namespace = len(self.parts) > 2 and self.parts[0] == "namespaces"
-        if in_namespace and self.parts[2] not in _OF_NAMESPACES:
-            return self.parts[2]
-        return self.parts[0] if self.parts else ""
+        """The resource that is asked for."""
+        return self.within[0]
 
 
 _OF_NAMESPACES = ("status", "finalize")
@@ -99,11 +103,10 @@ def served_rows(release: Release) -> Mapping[tuple[str, str], Kind]:
 
 def route_of(place: Place, row: Kind) -> Route | None:
     """The route to a resource of this kind; None when the path is none of the kind's."""
-    parts, namespace = place.parts, ""
-    if place.plural != parts[0]:
-        if not row.namespaced:
-            return None
-        namespace, parts = parts[1], parts[2:]
+    parts = place.within
+    namespace = "" if parts == place.parts else place.parts[1]
+    if namespace and not row.namespaced:
+        return None
     name, subresource, *more = (*parts[1:], "", "")
     if any(more) or (name and row.namespaced and not namespace):
         return None

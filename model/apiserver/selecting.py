@@ -18,6 +18,7 @@ from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.names import not_a_label_value, not_a_qualified_name
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.selectors import Requirement, satisfies
+from wavetank.model.apiserver.routes import Route
 
 
 class BadSelector(ValueError):
@@ -83,7 +84,7 @@ def _good(requirement: Requirement, text: str) -> Requirement:
     why = not_a_qualified_name(requirement.key)
     for value in requirement.values:
         if why is None and requirement.operator in ("Gt", "Lt"):
-            why = None if re.fullmatch(r"-?\d+", value) else "for 'Gt', 'Lt' a number is expected"
+            why = None if re.fullmatch("[0-9]+", value) else "for 'Gt', 'Lt' a number is expected"
         elif why is None:
             why = not_a_label_value(value)
     if why is not None:
@@ -131,22 +132,35 @@ _CALLED_OTHERWISE = {"status.successful": "status.succeeded", "source": "source.
 _UNSAID = {"status.successful": "0", "status.replicas": "0"}
 
 
-def parse_fields(
-    text: str, kind: str, more: tuple[str, ...] = ()
-) -> tuple[tuple[str, str, bool], ...]:
-    """A ``fieldSelector`` over a kind with ``more`` fields. Raises :class:`BadSelector`."""
+def _selectable(route: Route) -> dict[str, str]:
+    """The fields, by what they are called in the selectors of this route."""
+    row = route.row
+    own = _FIELDS.get(row.kind, ()) if row.schema is None else row.schema.selectable
+    about = (_NAME,) if row.name in ("Node", "Namespace") else _OF_ALL
+    fields = {path: path for path in (*about, *own)}
+    if route.group == "events.k8s.io":
+        del fields["source"]
+        return {
+            path.replace("involvedObject", "regarding").replace("Component", "Controller"): path
+            for path in fields
+        }
+    return fields | {"spec.host": "spec.nodeName"} if row.name == "Pod" else fields
+
+
+_TERM = re.compile(r"([^=!]*)(!=|==|=)((?:[^\\=]|\\[\\,=])*)")
+
+
+def parse_fields(text: str, route: Route) -> tuple[tuple[str, str, bool], ...]:
+    """A ``fieldSelector`` over a collection. Raises :class:`BadSelector`."""
     found = []
     for part in filter(None, re.split(r"(?<!\\),", text)):
-        path, relation, value = re.match(r"([^=!]*)(!=|==|=|)(.*)", part, re.DOTALL).groups()  # type: ignore[union-attr]
-        if kind == "Event":  # as events.k8s.io calls them
-            path = path.replace("regarding.", "involvedObject.").replace("Controller", "Component")
-        if not relation or re.search(r"(?<!\\)=", value):
+        term = _TERM.fullmatch(part)
+        if term is None:
             raise BadSelector(f"invalid selector: {part!r}; can't understand it")
-        if path not in (
-            *_OF_ALL[: 1 if kind in ("Node", "Namespace") else 2],
-            *_FIELDS.get(kind, more),
-        ):
-            raise BadSelector(f"field label not supported: {path}")
+        called, relation, value = term.groups()
+        path = _selectable(route).get(called)
+        if path is None:
+            raise BadSelector(f"field label not supported: {called}")
         found.append((path, re.sub(r"\\(.)", r"\1", value), relation != "!="))
     return tuple(found)
 

@@ -107,7 +107,7 @@ def _handled(request: Request, now: Moment, terms: Terms) -> Handler:
         case Delete():
             return (yield from delete(request, now, terms))
         case Bind():
-            return (yield from bind(request))
+            return (yield from bind(request, now))
         case Evict():
             return (yield from evict(request, now))
         case Get():

@@ -70,7 +70,7 @@ def _with_template_generation(obj: Any, count: int) -> Any:
 
 def _template_generation(obj: Any) -> int:
     said = obj.metadata.annotations.get(TEMPLATE_GENERATION, "")
-    return int(said) if said.isdecimal() and len(said) < 19 else 0
+    return int(said) if said.isdecimal() and len(said) < 20 else 0
 
 
 def _in_phase_since(obj: Any, time: str) -> Any:

@@ -12,26 +12,24 @@ from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.kinds import store_key
-from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.times import format_time
 from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.admission.lifecycle import namespace_refuses
 from wavetank.model.apiserver.apply import Conflicts, apply
 from wavetank.model.apiserver.asks import Part, read
-from wavetank.model.apiserver.change import bind
-from wavetank.model.apiserver.errors import invalid
+from wavetank.model.apiserver.change import bound, why_not_expected
+from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.eviction import SEVERAL, evict
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
 from wavetank.model.apiserver.managed_fields import track_update
-from wavetank.model.apiserver.namespaces import finalized
 from wavetank.model.apiserver.options import delete_options, flag_in
 from wavetank.model.apiserver.patch import APPLY_PATCH, patched, patched_to_nonsense
-from wavetank.model.apiserver.reading import Unreadable, parse, read_object
+from wavetank.model.apiserver.reading import Unreadable, parse
 from wavetank.model.apiserver.rendering import HttpResponse, failure, refusal, success
 from wavetank.model.apiserver.requests import Bind, Delete, Evict, Response, Told
 from wavetank.model.apiserver.rewriting import Wanted, rewrite
-from wavetank.model.apiserver.routes import take_apart
+from wavetank.model.apiserver.routes import Route
 from wavetank.model.apiserver.scaling import (
     SPEC,
     owners_after_scale,
@@ -40,24 +38,27 @@ from wavetank.model.apiserver.scaling import (
     scaled,
     with_replicas,
 )
+from wavetank.model.apiserver.transaction import Prepared
 from wavetank.model.apiserver.verbs import (
+    OTHER_NAMESPACE,
     Call,
-    answered,
     data_found,
     said_version,
     with_managers,
 )
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 
 
-def body_of(data: Any, kind: str, name: str) -> Mapping[str, Any]:
+def body_of(data: Any, kind: str, route: Route) -> Mapping[str, Any]:
     """The body of such a request, of this kind and about this object. Raises ``Unreadable``."""
     if not isinstance(data, dict) or data.get("kind", kind) != kind:
         raise Unreadable(f"expected a {kind}")
-    metadata = data.get("metadata") or {}
-    said = metadata.get("name") if isinstance(metadata, dict) else None
-    if said != name:
+    metadata = part(data, "metadata")
+    if metadata.get("namespace") not in (None, "", route.namespace):
+        raise Unreadable(OTHER_NAMESPACE)
+    if metadata.get("name") != route.name:
         raise Unreadable(f"name in URL does not match name in {kind} object")
     return data
 
@@ -90,7 +91,7 @@ def _told(call: Call, obj: Any, version: int) -> HttpResponse:
     if scaled(obj, schema).wanted is None:
         path = "" if schema is None else schema.scale.get(SPEC, "")
         why = f'Internal error occurred: the spec replicas field "{path}" does not exist'
-        return failure(500, why, "InternalError")
+        return failure(500, why, "InternalError", causes=(Cause("", "", why),))
     return HttpResponse(200, freeze(scale_data(obj, version, schema)))
 
 
@@ -111,7 +112,7 @@ def write_scale(call: Call) -> Part:
                 return Told(data.code, data.reason, data.message, causes=data.causes)
         elif is_patch:
             data = patched(before, given, call.content_type, _SCALE)
-        data = body_of(data, "Scale", route.name)
+        data = body_of(data, "Scale", route)
         metadata, replicas = part(data, "metadata"), part(data, "spec").get("replicas") or 0
         if type(replicas) is not int:
             what = "spec.replicas: expected a whole number"
@@ -129,7 +130,7 @@ def write_scale(call: Call) -> Part:
             )
             obj = with_managers(obj, freeze(owners_after_scale(after, live, schema)))
         version = said_version(data) or found.mod_revision
-        return Wanted(obj, version, metadata.get("uid") or "")
+        return Wanted(obj, version, metadata.get("uid", ""))
 
     answer = yield from rewrite(route.row.name, route.key, make, call.terms)
     if answer.message.startswith("Scale "):
@@ -149,22 +150,33 @@ def bind_pod(call: Call) -> Part:
     refused = yield from namespace_refuses(Pod.kind, route.namespace, route.name)
     if refused is not None:
         return refusal(evolve(route, subresource=""), refused)
-    data = body_of(parse(call.body), "Binding", route.name)
+    data = body_of(parse(call.body), "Binding", route)
     target = part(data, "target")
     if target.get("kind") not in (None, "", "Node") or not target.get("name"):
         return failure(500, "target.name: the name of a Node is required")
-    request = Bind(route.key, str(target["name"]), part(data, "metadata").get("uid") or None)
-    answer = yield from bind(request, call.now, call.terms)
-    if answer.code == 404:
+    about, request = part(data, "metadata"), Bind(route.key, str(target["name"]))
+    notes = {key: str(value) for key, value in part(about, "annotations").items()}
+
+    def decide(found: KeyValue) -> Prepared | Response:
+        why = why_not_expected(found, about.get("uid", ""), said_version(data) or None)
+        if why is not None:
+            return conflict(Pod.kind, route.key, f"{_PRECONDITION}: {why}")
+        was = found.value.metadata
+        noted = evolve(was, annotations=FrozenMap({**was.annotations, **notes}))
+        pod = evolve(found.value, metadata=noted)
+        return bound(evolve(found, value=pod), request, call.now, call.terms)
+
+    answer = yield from guaranteed_update(Pod.kind, route.key, decide, call.terms)
+    if answer.code == 404 or _PRECONDITION in answer.message:
         route = evolve(route, subresource="")
     return success(201) if answer.ok else refusal(route, answer)
 
 
+_PRECONDITION = "Precondition failed"
+
+
 def path_of_binding(path: str, body: str) -> str:
     """Where a Binding goes that is posted to its namespace, as older schedulers do it."""
-    place = take_apart(path)
-    if place is None or place.api_version != "v1" or place.plural != "bindings":
-        return path
     data = parse(body)
     name = part(data, "metadata").get("name") if isinstance(data, dict) else None
     if not isinstance(name, str) or not name or "/" in name:
@@ -178,7 +190,7 @@ def evict_pod(call: Call) -> Part:
     refused = yield from namespace_refuses(Pod.kind, route.namespace, route.name)
     if refused is not None:
         return refusal(route, refused)
-    data = body_of(parse(call.body), "Eviction", route.name)
+    data = body_of(parse(call.body), "Eviction", route)
     options = delete_options(call.query, dict(part(data, "deleteOptions")))
     terms = evolve(call.terms, dry_run=options.dry_run or call.terms.dry_run)
     how = Delete(
@@ -188,14 +200,3 @@ def evict_pod(call: Call) -> Part:
     if answer.message == SEVERAL:
         return failure(500, SEVERAL)
     return success(201) if answer.ok else refusal(route, answer, of_kind=answer.code == 409)
-
-
-def finalize_namespace(call: Call) -> Part:
-    """PUT to a namespace's finalize: who still has to clean up."""
-    data = parse(call.body)
-    read_object(data, call.route, call.unknown)
-    left = tuple(part(data, "spec").get("finalizers") or ())
-    answer = yield from guaranteed_update(
-        Namespace.kind, call.route.key, lambda found: finalized(found, left), call.terms
-    )
-    return answered(call, answer)

@@ -152,7 +152,7 @@ def answered(call: Call, response: Response, warnings: tuple[str, ...] = ()) -> 
     body = object_json(response.obj, response.resource_version, version, call.release, row.schema)
     if response.code == 201 and call.release.warns:
         warnings = (*warnings, *warnings_on_create(body))
-    if response.code == 201 or call.body:
+    if call.body:
         warnings = (*warnings, *not_looked_at(row.schema, call.terms))
     texts = (each.replace('"', '\\"') for each in warnings)
     headers = {"Warning": ", ".join(f'299 - "{each}"' for each in texts)} if warnings else {}
@@ -165,7 +165,7 @@ def get_object(call: Call) -> Part:
     kind = route.row.name
     if said:
         cache: WatchCache = yield AllFromCache()
-        late = too_new(version_of(said, "resourceVersion", 500), cache)
+        late = too_new(version_of(said, "resourceVersion", 500), cache.revision)
         if late is not None:
             return late
         cached = cache.objects.get(kind, NO_OBJECTS).get(route.key)
@@ -180,7 +180,7 @@ def get_object(call: Call) -> Part:
 
 def list_objects(call: Call) -> Part:
     """GET of a collection."""
-    found = yield from listed(call.route, list_options(call.query, call.route.row))
+    found = yield from listed(call.route, list_options(call.query, call.route))
     if isinstance(found, HttpResponse):
         return found
     return HttpResponse(200, freeze(list_data(call.route, found, call.release)))
@@ -200,13 +200,16 @@ def create_object(call: Call) -> Part:
     return answered(call, (yield from create(request, call.now, call.terms, version)), warnings)
 
 
+OTHER_NAMESPACE = (
+    "the namespace of the provided object does not match the namespace sent on the request"
+)
+
+
 def in_namespace(obj: Any, route: Route) -> Any:
     """The object in the namespace of the path. Raises :class:`Unreadable` if it says another."""
     said = obj.metadata.namespace
     if said not in ("", route.namespace) and route.row.namespaced:
-        raise Unreadable(
-            "the namespace of the provided object does not match the namespace sent on the request"
-        )
+        raise Unreadable(OTHER_NAMESPACE)
     return evolve(obj, metadata=evolve(obj.metadata, namespace=route.namespace))
 
 
@@ -236,8 +239,7 @@ def no_namespace(namespace: str) -> Part:
 
 def said_version(data: Any) -> int:
     """The resourceVersion in an object's data, 0 for none. Raises :class:`Unreadable`."""
-    metadata = data.get("metadata") if isinstance(data, dict) else None
-    said = (metadata or {}).get("resourceVersion")
+    said = data["metadata"].get("resourceVersion")
     return version_of(said, "metadata.resourceVersion", 500)
 
 
@@ -259,6 +261,8 @@ def replace_object(call: Call) -> Part:
     obj, warnings = read_object(data, route, call.unknown, call.body)
     obj = as_addressed(obj, route)
     sent = to_store(obj)
+    if route.subresource == "finalize" and not (data.get("spec") or {}).get("finalizers"):
+        sent = evolve(sent, spec=evolve(sent.spec, finalizers=()))
 
     def make(found: KeyValue) -> Wanted:
         return Wanted(tracked(call, sent, found), said_version(data), sent.metadata.uid)
@@ -280,6 +284,9 @@ def _replace_nothing(call: Call, obj: KubeObject) -> Part:
         return refusal(route, Response(409, "Conflict", f"{route.row.kind} {route.key}: {why}"))
     if early or not route.row.made_by_update:
         return refusal(route, Response(404, "NotFound"))
+    missing = yield from no_namespace(route.namespace)
+    if missing is not None:
+        return missing
     new = tracked(call, as_stored(route.row.new(obj)))
     return answered(call, (yield from create(Create(new), call.now, call.terms)))
 
@@ -345,27 +352,32 @@ def _deleted(call: Call, route: Route, options: DeleteOptions) -> Part:
         answer = yield from delete(request, call.now, terms)
     if not answer.ok:
         is_early = answer.reason == "Conflict" and VERSION_IS_LOST not in answer.message
-        return refusal(route, answer, of_kind=is_early and kind != CustomResourceDefinition.kind)
+        return refusal(
+            route,
+            answer,
+            of_kind=is_early and kind not in (CustomResourceDefinition.kind, Namespace.kind),
+        )
     is_service = kind == "Service" and call.release.looks_at_services_first
     if is_service or (isinstance(answer, Removed) and not row.returns_deleted):
         details = {"name": route.name, "group": route.group, "kind": row.plural}
         details["uid"] = answer.obj.metadata.uid
         return success(200, {key: value for key, value in details.items() if value})
-    return answered(evolve(call, route=route), answer)
+    is_accepted = options.cascades and not isinstance(answer, Removed)
+    return answered(call, evolve(answer, code=202) if is_accepted else answer)
 
 
 def delete_collection(call: Call) -> Part:
     """DELETE of a collection: one after the other, each as it is then."""
     options = delete_options(call.query, parse(call.body) if call.body else None)
     route = call.route
-    found = yield from listed(route, list_options(call.query, route.row))
+    found = yield from listed(route, list_options(call.query, route))
     if isinstance(found, HttpResponse):
         return found
     for kv in found.found:
         metadata = kv.value.metadata
         one = evolve(route, namespace=metadata.namespace, name=metadata.name)
         answer = yield from _deleted(call, one, options)
-        if answer.code not in (200, 404):
+        if not answer.ok and answer.code != 404:
             return answer
         if call.release.shares_grace and route.row.grace is not None and answer.ok:
             before = metadata.deletion_grace_period_seconds

@@ -8,26 +8,24 @@ under them ADDED. A position that the cache no longer has ends the watch with an
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.api.causes import FORBIDDEN, NOT_SUPPORTED, Cause
-from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.wire import Json, freeze
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.asks import FromCache, Part
 from wavetank.model.apiserver.converting import why_unconverted
 from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, find_route
-from wavetank.model.apiserver.listing import TOO_NEW
+from wavetank.model.apiserver.listing import too_new
 from wavetank.model.apiserver.options import (
-    NOT_OLDER,
     Refused,
     flag_in,
     query_of,
     selecting_in,
     version_of,
+    wants_initial_events,
 )
 from wavetank.model.apiserver.reading import Unreadable
 from wavetank.model.apiserver.release import CURRENT, Release
@@ -55,22 +53,21 @@ class WatchEvent:
 class Watch:
     """A watch that is open.
 
-    ``route``: of which collection or object. ``selecting``: which of it. ``position``: the
+    ``route``: of which collection. ``selecting``: which of it. ``position``: the
     resourceVersion up to which all was received. ``release``: as which the server answers.
-    ``begins``: what was there at the beginning is still to be told. ``ends_beginning``: with a
-    bookmark after it. ``bookmarks``: the client takes bookmarks. ``is_over``: nothing more comes.
+    ``begins``: what was there at the beginning is still to be told. ``bookmarks``: the client
+    takes bookmarks, the first of them after that. ``is_over``: nothing more comes.
     ``admission``: how conversion webhooks behave that do not say it themselves.
     """
 
     route: Route
     selecting: Selecting
     position: Revision
-    release: Release = CURRENT
-    begins: bool = False
-    ends_beginning: bool = False
-    bookmarks: bool = False
+    release: Release
+    begins: bool
+    bookmarks: bool
+    admission: Admission
     is_over: bool = False
-    admission: Admission = ON_BY_DEFAULT
 
 
 def open_watch(
@@ -88,31 +85,18 @@ def open_watch(
         return failure(404, "the server could not find the requested resource")
     query = query_of(request.query)
     try:
-        selecting = selecting_in(query, route.row)
+        selecting = selecting_in(query, route)
         version = version_of(query.get("resourceVersion", ""), "resourceVersion", 500)
-        wanted = _wanted_at_first(query)
+        wanted = wants_initial_events(query)
     except Unreadable as error:
         return failure(error.code, str(error))
     except Refused as error:
-        details = {"group": "meta.k8s.io", "kind": error.kind}
-        return failure(422, str(error), "Invalid", details, error.causes)
+        return error.answer
     begins = version == 0 if wanted is None else wanted
-    if begins and version > cache.revision:
-        message = TOO_NEW.format(wanted=version, now=cache.revision)
-        return failure(504, message, details={"retryAfterSeconds": 1})
     if cache.objects.get(route.row.name) and _is_unconverted(route, cache, admission):
         return failure(429, REINITIALIZING, "TooManyRequests", {"retryAfterSeconds": 1})
     bookmarks = flag_in(query, "allowWatchBookmarks")
-    return Watch(
-        route,
-        selecting,
-        cache.revision if begins or not version else version,
-        release,
-        begins,
-        begins and wanted is not None and bookmarks,
-        bookmarks,
-        admission=admission,
-    )
+    return Watch(route, selecting, version or cache.revision, release, begins, bookmarks, admission)
 
 
 REINITIALIZING = "storage is (re)initializing"
@@ -122,30 +106,9 @@ REINITIALIZING = "storage is (re)initializing"
 def _is_unconverted(route: Route, cache: WatchCache, admission: Admission) -> bool:
     """Whether objects cannot be had in the version of the route, since nobody converts them."""
     row = route.row
-    if row.cls is not CustomResource:
-        return False
     definitions = cache.objects.get(CustomResourceDefinition.kind, NO_OBJECTS)
     found = definitions.get(f"{row.plural}.{row.group}")
     return found is not None and why_unconverted(found.obj, row.version, admission) is not None
-
-
-def _wanted_at_first(query: Mapping[str, str]) -> bool | None:
-    """Whether the client wants to be told what is there first; None when it does not say.
-
-    Models ``ValidateListOptions`` (apimachinery/pkg/apis/meta/internalversion/validation). Raises
-    :class:`Refused`.
-    """
-    at, match = "resourceVersionMatch", query.get("resourceVersionMatch", "")
-    more = [] if match in ("", NOT_OLDER) else [Cause(at, NOT_SUPPORTED, f"expected {NOT_OLDER}")]
-    if "sendInitialEvents" not in query:
-        if match:
-            what = "is forbidden for a watch unless sendInitialEvents is given"
-            raise Refused("ListOptions", Cause(at, FORBIDDEN, what), *more)
-        return None
-    if match != NOT_OLDER:
-        what = f"sendInitialEvents needs {at} to be {NOT_OLDER}"
-        raise Refused("ListOptions", Cause(at, FORBIDDEN, what), *more)
-    return flag_in(query, "sendInitialEvents")
 
 
 def _at_once(part: Part, cache: WatchCache) -> Any:
@@ -176,17 +139,19 @@ def next_events(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEven
 def _what_is_there(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEvent, ...]]:
     kind = watch.route.row.name
     if watch.begins:
+        if late := too_new(watch.position, cache.revision):
+            return _ended(watch, late)
         events = [
             _event(watch, "ADDED", each.obj, each.resource_version)
             for each in cache.objects.get(kind, NO_OBJECTS).values()
             if _takes(watch, each.obj)
         ]
-        if watch.ends_beginning:
+        if watch.bookmarks:
             events.append(bookmark(watch, cache.revision, {INITIAL_EVENTS_END: "true"}))
         return evolve(watch, begins=False, position=cache.revision), tuple(events)
     if cache.is_too_old(kind, watch.position) or _is_before_its_kind(watch, cache):
         what = f"too old resource version: {watch.position} ({cache.revision})"
-        return evolve(watch, is_over=True), (WatchEvent("ERROR", failure(410, what).body),)
+        return _ended(watch, failure(410, what))
     window: Window = cache.windows.get(kind, Window())
     found = tuple(
         event
@@ -195,6 +160,10 @@ def _what_is_there(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchE
     )
     position = max(watch.position, cache.revision)
     return (watch if position == watch.position else evolve(watch, position=position)), found
+
+
+def _ended(watch: Watch, why: HttpResponse) -> tuple[Watch, tuple[WatchEvent, ...]]:
+    return evolve(watch, is_over=True), (WatchEvent("ERROR", why.body),)
 
 
 def _is_before_its_kind(watch: Watch, cache: WatchCache) -> bool:
@@ -219,8 +188,6 @@ def _takes(watch: Watch, obj: Any) -> bool:
     """Whether the object is one that the client wants to hear of."""
     route, metadata = watch.route, obj.metadata
     if route.namespace and metadata.namespace != route.namespace:
-        return False
-    if route.name and metadata.name != route.name:
         return False
     return watch.selecting.takes(obj)
 

@@ -25,6 +25,7 @@ from wavetank.model.api.schema.tables import RELEASE
 from wavetank.model.api.wire import Json, thaw
 from wavetank.model.apiserver.options import query_of
 from wavetank.model.apiserver.rendering import HttpResponse, failure
+from wavetank.model.apiserver.routes import take_apart
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.model.frozen_map import FrozenMap
@@ -147,7 +148,11 @@ def handle(session: Session, request: Incoming) -> Answer | Stream:
         return _document(session, request, parts, form)
     old = _OLD_WATCH.match(path)
     if old is not None and request.method == "GET":
-        request = evolve(request, target=f"{old[1]}{path[old.end() :]}?watch=true&{query}")
+        path = f"{old[1]}{path[old.end() :]}".rstrip("/")
+        if (place := take_apart(path)) and len(place.within) == 2:
+            path, _, name = path.rpartition("/")
+            query = f"fieldSelector=metadata.name%3D{name}&{query}"
+        request = evolve(request, target=f"{path}?watch=true&{query}")
     below = _of_one_object(parts)
     if below in UNSERVED:
         return refuse(501, f"{below}: {UNSERVED[below]}", "NotImplemented")

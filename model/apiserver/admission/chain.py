@@ -146,7 +146,7 @@ def refused(about: About, terms: Terms) -> Part:
 def weighed(
     found: KeyValue,
     wanted: Any,
-    decide: Callable[[Any], Prepared | Response],
+    decide: Callable[[Any], Prepared | Response | Part],
     terms: Terms,
     subresource: str = "",
 ) -> Part:
@@ -158,7 +158,8 @@ def weighed(
     let_in = yield from _changed(about, terms)
     if isinstance(let_in, Response):
         return let_in
-    decided = decide(let_in)
+    said = decide(let_in)
+    decided = said if isinstance(said, Prepared | Response) else (yield from said)
     if isinstance(decided, Response) and not decided.ok:
         return decided
     return (yield from refused(evolve(about, obj=decided.obj), terms)) or decided

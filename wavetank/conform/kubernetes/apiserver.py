@@ -162,6 +162,8 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             )
             ours = _answer(response, names)
             expected = {"code": step.code, "body": _comparable(step.answer)}
+            if step.answer is None:  # which was no JSON
+                ours["body"] = None
             if typed is not None:
                 is_done = typed == "done" and step.code < 400
                 expected["typed"] = "done" if is_done else gist(step.code, step.answer)

@@ -47,7 +47,7 @@ class Names:
             for name in recorded.keys() & ours.keys():
                 self.learn(recorded[name], ours[name], name, is_generated)
             if "generateName" in recorded:
-                self._pair(recorded.get("name"), ours.get("name"))
+                self._pair_generated(recorded.get("name", ""), ours.get("name", ""))
             if key == "details" and is_generated:
                 self._pair_generated(recorded.get("name", ""), ours.get("name", ""))
         elif isinstance(recorded, list) and isinstance(ours, list):
@@ -66,7 +66,7 @@ class Names:
         return recorded not in self._sent and _band(recorded) == _band(ours) != ""
 
     def _pair_generated(self, recorded: str, ours: str) -> None:
-        if len(recorded) > 5 and ours[:-1].startswith(recorded[:-5]):
+        if len(recorded) > 5 and re.fullmatch(re.escape(recorded[:-5]) + r"x?\d+", ours):
             self._pair(recorded, ours)
 
     def _pair(self, recorded: Any, ours: Any) -> None:

@@ -172,6 +172,8 @@ def send(tape: Tape, line: str, body: Any = None, type: str = "json", **of_write
     params = dict(each.split("=", 1) for each in query.split("&") if each)
     if method in ("WATCH", "OPEN"):
         return tape.watch(path, method, **params)
+    if method in ("PUT", "PATCH") and "/services/" in path and "dryRun" not in params:
+        tape.let_caches_follow()  # an attempt from an old cache takes addresses too
     params = params if method == "GET" else of_writes | params
     return tape.ask(method, path, body, f"application/{type}", **params)
 

@@ -1,0 +1,53 @@
+"""Of which families a Service's addresses are.
+
+Models ``initIPFamilies`` (pkg/registry/core/service/storage/alloc.go). Rules of this file: the
+cluster has both, IPv4 first; a second family comes and goes by ``ipFamilyPolicy`` alone.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from wavetank.model.api.causes import INVALID, Cause
+from wavetank.model.api.label_validation import is_supported
+from wavetank.model.api.service import ServiceSpec
+from wavetank.model.api.service_validation import (
+    FAMILIES,
+    addresses_are_good,
+    addresses_of,
+    family_of,
+)
+from wavetank.model.evolve import evolve
+
+FAMILIES_AT, POLICY, IPS = "ipFamilies", "ipFamilyPolicy", "clusterIPs"
+_SINGLE = "SingleStack"
+
+
+def with_families(spec: ServiceSpec, was: ServiceSpec) -> ServiceSpec | tuple[Cause, ...]:
+    """The spec with its policy and families, or what is wrong; ``was``: empty for a new one."""
+    alone = spec.cluster_ip == "None" and not spec.selector
+    policy = spec.rest.get(POLICY, was.rest.get(POLICY, "RequireDualStack" if alone else _SINGLE))
+    causes = [*addresses_are_good(spec)]
+    causes += is_supported(policy, "core/v1/ServiceSpec", POLICY, f"spec.{POLICY}")
+    if causes:
+        return tuple(causes)
+    for key in (IPS, FAMILIES_AT):
+        said, before = spec.rest.get(key, ()), was.rest.get(key, ())
+        if policy != _SINGLE:
+            if 0 < len(said) < len(before):
+                causes.append(
+                    Cause(f"spec.{POLICY}", INVALID, f"only {_SINGLE} gives up one of {key}")
+                )
+        elif said == before:
+            spec = saying(spec, key, said[:1])
+        elif len(said) > 1:
+            why = f"must be RequireDualStack or PreferDualStack where there are two {key}"
+            causes.append(Cause(f"spec.{POLICY}", INVALID, why))
+    named = (*spec.rest.get(FAMILIES_AT, ()), *map(family_of, addresses_of(spec)), *FAMILIES)
+    families = tuple(dict.fromkeys(named))[: 1 if policy == _SINGLE else None]
+    return tuple(causes) or saying(saying(spec, POLICY, policy), FAMILIES_AT, families)
+
+
+def saying(spec: ServiceSpec, key: str, value: Any) -> ServiceSpec:
+    """The spec with this carried field, or without it where the value is empty."""
+    return evolve(spec, rest=spec.rest.set(key, value) if value else spec.rest.discard(key))
