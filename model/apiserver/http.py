@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from functools import partial
 
 from attrs import frozen
 
@@ -142,7 +143,7 @@ _NOT_ALLOWED = failure(405, "the server does not allow this method on the reques
 
 
 def _served(request: HttpRequest, now: Moment, release: Release, admission: Admission) -> Part:
-    if _BINDINGS.fullmatch(request.path):
+    if is_old_binding := _BINDINGS.fullmatch(request.path):
         if request.method != "POST":
             return _NOT_ALLOWED
         request = evolve(request, path=path_of_binding(request.path, request.body))
@@ -156,6 +157,8 @@ def _served(request: HttpRequest, now: Moment, release: Release, admission: Admi
     media_type = request.content_type.partition(";")[0].strip()
     if verb is patch_object and media_type == APPLY_PATCH:
         verb = apply_object
+    if is_old_binding:
+        verb = partial(bind_pod, of_any_uid=True)
     if verb is None:
         return _NOT_ALLOWED
     if request.method == "PATCH":

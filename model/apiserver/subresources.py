@@ -144,8 +144,8 @@ _SCALE = "autoscaling/v1/Scale"
 _PATCHES = ("patch+json", "patch+yaml")
 
 
-def bind_pod(call: Call) -> Part:
-    """POST to a pod's binding."""
+def bind_pod(call: Call, *, of_any_uid: bool = False) -> Part:
+    """POST to a pod's binding; ``of_any_uid``: to its namespace, where the uid is not read."""
     route = call.route
     refused = yield from namespace_refuses(Pod.kind, route.namespace, route.name)
     if refused is not None:
@@ -158,7 +158,8 @@ def bind_pod(call: Call) -> Part:
     notes = {key: str(value) for key, value in part(about, "annotations").items()}
 
     def decide(found: KeyValue) -> Prepared | Response:
-        why = why_not_expected(found, about.get("uid", ""), said_version(data) or None)
+        uid = "" if of_any_uid else about.get("uid", "")
+        why = why_not_expected(found, uid, said_version(data) or None)
         if why is not None:
             return conflict(Pod.kind, route.key, f"{_PRECONDITION}: {why}")
         was = found.value.metadata

@@ -51,7 +51,8 @@ def test_what_comes_under_a_selector_is_added_and_what_leaves_it_deleted(
 def test_one_object_can_be_watched(client: Client, version: int) -> None:
     client.ask("DELETE", f"{CONFIGS}/b")
     client.ask("DELETE", f"{CONFIGS}/a")
-    assert client.watch(f"{CONFIGS}/b?resourceVersion={version}") == [("DELETED", "b")]
+    of_b = f"{CONFIGS}?fieldSelector=metadata.name%3Db&resourceVersion={version}"
+    assert client.watch(of_b) == [("DELETED", "b")]
 
 
 def test_a_watch_goes_on_where_it_was(client: Client, version: int) -> None:

@@ -67,6 +67,7 @@ def test_a_billion_replicas_are_refused_and_not_made(session: Session) -> None:
 
 def test_a_watch_is_opened_at_its_old_address(session: Session) -> None:
     assert isinstance(handle(session, Incoming("GET", "/api/v1/watch/pods")), Stream)
+    assert isinstance(handle(session, Incoming("GET", "/api/v1/watch/nodes/n1")), Stream)
 
 
 def test_custom_resources_are_selected_by_the_fields_that_are_named(session: Session) -> None:

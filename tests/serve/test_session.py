@@ -119,7 +119,8 @@ def test_bookmarks_come_where_they_are_taken() -> None:
     other = session.call(Call("other", "GET", f"{PODS}?watch=1"))
     assert isinstance(takes, str) and isinstance(other, str)
     session.settle()
-    assert session.deliver(takes) == session.deliver(other) == ()
+    assert [each.type for each in session.deliver(takes)] == ["BOOKMARK"]  # after what is there
+    assert session.deliver(other) == ()
     (mark,) = session.bookmark(takes)
     assert thaw(mark.object)["metadata"] == {"resourceVersion": str(session.plane.store.revision)}
     assert session.bookmark(other) == ()
