@@ -1,0 +1,59 @@
+"""The three metrics APIs for a real autoscaler: they tell what the objects of a scene declare."""
+
+from __future__ import annotations
+
+import time
+from math import ceil
+from typing import Any
+
+from wavetank.model.api.quantity import parse_quantity
+from wavetank.model.api.times import format_time
+from wavetank.model.controllers.autoscaling.metrics import LOAD, USAGE
+
+GROUPS = {
+    "metrics.k8s.io/v1beta1": "PodMetricsList",
+    "custom.metrics.k8s.io/v1beta2": "MetricValueList",
+    "external.metrics.k8s.io/v1beta1": "ExternalMetricValueList",
+}
+"""Each API, with the kind of its answers."""
+
+
+def measured(objects: list[Any], path: list[str], app: str) -> list[Any]:
+    """The items for the ``path`` below a namespace; ``app``: the label of the pods asked about."""
+    now = {"timestamp": format_time(int(time.time()))}
+    match path:
+        case ["pods"]:
+            used = {name: _usage(objects, app, name) for name in ("cpu", "memory")}
+            return [
+                now | {"metadata": {"name": pod}, "window": "30s", "containers": [container]}
+                for pod in used["cpu"] | used["memory"]
+                for container in [{"name": "c", "usage": {k: v[pod] for k, v in used.items() if pod in v}}]
+            ]
+        case ["pods", "*", metric]:
+            values = _usage(objects, app, metric)
+        case [plural, name, metric]:
+            such = [each for each in objects if plural.startswith(each["kind"].lower())]
+            values = {k: v for k, v in _declared(such, LOAD + metric).items() if k == name}
+        case _:
+            scalers = [each for each in objects if each["kind"] == "HorizontalPodAutoscaler"]
+            values = _declared(scalers, LOAD + path[0])
+    return [now | {"describedObject": {"name": k}, "value": v} for k, v in values.items()]
+
+
+def _declared(objects: list[Any], annotation: str) -> dict[str, str]:
+    notes = {each["metadata"]["name"]: each["metadata"].get("annotations", {}) for each in objects}
+    return {name: said[annotation] for name, said in notes.items() if annotation in said}
+
+
+def _usage(objects: list[Any], app: str, metric: str) -> dict[str, str]:
+    pods = [e for e in objects if e["kind"] == "Pod" and e["metadata"]["labels"]["app"] == app]
+    bears = {
+        each["metadata"]["name"]: "deletionTimestamp" not in each["metadata"]
+        and any(told["status"] == "True" for told in each["status"].get("conditions", ()))
+        for each in pods
+        if each["status"]["phase"] == "Running"
+    }
+    load = _declared(objects, LOAD + metric).get(app)
+    share = ceil(parse_quantity(load or "0", 1000) / max(1, sum(bears.values())))
+    shares = {name: f"{share * does}m" for name, does in bears.items() if load}
+    return shares | _declared(pods, USAGE + metric)

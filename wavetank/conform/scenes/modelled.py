@@ -1,0 +1,152 @@
+"""A recorded scene, played by the model's controller: does it do the same, and as soon?"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from difflib import unified_diff
+from typing import Any
+
+from wavetank.conform.scenes.done import CYCLE, in_order, with_scores
+from wavetank.conform.scenes.roles import ROLES
+from wavetank.conform.scenes.store import Store, merged
+from wavetank.manifests.scheduler_config import scheduler_config_of
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.objects import decode_object, encode_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver import requests
+from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.client.controller import WatchEvent
+from wavetank.model.client.index import Cache
+from wavetank.model.client.life import due, notice
+from wavetank.model.client.process import Around, Process, hear, reconcile, why_not_reconcile
+from wavetank.model.client.view import View
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.evolve import evolve
+from wavetank.model.scheduler.plugin import Plugin
+from wavetank.model.scheduler.queue import profile_for
+from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
+
+BEGINS = 1_800_000_000
+STEPS_MOST = 500
+"""Within one second; who takes more never comes to rest."""
+
+EARLY = 0.5
+"""Seconds by which the start of a real timer may have been noted too late."""
+
+
+class _Player:
+    """One process over a store. A scheduler has a further plugin, which only notes what it sees."""
+
+    def __init__(self, scene: Any) -> None:
+        self.store, self.controller = Store(BEGINS), ROLES[scene["role"]].controller
+        self.scores: dict[str, Any] = {}
+        self._caches = dict.fromkeys((*self.controller.kinds, *self.controller.may_watch), Cache())
+        self._heard = 0
+        self._plain: Any = self.controller.start
+        memory = self._plain
+        if self.controller.configured is not None:
+            said = (scheduler_config_of(scene["config"], "config"),) if scene["config"] else ()
+            self._plain = self.controller.configured(KubeConfig(schedulers=said))
+            memory = evolve(self._plain, plugins=(Plugin("Notes", score=self._note_scores),))
+        self.process = Process(self.controller.name, memory)
+
+    def _note_scores(self, pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> None:
+        profile = profile_for(self._plain, pod)
+        assert profile is not None
+        self.scores[pod.metadata.name] = profile.weighed(pod, nodes, snapshot)
+
+    @property
+    def _view(self) -> View:
+        return View(tuple(self._caches), tuple(self._caches.values()), self.store.now)
+
+    def wait(self, seconds: int, *, until_done: bool) -> int:
+        """Time passes, or only until it does something. Gives how much."""
+        store, began, done = self.store, self.store.now, len(self.store.done)
+        while store.now < began + seconds and not (until_done and len(store.done) > done):
+            store.now = min((began + seconds, *(when for when, _ in self.process.later)))
+            self.process = due(self.process, store.now)
+            self.settle()
+        return store.now - began
+
+    def settle(self) -> None:
+        """It works until it has nothing to do but wait."""
+        for _ in range(STEPS_MOST):
+            self._receive()
+            if not self._is_answered():
+                if why_not_reconcile(self.controller, self.process):
+                    return
+                self._reconcile()
+        self.store.done.append("it never comes to rest")
+
+    def _reconcile(self) -> None:
+        was = self.process.memory
+        stepped = reconcile(self.controller, self.process, Around(self._view))
+        self.process, now = stepped.process, stepped.process.memory
+        if self.controller.configured is not None:
+            began: Any = stepped.observed[0]
+            had, has = was.assumed.get(began.key), now.assumed.get(began.key)
+            has_failed = now.failed.get(began.key) is not was.failed.get(began.key)
+            is_new = had is None or had.uid != getattr(has or now.failed.get(began.key), "uid", "")
+            if is_new and (has or has_failed):
+                self.store.done.append(CYCLE + began.key.rpartition("/")[2])
+
+    def _receive(self) -> None:
+        for type, data, _ in self.store.events[self._heard :]:
+            if (cache := self._caches.get(data["kind"])) is not None:
+                obj, version = _decoded(data)
+                key = key_of(obj)
+                event = WatchEvent(type, obj.kind, key, obj, self._view.get(obj.kind, key), version)
+                self._caches[obj.kind] = (
+                    cache.discard(key) if type == "DELETED" else cache.set(key, Cached(obj, version))
+                )
+                self.process = notice(self.controller, self.process, self._view, (event,))
+        self._heard = len(self.store.events)
+
+    def _is_answered(self) -> bool:
+        for number, running in self.process.running.items():
+            (kind, key), (verb, body) = requests.target_of(running.request), _sent(running.request)
+            if (verb, key.rpartition("/")[2]) not in self.store.held:
+                code, data = self.store.ask(verb, kind, key, body)
+                answer = requests.Response(code, "", "", *(_decoded(data) if data else (None, 0)))
+                self.process = hear(self.process, Around(self._view), number, answer).process
+                return True
+        return False
+
+
+def _decoded(data: Any) -> tuple[Any, int]:
+    obj = decode_object(merged(data, {"metadata": {"resourceVersion": None}}))
+    return obj, int(data["metadata"]["resourceVersion"])
+
+
+def _sent(request: requests.Request) -> tuple[str, Any]:
+    match request:
+        case requests.Update(obj, version) | requests.UpdateStatus(obj, version):
+            body = merged(encode_object(obj), {"metadata": {"resourceVersion": str(version)}})
+            return "update" if isinstance(request, requests.Update) else "status", body
+        case requests.Bind(_, node, uid):
+            return "bind", merged({"target": {"name": node}}, {"metadata": {"uid": uid}})
+        case requests.Delete(uid=uid):
+            return "delete", merged({}, {"metadata": {"uid": uid}})
+        case _:
+            return type(request).__name__.lower(), {}
+
+
+def differences(scene: Any) -> Iterator[str]:
+    """The lines after which the model does something else: ``-`` recorded, ``+`` the model."""
+    player, late = _Player(scene), ROLES[scene["role"]].late
+    for number, line in enumerate(scene["lines"]):
+        waited = 0
+        for move in line["moves"]:
+            player.store.move(move)
+            if number:  # the first line is there before the program starts
+                player.settle()
+                if move[0] in ("wait", "next"):
+                    waited = player.wait(move[1], until_done=move[0] == "next")
+        player.settle()
+        ours, theirs = in_order(with_scores(player.store.done, player.scores)), line["done"]
+        player.store.done, player.scores = [], {}
+        if not -EARLY <= line.get("after", waited) - waited <= late:
+            ours, theirs = [*ours, f"after {waited} s"], [*theirs, f"after {line['after']} s"]
+        if ours != theirs:
+            other = (e for e in list(unified_diff(theirs, ours, n=0))[2:] if e[0] != "@")
+            yield "\n".join((f"{scene['name']}, line {number + 1}: {line['said']}", *other))

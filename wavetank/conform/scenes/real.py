@@ -1,0 +1,131 @@
+"""A scene, played by a real program that is started for it alone. On Linux.
+
+Rules of this file: the next move is made when the program has been silent for a while and none of
+its threads wants to run. A scheduler's cycles and scores are read from its log.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+import time
+from contextlib import ExitStack
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from threading import Thread
+from typing import Any
+
+from wavetank.bad_input import BadInput
+from wavetank.conform.scenes.done import CYCLE, in_order, with_scores
+from wavetank.conform.scenes.roles import ROLES
+from wavetank.conform.scenes.served import Served
+from wavetank.conform.scenes.store import Store
+
+QUIET, STARTING, PATIENCE = 0.4, 2.0, 90
+"""Seconds: of silence after a move, and after the start; until it has to have started."""
+
+_CYCLE = re.compile(r'"Attempting to schedule pod" .*?pod="\w+/(.+?)"')
+_SCORE = re.compile(r'scored node for pod" .*?pod="\w+/(.+?)" plugin="(\w+)" node="(.+?)" score=(\d+)')
+
+
+class _Take:
+    """The program at work."""
+
+    def __init__(self, served: Served, process: subprocess.Popen[str]) -> None:
+        self.served, self.process, self.last = served, process, ""
+        self.scores: dict[str, Any] = {}
+        self.moved = time.time()
+
+    def read_log(self) -> None:
+        """Until the program ends."""
+        for self.last in self.process.stderr or ():
+            if found := _CYCLE.search(self.last):
+                with self.served.lock:
+                    self.served.store.done.append(CYCLE + found[1])
+                    self.served.stirred = self.served.did = time.time()
+            elif found := _SCORE.search(self.last):
+                pod, plugin, node, points = found.groups()
+                self.scores.setdefault(pod, {}).setdefault(node, {})[plugin] = int(points)
+
+    def settle(self, quiet: float = QUIET) -> None:
+        """Raises ``BadInput`` when it has ended, or finds no rest."""
+        until, calm = time.time() + PATIENCE, 0
+        while calm < 2:
+            time.sleep(max(0.05, self.served.stirred + quiet - time.time()))
+            if self.process.poll() is not None or time.time() > until:
+                raise BadInput(f"the program has ended, or finds no rest: {self.last.strip()}")
+            threads = Path(f"/proc/{self.process.pid}/task").iterdir()
+            sleeps = all(b") S " in (each / "stat").read_bytes() for each in threads)
+            is_silent = self.served.is_watched and time.time() > self.served.stirred + quiet
+            calm = calm + 1 if sleeps and is_silent else 0
+
+    def play(self, move: list[Any]) -> dict[str, float]:
+        """Make a move; of ``next`` it tells ``after`` how many seconds something was done again."""
+        served, store, told = self.served, self.served.store, {}
+        if move[0] == "wait":
+            self.moved += move[1]
+            time.sleep(max(0, self.moved - time.time()))
+        elif move[0] == "next":
+            done, did = len(store.done), served.did
+            while len(store.done) == done and time.time() < did + move[1]:
+                time.sleep(0.1)
+            told["after"] = round(served.did - did, 1) if len(store.done) > done else move[1]
+            store.now, self.moved = int(served.did), served.did
+        with served.lock:
+            store.move(move)
+            served.stirred = time.time()
+            self.moved = self.moved if move[0] in ("wait", "next") else served.stirred
+            served.lock.notify_all()
+        self.settle()
+        return told
+
+
+def recorded(programs: Path, scene: Any) -> Any:
+    """The scene with what was ``done`` at each line. Raises ``BadInput`` if the program fails."""
+    store, lines = Store(int(time.time())), []
+    for move in scene["lines"][0]["moves"]:
+        store.move(move)
+    with TemporaryDirectory() as folder, Served(store) as served, ExitStack() as ending:
+        Thread(target=served.serve_forever, daemon=True).start()
+        ending.callback(_close, served)
+        command = _command(programs, scene, Path(folder), served.server_port)
+        process = subprocess.Popen(command, stderr=subprocess.PIPE, text=True, env={"GOGC": "400"})
+        ending.enter_context(process)
+        take = _Take(served, process)
+        reader = Thread(target=take.read_log, daemon=True)
+        reader.start()
+        ending.callback(reader.join)
+        ending.callback(process.kill)
+        take.settle(STARTING)
+        for number, line in enumerate(scene["lines"]):
+            told = [take.play(move) for move in line["moves"] if number or move[0] == "next"]
+            with served.lock:
+                done = in_order(with_scores(store.done, take.scores))
+                store.done, take.scores = [], {}
+            lines.append(line | {"done": done} | (told[-1] if number else {}))
+    return scene | {"lines": lines}
+
+
+def _close(served: Served) -> None:
+    with served.lock:
+        served.is_over = True
+        served.lock.notify_all()
+    served.shutdown()
+
+
+def _command(programs: Path, scene: Any, folder: Path, port: int) -> list[str]:
+    role, master = ROLES[scene["role"]], f"--master=http://127.0.0.1:{port}"
+    command = [str(programs / role.program), master, "--leader-elect=false", "--secure-port=0"]
+    if role.program != "kube-scheduler":
+        plugins = f"--flex-volume-plugin-dir={folder}"
+        plainly = "--kube-api-content-type=application/json", "--feature-gates=WatchListClient=false"
+        return [*command, *role.options, plugins, *plainly]
+    config = {
+        "apiVersion": "kubescheduler.config.k8s.io/v1",
+        "kind": "KubeSchedulerConfiguration",
+        "clientConnection": {"contentType": "application/json"},
+        "parallelism": 1,
+    }
+    (folder / "config").write_text(json.dumps(config | scene["config"]))
+    return [*command, *role.options, f"--config={folder}/config"]

@@ -1,0 +1,118 @@
+"""Scenes as they are written, and files of recorded ones.
+
+A scene is lines, a line is moves with ``;`` between them. ``Pod a cpu=1 on=n1`` makes or changes an
+object, by the words of ``words.yaml``; ``n{1..3}`` stands for a move for each number, which is
+``#`` in its words. The other moves are those of ``Store.move``, and ``wait`` and ``next``.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from functools import cache, reduce
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from wavetank.bad_input import BadInput
+from wavetank.conform.json_lines import json_lines
+from wavetank.conform.scenes.roles import ROLES
+from wavetank.conform.scenes.store import merged
+
+
+@cache
+def _read(name: str) -> Any:
+    return yaml.safe_load(Path(__file__).with_name(f"{name}.yaml").read_text(encoding="utf-8"))
+
+
+def written() -> Iterator[dict[str, Any]]:
+    """All scenes: ``name``, ``role``, the program's ``config``, and ``lines`` with their moves."""
+    for file in ("placing", "queueing", "volumes", "autoscaling"):
+        for role, scenes in _read(file).items():
+            for name, text in scenes.items():
+                lines, config = text.replace(";\n", "; ").splitlines(), {}
+                if lines[0].startswith("config "):
+                    config = _fields("config", "", lines.pop(0).split()[1:])
+                there: set[tuple[str, str]] = set()
+                told = [{"said": line, "moves": list(_moves(line, there))} for line in lines]
+                yield {"name": f"{role}: {name}", "role": role, "config": config, "lines": told}
+
+
+def _moves(line: str, there: set[tuple[str, str]]) -> Iterator[list[Any]]:
+    known = _read("words")
+    for move in line.split(";"):
+        first, *words = move.split()
+        if numbers := re.search(r"\{(\d+)\.\.(\d+)\}", move):
+            for number in range(int(numbers[1]), int(numbers[2]) + 1):
+                yield from _moves(move.replace(numbers[0], "#").replace("#", str(number)), there)
+        elif first in known["moves"]:
+            yield from _moves(known["moves"][first].replace("$", " ".join(words)), there)
+        elif first in known:
+            kind, name = known["kinds"].get(first, first), words.pop(0)
+            start = [] if (kind, name) in there else ["new"]
+            there.add((kind, name))
+            yield ["put", kind, name, _fields(first, name.rpartition("/")[2], start + words)]
+        else:
+            words = [known["kinds"].get(each, each) for each in words]
+            if first in ("delete", "replace"):
+                there.discard((words[0], words[1]))
+            yield [first, *(int(each) if each.isdecimal() else each for each in words)]
+
+
+def _fields(kind: str, name: str, words: list[str]) -> Any:
+    known, found = _read("words")["any"] | _read("words")[kind], {}
+    for word, _, values in (each.partition("=") for each in words):
+        text = known[word].replace("$0", name)
+        for number, value in enumerate([*values.split(":"), "", "", ""], 1):
+            text = text.replace(f"${number}", value)
+        for path, value in json.loads(_as_json(text)).items():
+            nested = reduce(lambda inner, key: {key: inner}, reversed(path.split(".")), value)
+            found = merged(found, nested, is_patch=True)
+    return found
+
+
+@cache
+def _as_json(text: str) -> str:
+    for short, long in _read("words")["short"].items():
+        text = text.replace(short, long)
+    return json.dumps(yaml.safe_load(f"{{{text}}}"))
+
+
+def read_scenes(path: Path) -> Iterator[Any]:
+    """The recorded scenes of a file. Raises :class:`BadInput` with the line that is none."""
+    for number, scene in json_lines(path, "one recorded scene"):
+        match scene:
+            case {"name": str(), "role": str(role), "config": {}, "lines": [_, *_]} if (
+                role in ROLES and all(map(_is_line, scene["lines"]))
+            ):
+                yield scene
+            case _:
+                raise BadInput(
+                    f"{path}:{number}: expected a scene with name, role ({', '.join(ROLES)}), "
+                    "config, and lines with said, moves and done"
+                )
+
+
+def _is_line(line: Any) -> bool:
+    match line:
+        case {"said": str(), "moves": [*moves], "done": [*done]}:
+            return all(isinstance(each, str) for each in done) and all(map(_is_move, moves))
+        case _:
+            return False
+
+
+def _is_move(move: Any) -> bool:
+    match move:
+        case (
+            ["put", str(), str(), {}]
+            | ["delete" | "replace" | "hold", str(), str()]
+            | ["refuse", str(), str(), int()]
+            | ["lag" | "deliver", str()]
+            | ["wait" | "next", int()]
+            | ["release"]
+        ):
+            return True
+        case _:
+            return False

@@ -1,0 +1,150 @@
+"""A scene's store over HTTP on 127.0.0.1: as much of the API as the real programs ask for."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from threading import Condition
+from typing import Any
+from urllib.parse import unquote
+
+from wavetank.conform.scenes.metrics import GROUPS, measured
+from wavetank.conform.scenes.store import Store, merged
+from wavetank.model.api.rows import KINDS
+
+_KINDS = {row.plural: kind for kind, row in KINDS.items()}
+_PATH = re.compile(r"/(?:api|apis/(?=[^/]+/v))/?((?:[^/]+/)??v\w+)(?:/namespaces/([^/]+))?/?(.*)")
+_TOLD = {"v1": ("Pod", "Service"), "apps/v1": ("Deployment",)} | dict.fromkeys(GROUPS, ("Pod",))
+_REASONS = {404: "NotFound", 409: "Conflict"}
+_FIBRE = "kubernetes.io/fc/"
+"""Volumes that need nobody to attach them. The model calls them by what follows in brackets."""
+
+
+class Served(ThreadingHTTPServer):
+    """The ``store``, under the ``lock``. ``stirred``: when something was last asked or told;
+    ``did``: when the program has last done something. ``is_watched``: it has begun to."""
+
+    request_queue_size = 64
+
+    def __init__(self, store: Store) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.store, self.lock = store, Condition()
+        self.stirred = self.did = time.time()
+        self.is_watched = self.is_over = False
+
+    def answer(self, method: str, target: str, body: Any) -> tuple[int, Any]:
+        """Code and body for anything but a watch."""
+        path, _, query = target.partition("?")
+        if not (found := _PATH.match(path)):
+            return 200, _groups(path)
+        version, space, rest = found.groups()
+        if not rest:
+            return 200, _resources(version)
+        plural, name, part, *_ = *rest.split("/"), "", ""
+        objects = list(self.store.objects.values())
+        if version in GROUPS:
+            items = measured(objects, rest.split("/"), query.partition("app=")[2].split("&")[0])
+            return 200, {"apiVersion": version, "kind": GROUPS[version], "items": items}
+        if plural == "events":
+            return 201, body
+        kind = _KINDS.get(plural, "")
+        if not name:
+            items = [each for each in objects if each["kind"] == kind and _is_shown(each, query)]
+            return 200, {"metadata": {"resourceVersion": str(len(self.store.events))}, "items": items}
+        verb = {"GET": "get", "DELETE": "delete", "POST": "bind"}.get(method, "update")
+        verb, key = "status" if part == "status" else verb, f"{space}/{name}" if space else name
+        self.lock.wait_for(lambda: self.is_over or (verb, name) not in self.store.held)
+        if part == "scale":
+            body = merged({"spec": {"replicas": 0}}, body)
+        if method == "PATCH" or part == "scale":
+            body = merged(self.store.objects.get((kind, key)), body)
+        code, obj = self.store.ask(verb, kind, key, body)
+        self.did = time.time()
+        self.lock.notify_all()
+        if obj is None:
+            failure = {"status": "Failure", "code": code, "reason": _REASONS.get(code, "")}
+            return code, {"apiVersion": "v1", "kind": "Status"} | failure
+        return code, _scale(obj) if part == "scale" else obj
+
+
+def _groups(path: str) -> Any:
+    if path == "/api":
+        return {"versions": ["v1"]}
+    versions = [{"groupVersion": each, "version": each.split("/")[1]} for each in _TOLD if "/" in each]
+    return {
+        "groups": [
+            {"name": e["groupVersion"].split("/")[0], "versions": [e], "preferredVersion": e}
+            for e in versions
+        ]
+    }
+
+
+def _resources(version: str) -> Any:
+    rows = [{"name": KINDS[e].plural, "kind": e, "namespaced": True} for e in _TOLD.get(version, ())]
+    scale = {"name": "deployments/scale", "kind": "Scale", "group": "autoscaling", "version": "v1"}
+    return {"groupVersion": version, "resources": [*rows, scale] if "apps" in version else rows}
+
+
+def _scale(obj: Any) -> Any:
+    spec = {"replicas": obj["spec"]["replicas"]}
+    status = spec | obj.get("status", {}) | {"selector": f"app={obj['spec']['selector']['matchLabels']['app']}"}
+    return obj | {"apiVersion": "autoscaling/v1", "kind": "Scale", "spec": spec, "status": status}
+
+
+def _is_shown(obj: Any, query: str) -> bool:
+    """A scheduler asks for the pods that have not ended."""
+    return bool(obj) and f"status.phase!={obj.get('status', {}).get('phase')}" not in query
+
+
+def _text(data: Any) -> bytes:
+    def in_full(told: re.Match[str]) -> str:
+        return re.sub(r'"(v\d+)"', rf'"{_FIBRE}[\1]"', told[0])
+
+    return re.sub(r'"volumes(Attached|InUse)": \[.*?\]', in_full, json.dumps(data)).encode() + b"\n"
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: Served
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Nothing is logged."""
+
+    def _handle(self) -> None:
+        served, target = self.server, unquote(self.path)
+        sent = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+        body = json.loads(re.sub(rf"{_FIBRE}\[(\w+)\]", r"\1", sent) or "{}")
+        with suppress(OSError), served.lock:
+            served.stirred = time.time()
+            if "watch=true" in target:
+                return self._watch(target)
+            code, answer = served.answer(self.command, target, body)
+            self._begin(code)
+            self.wfile.write(_text(answer))
+            served.stirred = time.time()
+        return None
+
+    do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = _handle
+
+    def _begin(self, code: int) -> None:
+        self.send_response(code)
+        self.send_header("Content-Type", "application/json")
+        self.end_headers()
+
+    def _watch(self, target: str) -> None:
+        """It lasts as long as the scene; the version of a list is a place among the events."""
+        served, kind = self.server, _KINDS.get(target.partition("?")[0].rpartition("/")[2])
+        told = int(re.findall(r"resourceVersion=(\d+)", target)[0])
+        self._begin(200)
+        served.is_watched = True
+        while not served.is_over:
+            for type, obj, old in served.store.events[told:]:
+                if obj["kind"] == kind and _is_shown(obj, target):
+                    self.wfile.write(_text({"type": type, "object": obj}))
+                elif obj["kind"] == kind and _is_shown(old, target):
+                    self.wfile.write(_text({"type": "DELETED", "object": old}))
+                served.stirred = time.time()
+            told = len(served.store.events)
+            served.lock.wait()

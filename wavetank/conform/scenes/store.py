@@ -1,0 +1,142 @@
+"""The objects of a scene, the same for the real program and for the model.
+
+Rules of this file: it knows versions, finalizers and the grace of pods, and neither defaults nor
+validation. Objects are JSON data, never changed in place.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from wavetank.conform.scenes.done import changes
+from wavetank.model.api.rows import KINDS
+from wavetank.model.api.times import format_time
+
+MERGED_BY = {"conditions": "type"} | dict.fromkeys(
+    ("containers", "initContainers", "profiles", "pluginConfig"), "name"
+)
+"""Lists whose items are changed one by one, each with what tells them apart."""
+
+_FROM_NOW = re.compile(r"T([+-]\d+)")
+
+
+def merged(old: Any, new: Any, key: str = "", *, is_patch: bool = False) -> Any:
+    """``old`` with the patch ``new``. If it ``is_patch`` itself nulls stay, and lists add up."""
+    if isinstance(new, dict):
+        both = dict(old or {})
+        for name, value in new.items():
+            both[name] = merged(both.get(name), value, name, is_patch=is_patch)
+        return {k: v for k, v in both.items() if (is_patch or v is not None) and k[0] != "$"}
+    if isinstance(new, list) and key in MERGED_BY:
+        was, now = ({e.get(MERGED_BY[key], "it"): e for e in of or ()} for of in (old, new))
+        return list(merged(was, now, is_patch=is_patch).values())
+    return old + new if is_patch and isinstance(old, list) and new else new
+
+
+class Store:
+    """``objects`` by kind and key; the ``events`` that watches may tell, (type, object, the one
+    before); what the program has ``done``; the requests that are ``held``, (verb, name); ``now``:
+    the second that ``T+0`` stands for."""
+
+    def __init__(self, now: int) -> None:
+        self.now, self.version = now, 1
+        self.objects: dict[tuple[str, str], Any] = {}
+        self.events: list[tuple[str, Any, Any]] = []
+        self.done: list[str] = []
+        self.held: set[tuple[str, str]] = set()
+        self._refused: dict[tuple[str, str], list[int]] = {}
+        self._lagging: dict[str, list[tuple[str, Any, Any]]] = {}
+        self._replaced: set[tuple[str, str]] = set()
+
+    def move(self, move: list[Any]) -> None:
+        """What the script does. After ``replace`` the next object of that name comes in one event
+        with the end of this one, as after a new list."""
+        match move:
+            case ["put", kind, name, fields]:
+                self._put(kind, _key(kind, name), self._dated(fields))
+            case ["delete", kind, name]:
+                self._set(kind, _key(kind, name), None)
+            case ["replace", kind, name]:
+                self._replaced.add((kind, _key(kind, name)))
+            case ["refuse", verb, name, code]:
+                self._refused.setdefault((verb, name), []).append(code)
+            case ["hold", verb, name]:
+                self.held.add((verb, name))
+            case ["release"]:
+                self.held.clear()
+            case ["lag", kind]:
+                self._lagging[kind] = []
+            case ["deliver", kind]:
+                self.events += self._lagging.pop(kind, ())
+
+    def ask(self, verb: str, kind: str, key: str, body: Any) -> tuple[int, Any]:
+        """Code and object for a request of the program: get, update, status, bind or delete."""
+        old, name = self.objects.get((kind, key)), key.rpartition("/")[2]
+        if codes := self._refused.get((verb, name)):
+            self.done.append(f"{kind} {name}: {verb} is refused")
+            return codes.pop(0), None
+        if verb == "get" and kind == "Deployment":
+            self.done.append(f"{kind} {name} is read")
+        if old is None or verb == "get":
+            return 404 if old is None else 200, old
+        meant, its = body.get("metadata", {}), old["metadata"]
+        is_stale = any(meant.get(each, its[each]) != its[each] for each in ("uid", "resourceVersion"))
+        if verb == "bind" and (is_stale or old["spec"].get("nodeName") or "deletionTimestamp" in its):
+            self.done.append(f"{kind} {name}: bind is refused")
+            return 409, None
+        if is_stale:
+            return 409, None
+        new = self._written(verb, old, body)
+        self.done += [f"{kind} {name}: {each}" for each in changes(old, new)]
+        if new != old:
+            self._set(kind, key, new)
+        return 200, self.objects.get((kind, key), old)
+
+    def _written(self, verb: str, old: Any, body: Any) -> Any:
+        if verb == "status":
+            return old | {"status": body.get("status", {})}
+        if verb == "bind":
+            return merged(old, {"spec": {"nodeName": body["target"]["name"]}})
+        if verb == "delete":
+            stays = old["spec"].get("nodeName") or old["metadata"].get("finalizers")
+            since = {"metadata": {"deletionTimestamp": format_time(self.now)}}
+            return merged(since, old) if stays else None
+        about = body["metadata"]
+        is_free = about.get("deletionTimestamp") and not about.get("finalizers")
+        return None if is_free else old | {"metadata": about, "spec": body["spec"]}
+
+    def _put(self, kind: str, key: str, fields: Any) -> None:
+        old = self.objects.get((kind, key))
+        if old is None or (kind, key) in self._replaced:
+            self._replaced.discard((kind, key))
+            space, _, name = key.rpartition("/")
+            uids = {obj["metadata"]["uid"] for _, obj, _ in self.events}
+            uid = next(it for n in range(len(uids) + 1) if (it := f"{name}-{n + 1}") not in uids)
+            about = {"name": name, "namespace": space or None, "uid": uid}
+            old = merged({"apiVersion": KINDS[kind].api_version, "kind": kind}, {"metadata": about})
+        self._set(kind, key, merged(old, fields))
+
+    def _set(self, kind: str, key: str, new: Any) -> None:
+        old = self.objects.get((kind, key))
+        if not (old or new):
+            return
+        self.version += 1
+        told = merged(new or old, {"metadata": {"resourceVersion": str(self.version)}})
+        self.objects[kind, key] = told
+        if new is None:
+            del self.objects[kind, key]
+        type = "DELETED" if new is None else "MODIFIED" if old else "ADDED"
+        self._lagging.get(kind, self.events).append((type, told, old))
+
+    def _dated(self, value: Any) -> Any:
+        if isinstance(value, dict):
+            return {key: self._dated(each) for key, each in value.items()}
+        if isinstance(value, list):
+            return list(map(self._dated, value))
+        found = _FROM_NOW.fullmatch(value) if isinstance(value, str) else None
+        return format_time(self.now + int(found[1])) if found else value
+
+
+def _key(kind: str, name: str) -> str:
+    return f"default/{name}" if KINDS[kind].namespaced and "/" not in name else name
