@@ -84,8 +84,7 @@ def allowed_by_claims(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]) -> l
                 return []
             continue
         volume = plane.object(VOLUME, claim.spec.rest.get("volumeName", ""))
-        if volume is not None:
-            found = [node for node in found if not is_out_of_reach(volume, node)]
+        found = [node for node in found if volume and not is_out_of_reach(volume, node)]
     return [
         node for node in found if not _over_limit(plane.object, pod, node, plane.objects("Pod"))
     ]

@@ -102,11 +102,20 @@ def _by_pods(book: Book, target: Any, source: Any, nudge: Fraction) -> int | Non
     name, goal = source.get("name") or source["metric"]["name"], source["target"]
     percent, average = goal.get("averageUtilization"), _amount(goal.get("averageValue")) or 0
     pods = [pod for pod in book.pods if not is_deleting(pod) and pod.status.phase != "Failed"]
-    if percent and any(name not in c.requests for pod in book.pods for c in pod.spec.containers):
+    requests = {
+        pod.metadata.name: [
+            each.requests
+            for each in (*pod.spec.containers, *pod.spec.init_containers)
+            if each in pod.spec.containers or each.restart_policy == "Always"
+            if source.get("container", each.name) == each.name
+        ]
+        for pod in book.pods
+    }
+    if percent and any(name not in each for of_pod in requests.values() for each in of_pod):
         return None
     measured, silent, unready = [], [], []
     for pod, use in zip(pods, _uses(target, pods, name), strict=True):
-        asks = sum(c.requests.get(name, 0) for c in pod.spec.containers)
+        asks = sum(each.get(name, 0) for each in requests[pod.metadata.name])
         asks *= 1 if name == "cpu" else 1000
         is_cpu = use is not None and source.get("name") == "cpu"
         if pod.status.phase == "Pending" or (is_cpu and _starts(pod, book.now)):
@@ -119,14 +128,16 @@ def _by_pods(book: Book, target: Any, source: Any, nudge: Fraction) -> int | Non
     def ratio() -> Fraction:
         used, asked = map(sum, zip(*measured, strict=True))
         if percent:
-            return Fraction(100 * used // asked if asked else 0, percent)
+            return Fraction(100 * used // asked, percent)
         return Fraction(used // len(measured), average)
 
     if not measured or not (percent or average):
         return None
+    if percent and not any(asks for _, asks in measured):
+        return None
     first, known = ratio(), len(measured)
-    if first > 1 or (first == 1 and "name" not in source):
-        measured += [(0, asks) for asks in (*silent, *(unready if first > 1 else ()))]
+    if first > 1:
+        measured += [(0, asks) for asks in (*silent, *unready)]
     elif first < 1:
         measured += [(a * max(100, percent) // 100 if percent else average, a) for a in silent]
     second = ratio() * nudge
@@ -146,11 +157,14 @@ def _asked_for(book: Book, target: Any, metric: Any, nudge: Fraction) -> int | N
     notes = (target if named else book.scaler).metadata.annotations
     load = _amount(notes.get(LOAD + source["metric"]["name"]))
     each, whole = (_amount(source["target"].get(key)) for key in ("averageValue", "value"))
-    if load is None or not (goal := each * book.had if each else whole):
+    there = (each and target.status.replicas) or book.had
+    if load is None or not (goal := each * there if each else whole):
         return None
     ratio = nudge * load / goal
-    pods = book.had if each else sum(map(is_ready, book.pods))
-    return book.had if _is_near(ratio) else ceil(ratio * pods)
+    if _is_near(ratio):
+        return int(there)
+    pods = there if each else sum(map(is_ready, book.pods))
+    return ceil(ratio * pods) if each or book.pods else None
 
 
 def _recommended(book: Book, target: Any, nudge: Fraction) -> int | None:
@@ -233,13 +247,14 @@ def an_autoscaler_follows_its_metrics(
         return _with_target(book, found) if scales else Book(book.entries)
     if book.entry is None:
         return Book(book.entries)
-    is_refused = False
+    code = 200
     if isinstance(seen, Answered) and isinstance(seen.request, Update):
-        wanted, is_refused = seen.request.obj.spec.replicas, not seen.response.ok
+        wanted, code = seen.request.obj.spec.replicas, seen.response.code
     if not book.may[0] <= wanted <= book.may[1]:
         yield f"{seen.sentence()}: from {book.had} to {wanted} replicas, it takes {book.may[0]}"
-    if is_refused:
+    if code == 409:
         return Book(book.entries)
+    wanted = wanted if code < 400 else book.had
     rules = [_rules(book.scaler, direction) for direction in USUAL]
     longest = max(max(window, *(each[2] for each in policies)) for window, policies, _ in rules)
     kept = (each for each in book.entries[uid] or () if book.now - each.at <= longest)

@@ -142,7 +142,11 @@ def no_pod_has_to_wait_for_the_flush(
     before: ControlPlane, action: Action, after: ControlPlane
 ) -> Iterator[str]:
     """A scheduler that has seen all and has nothing to do has refused no pod that fits by now:
-    what makes room wakes the pod, minutes before all of them are tried again."""
+    what makes room wakes the pod, minutes before all of them are tried again.
+
+    As in Kubernetes two things wake nobody: a pod that only begins to stop, and so counts no longer
+    for a spread; and the end of a nomination that no status has told.
+    """
     process = before.processes.get(SCHEDULER.name) if before.config.rare_wishes else None
     if process is None or not process.memory.failed or not _is_idle(before, SCHEDULER):
         return
@@ -151,8 +155,13 @@ def no_pod_has_to_wait_for_the_flush(
         return
     if any(each.waits_for for each in memory.assumed.values()):
         return
+    pods = before.objects("Pod")
+    if before.objects("PriorityClass") or any(each.spec.priority for each in pods):
+        return
+    some_stop = any(each.metadata.deletion_timestamp is not None for each in pods)
     for key in memory.failed:
         pod = before.object("Pod", key)
         is_plain = pod is not None and wants_a_node(pod) and not pod.spec.rest.get("volumes")
+        is_plain = is_plain and not (some_stop and pod.spec.topology_spread_constraints)
         if is_plain and (fitting := nodes_for(before, pod)):
             yield f"pod {key} fits on {fitting[0]}, and nothing has woken it"

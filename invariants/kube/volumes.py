@@ -95,15 +95,20 @@ def a_claim_gets_a_volume_that_fits(nothing: None, seen: Asked) -> Generator[str
         for v in view.list(PersistentVolume)
         if not (v.spec.rest.get("claimRef") or is_deleting(v))
     ]
-    better = [v for v in free if _fits(v, claim, classes) and _size(v) < _size(volume)]
+    better = [v for v in free if _fits(v, claim, classes) and _rank(v) < _rank(volume)]
     if isinstance(request, Create):
         better = [v for v in free if _fits(v, claim, classes)]
         of = classes.get(volume.spec.storage_class_name)
         policy = None if of is None else of.rest.get("reclaimPolicy", "Delete")
         if volume.spec.rest.get("persistentVolumeReclaimPolicy") != policy:
             yield f"{said}: its class says that it is to {policy}"
-    if better and not claim.spec.rest.get("volumeName"):
+    better = [each for each in better if "nodeAffinity" not in each.spec.rest]
+    if better and not (claim.spec.rest.get("volumeName") or claim.spec.rest.get("selector")):
         yield f"{said}, though {better[0].metadata.name} would do"
+
+
+def _rank(volume: PersistentVolume) -> tuple[int, int]:
+    return len(volume.spec.rest.get("accessModes") or ()), _size(volume)
 
 
 def _size(volume: PersistentVolume) -> int:
@@ -123,6 +128,7 @@ def _fits(
     modes = volume.spec.rest.get("accessModes") or ()
     return (
         _size(volume) >= claim.spec.resources.requests.get("storage", 0)
+        and len({each.spec.rest.get("volumeMode") == "Block" for each in (volume, claim)}) == 1
         and volume.spec.storage_class_name == _class_of(claim, classes)
         and all(mode in modes for mode in claim.spec.rest.get("accessModes") or ())
     )
@@ -217,7 +223,7 @@ def volumes_find_their_places(plane: ControlPlane) -> Iterator[str]:
     claims = {claim.metadata.uid: claim for claim in plane.objects(PersistentVolumeClaim.kind)}
     for claim in claims.values():
         of = classes.get(_class_of(claim, classes))
-        if claim.status.phase == "Bound" or is_deleting(claim):
+        if claim.status.phase == "Bound" or is_deleting(claim) or "selector" in claim.spec.rest:
             continue
         if of is None:
             free = (v for v in plane.objects(PersistentVolume.kind) if not _claimant(v))

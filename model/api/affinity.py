@@ -132,9 +132,14 @@ class Affinity:
 
 def namespace_selector_of(term: PodAffinityTerm) -> LabelSelector | None:
     """By which labels the term takes in further namespaces; None where it takes in none."""
-    if term.rest.get("namespaceSelector") is None:
+    return selector_in(term.rest, "namespaceSelector")
+
+
+def selector_in(carried: Rest, field: str) -> LabelSelector | None:
+    """The label selector that is carried in this field, None for none."""
+    if carried.get(field) is None:
         return None
-    said = within(term.rest, "namespaceSelector")
+    said = within(carried, field)
     expressions = (
         Requirement(text_of(each, "key"), text_of(each, "operator"), each.get("values") or ())
         for _, each in items_of(said, "matchExpressions")

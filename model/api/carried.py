@@ -79,7 +79,7 @@ _UP: Rest = FrozenMap(
 _DOWN: Rest = FrozenMap({"policies": (_policy("Percent", 100),), "selectPolicy": "Max"})
 
 
-def _behavior(said: Rest) -> Rest:
+def full_behavior(said: Rest) -> Rest:
     """How fast an autoscaler goes up and down, once anything is said of it."""
     up, down = (within(said, field) for field in ("scaleUp", "scaleDown"))
     return said.update({"scaleUp": completed(up, _UP), "scaleDown": completed(down, _DOWN)})
@@ -138,7 +138,7 @@ DEFAULTS: Mapping[str, _Defaults] = {
             "status": FrozenMap({"phase": "Pending"}),
         }
     ),
-    "autoscaling/v2/HorizontalPodAutoscalerBehavior": _behavior,
+    "autoscaling/v2/HorizontalPodAutoscalerBehavior": full_behavior,
     "core/v1/PersistentVolumeClaimStatus": FrozenMap({"phase": "Pending"}),
     "core/v1/LoadBalancerIngress": lambda point: completed(
         point, {"ipMode": "VIP"} if "ip" in point else {}

@@ -9,9 +9,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from wavetank.model.api.affinity import selector_in
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.selectors import NodeSelectorTerm, Requirement, node_affinity_matches
+from wavetank.model.api.selectors import (
+    NodeSelectorTerm,
+    Requirement,
+    matches,
+    node_affinity_matches,
+)
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 """An annotation of the StorageClass of claims that name none."""
@@ -56,24 +65,64 @@ def size_of(volume: PersistentVolume) -> int:
     return volume.spec.capacity.get("storage", 0)
 
 
+def requested_by(claim: PersistentVolumeClaim) -> int:
+    """The bytes that it asks for."""
+    return claim.spec.resources.requests.get("storage", 0)
+
+
 def modes_of(obj: PersistentVolumeClaim | PersistentVolume) -> tuple[str, ...]:
     """The access modes of a claim or a volume."""
     return tuple(obj.spec.rest.get("accessModes") or ())
 
 
-def suffices(
-    volume: PersistentVolume, claim: PersistentVolumeClaim, of: StorageClass | None
-) -> bool:
-    """Whether a volume that nobody has is one for the claim, whose class this is."""
-    wanted = claim.spec.rest.get("volumeName")
-    name = class_name(claim) or ("" if of is None else of.metadata.name)
+def claimant(volume: PersistentVolume) -> tuple[str, str]:
+    """Key and uid of the claim that the volume is for; "" for what it does not say."""
+    said = volume.spec.rest.get("claimRef")
     return (
-        not volume.spec.rest.get("claimRef")
-        and volume.metadata.name == (wanted or volume.metadata.name)
-        and class_name(volume) == name
-        and size_of(volume) >= claim.spec.resources.requests.get("storage", 0)
-        and set(modes_of(claim)) <= set(modes_of(volume))
+        (f"{said.get('namespace')}/{said.get('name')}", said.get("uid", "")) if said else ("", "")
     )
+
+
+def with_claim(volume: PersistentVolume, claim: PersistentVolumeClaim) -> PersistentVolume:
+    """The volume as it is the claim's."""
+    said = {name: str(getattr(claim.metadata, name)) for name in ("name", "namespace", "uid")}
+    rest = volume.spec.rest.set(
+        "claimRef", FrozenMap({"apiVersion": "v1", "kind": claim.kind, **said})
+    )
+    return evolve(volume, spec=evolve(volume.spec, rest=rest))
+
+
+def volumes_for(
+    claim: PersistentVolumeClaim,
+    of: StorageClass | None,
+    volumes: Iterable[PersistentVolume],
+    node: Node | None,
+) -> list[PersistentVolume]:
+    """Those that a claim of this class can get, the smallest first (``FindMatchingVolume``).
+
+    If some name the claim no others count. ``node``: where it has to be, None for anywhere.
+    """
+    spec, key = claim.spec, key_of(claim)
+    usable = [
+        each
+        for each in volumes
+        if not is_deleting(each)
+        and spec.rest.get("volumeName", "") in ("", each.metadata.name)
+        and size_of(each) >= requested_by(claim)
+        and (each.spec.rest.get("volumeMode") == "Block")
+        == (spec.rest.get("volumeMode") == "Block")
+    ]
+    name = class_name(claim) or ("" if of is None else of.metadata.name)
+    selector = None if spec.rest.get("volumeName") else selector_in(spec.rest, "selector")
+    found = [e for e in usable if claimant(e) in ((key, ""), (key, claim.metadata.uid))] or [
+        each
+        for each in usable
+        if not each.spec.rest.get("claimRef")
+        and class_name(each) == name
+        and set(modes_of(claim)) <= set(modes_of(each))
+        and (selector is None or matches(selector, each.metadata.labels))
+    ]
+    return sorted((each for each in found if node is None or can_be_on(each, node)), key=size_of)
 
 
 def can_be_on(volume: PersistentVolume, node: Node) -> bool:
@@ -97,9 +146,9 @@ def _terms(said: Iterable[Mapping[str, Any]]) -> Iterator[NodeSelectorTerm]:
         yield NodeSelectorTerm(labels, fields)
 
 
-def can_be_made_for(of: StorageClass, node: Node) -> bool:
+def can_be_made_for(of: StorageClass | None, node: Node) -> bool:
     """Whether the class makes volumes that the node can have (``allowedTopologies``)."""
-    if of.provisioner == BY_HAND:
+    if of is None or of.provisioner == BY_HAND:
         return False
     allowed = of.rest.get("allowedTopologies") or ()
     labels = node.metadata.labels

@@ -10,6 +10,7 @@ let go for six minutes has it taken away, whatever still writes there (``maxWait
 from __future__ import annotations
 
 from wavetank.model.api.attachment import attached_to, claims_of, in_use_on, with_attached
+from wavetank.model.api.claims import modes_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
@@ -37,7 +38,7 @@ Unwanted = FrozenMap[str, Noticed]
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Detach what is wanted no longer, then attach what is."""
-    since: Unwanted = (yield Recall()) or FrozenMap()
+    since: Unwanted = yield Recall()
     nodes = {node.metadata.name: node for node in view.list(Node)}
     wanted = _wanted(view)
     has = {name: set(attached_to(node)) for name, node in nodes.items()}
@@ -51,12 +52,12 @@ def reconcile(view: View, key: str) -> Reconciling:
                 has[name].discard(volume)
             else:
                 unwanted[f"{name}/{volume}"] = Noticed(began)
+    taken = {volume for node in nodes.values() for volume in attached_to(node)}
     for name, volumes in wanted.items():
         for volume in volumes if name in nodes else ():
-            others = {n for n, node in nodes.items() if n != name and volume in attached_to(node)}
-            others |= {n for n, there in has.items() if n != name and volume in there}
-            if not others or _may_be_on_several(view.get(PersistentVolume, volume)):
+            if volume not in taken or _may_be_on_several(view.get(PersistentVolume, volume)):
                 has[name].add(volume)
+                taken.add(volume)
     yield Remember(FrozenMap(unwanted))
     refused = False
     for name, node in nodes.items():
@@ -80,18 +81,21 @@ def _wanted(view: View) -> dict[str, set[str]]:
     """By node, the volumes that its pods want; a pod that is at its end wants none."""
     wanted: dict[str, set[str]] = {}
     for pod in view.list(Pod):
-        if not pod.spec.node_name or is_terminal(pod):
+        if is_terminal(pod):
             continue
         for key in claims_of(pod):
             claim = view.get(PersistentVolumeClaim, key)
-            volume = None if claim is None else claim.spec.rest.get("volumeName")
-            if volume and claim is not None and claim.status.phase == "Bound":
-                wanted.setdefault(pod.spec.node_name, set()).add(volume)
+            if (
+                claim is not None
+                and claim.status.phase == "Bound"
+                and "volumeName" in claim.spec.rest
+            ):
+                wanted.setdefault(pod.spec.node_name, set()).add(claim.spec.rest["volumeName"])
     return wanted
 
 
 def _may_be_on_several(volume: PersistentVolume | None) -> bool:
-    modes = () if volume is None else volume.spec.rest.get("accessModes") or ()
+    modes = () if volume is None else modes_of(volume)
     return not SEVERAL_NODES.isdisjoint(modes)
 
 

@@ -1,8 +1,10 @@
 """Claims get their volumes: one that is there and fits, or one that is made for them.
 
 Models ``pkg/controller/volume/persistentvolume`` (pv_controller.go) and the provisioners of storage
-classes. Rules of this file: the smallest volume that suffices is taken; one that is provisioned is
-as large as the claim. With ``WaitForFirstConsumer`` a claim waits until the scheduler has chosen a
+classes. Rules of this file: of the volumes with the fewest access modes that suffice the smallest is
+taken; one that is provisioned is as large as the claim.
+
+With ``WaitForFirstConsumer`` a claim waits until the scheduler has chosen a
 node for a pod that wants it, or where that does not look at claims, until such a pod has a node;
 its volume is made in that node's zone. The controller runs in served clusters, and where a world
 begins with a StorageClass or a PersistentVolume; elsewhere claims are somebody else's business.
@@ -15,14 +17,15 @@ from wavetank.model.api.claims import (
     BY_HAND,
     SELECTED_NODE,
     ZONE,
-    can_be_on,
+    claimant,
     class_of,
     modes_of,
-    size_of,
-    suffices,
+    requested_by,
+    volumes_for,
     waits_for_a_pod,
+    with_claim,
 )
-from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of, names_in_key
+from wavetank.model.api.meta import ObjectMeta, key_of, names_in_key
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_amount
@@ -34,7 +37,7 @@ from wavetank.model.api.storage import (
     VolumeStatus,
 )
 from wavetank.model.api.wire import Rest, freeze
-from wavetank.model.apiserver.requests import Create, Response, UpdateStatus
+from wavetank.model.apiserver.requests import Create, Get, Response, UpdateStatus
 from wavetank.model.client.asks import Reconciled, Reconciling, try_again
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
@@ -52,93 +55,65 @@ def reconcile(view: View, key: str) -> Reconciling:
     if not names_in_key(key)[0]:
         return (yield from _release(view, key))
     claim = view.get(PersistentVolumeClaim, key)
-    if claim is None or is_deleting(claim):
+    if claim is None or claim.status.phase == BOUND:
         return None
-    if claim.status.phase == BOUND:
-        return None
-    of = class_of(claim, view.list(StorageClass))
-    selected = claim.metadata.annotations.get(SELECTED_NODE) or _node_of_its_pod(view, claim)
-    is_promised = claim.spec.rest.get("volumeName") or _kept_for(view, claim)
-    if waits_for_a_pod(of) and not selected and not is_promised:
-        return Reconciled(note="it waits for its first pod")
-    node = view.get(Node, selected) if waits_for_a_pod(of) else None
-    volume = volume_for(view, claim, of, node)
-    if volume is None:
-        if of is None or of.provisioner == BY_HAND or is_promised:
-            return Reconciled(note="there is no volume for it")
+    of, named = class_of(claim, view.list(StorageClass)), claim.spec.rest.get("volumeName")
+    found = volumes_for(claim, of, view.list(PersistentVolume), None)
+    node = None
+    if waits_for_a_pod(of) and not named and key not in dict(map(claimant, found)):
+        selected = claim.metadata.annotations.get(SELECTED_NODE) or _node_of_its_pod(view, claim)
+        if not selected:
+            return Reconciled(note="it waits for its first pod")
+        node = view.get(Node, selected)
+        found = volumes_for(claim, of, found, node)
+    if found:
+        volume = min(found, key=lambda each: len(modes_of(each)))
+        is_its = claimant(volume) == (key, claim.metadata.uid)
+        answer = Response() if is_its else (yield view.update(with_claim(volume, claim)))
+    elif of is None or of.provisioner == BY_HAND or named:
+        return Reconciled(note="there is no volume for it")
+    else:
         volume = provisioned(claim, of, node)
-        made: Response = yield Create(volume)
-        if not made.ok:
-            return try_again(made.reason)
-    elif not (volume.spec.rest.get("claimRef") or {}).get("uid"):
-        taken = evolve(volume, spec=with_claim(volume.spec, claim))
-        answer: Response = yield view.update(taken)
-        if not answer.ok:
-            return try_again(answer.reason)
-    name = volume.metadata.name
-    rest = claim.spec.rest.set("volumeName", str(name))
-    answer = Response(obj=claim, resource_version=view.resource_version(claim) or 0)
-    if rest != claim.spec.rest:
-        answer = yield view.update(evolve(claim, spec=evolve(claim.spec, rest=Rest(rest))))
-    if not answer.ok:
-        return try_again(answer.reason)
-    now: PersistentVolumeClaim = answer.obj
-    now = evolve(now, status=VolumeStatus(BOUND, told_of(volume)))
-    answer = yield UpdateStatus(now, answer.resource_version)
+        answer = yield Create(volume)
+    name, version = volume.metadata.name, view.resource_version(claim)
+    if answer.ok and not named:
+        rest = claim.spec.rest.set("volumeName", str(name))
+        answer = yield view.update(evolve(claim, spec=evolve(claim.spec, rest=rest)))
+        claim, version = answer.obj, answer.resource_version
+    if answer.ok:
+        answer = yield UpdateStatus(
+            evolve(claim, status=VolumeStatus(BOUND, told_of(volume))), version
+        )
     return Reconciled(note=f"bound to {name}") if answer.ok else try_again(answer.reason)
 
 
 def _release(view: View, name: str) -> Reconciling:
-    """A volume whose claim is gone is deleted, or kept for whoever looks after it."""
-    volume = view.get(PersistentVolume, name)
-    if volume is None or is_deleting(volume):
-        return None
-    said = volume.spec.rest.get("claimRef")
-    if not said or not said.get("uid"):
-        if volume.status.phase != AVAILABLE:
-            yield view.update_status(evolve(volume, status=VolumeStatus(AVAILABLE)))
-        return None
-    claim = view.get(PersistentVolumeClaim, f"{said.get('namespace')}/{said.get('name')}")
-    phase = BOUND if claim is not None and claim.metadata.uid == said.get("uid") else RELEASED
-    if volume.status.phase != phase:
-        answer: Response = yield view.update_status(evolve(volume, status=VolumeStatus(phase)))
-        if not answer.ok:
-            return try_again(answer.reason)
-    if phase == RELEASED and volume.spec.rest.get("persistentVolumeReclaimPolicy") == "Delete":
-        yield view.delete(volume)
-    return None
+    """A volume whose claim is gone is deleted, or kept for whoever looks after it.
 
-
-def volume_for(
-    view: View, claim: PersistentVolumeClaim, of: StorageClass | None, node: Node | None
-) -> PersistentVolume | None:
-    """The volume that is the claim's already, else the smallest free one that suffices.
-
-    ``node``: where it has to be, None for anywhere.
+    That it is gone only the API server can tell: the cache may not show it yet.
     """
-    uid = claim.metadata.uid
-    volumes = [each for each in view.list(PersistentVolume) if not is_deleting(each)]
-    for each in volumes:
-        if (each.spec.rest.get("claimRef") or {}).get("uid") == uid:
-            return each
-    free = _kept_for(view, claim) or [
-        each
-        for each in volumes
-        if suffices(each, claim, of) and (node is None or can_be_on(each, node))
-    ]
-    return min(free, key=lambda each: (size_of(each), each.metadata.name), default=None)
+    volume = view.get(PersistentVolume, name)
+    if volume is None:
+        return None
+    key, uid = claimant(volume)
+    phase = BOUND if uid else AVAILABLE
+    if uid and not _has_uid(view.get(PersistentVolumeClaim, key), uid):
+        answer: Response = yield Get(PersistentVolumeClaim.kind, key)
+        if answer.code not in (200, 404):
+            return try_again(answer.reason)
+        phase = BOUND if _has_uid(answer.obj, uid) else RELEASED
+    policy = volume.spec.rest.get("persistentVolumeReclaimPolicy")
+    if volume.status.phase != phase:
+        answer = yield view.update_status(evolve(volume, status=VolumeStatus(phase)))
+    elif (phase, policy) == (RELEASED, "Delete"):
+        answer = yield view.delete(volume)
+    else:
+        return Reconciled()
+    return None if answer.ok else try_again(answer.reason)
 
 
-def _kept_for(view: View, claim: PersistentVolumeClaim) -> list[PersistentVolume]:
-    """The volumes that name the claim before they are bound; their class does not matter."""
-    return [
-        each
-        for each in view.list(PersistentVolume)
-        if (said := each.spec.rest.get("claimRef"))
-        and f"{said.get('namespace')}/{said.get('name')}" == key_of(claim)
-        and not (said.get("uid") or is_deleting(each))
-        and size_of(each) >= claim.spec.resources.requests.get("storage", 0)
-    ]
+def _has_uid(claim: PersistentVolumeClaim | None, uid: str) -> bool:
+    return claim is not None and claim.metadata.uid == uid
 
 
 def _node_of_its_pod(view: View, claim: PersistentVolumeClaim) -> str:
@@ -146,20 +121,6 @@ def _node_of_its_pod(view: View, claim: PersistentVolumeClaim) -> str:
     pods = view.list(Pod, claim.metadata.namespace)
     nodes = (pod.spec.node_name for pod in pods if key_of(claim) in claims_of(pod))
     return next(filter(None, nodes), "")
-
-
-def with_claim(spec: PersistentVolumeSpec, claim: PersistentVolumeClaim) -> PersistentVolumeSpec:
-    """The volume as it is the claim's."""
-    said = FrozenMap(
-        {
-            "apiVersion": "v1",
-            "kind": claim.kind,
-            "name": str(claim.metadata.name),
-            "namespace": str(claim.metadata.namespace),
-            "uid": str(claim.metadata.uid),
-        }
-    )
-    return evolve(spec, rest=Rest(spec.rest.set("claimRef", said)))
 
 
 def provisioned(
@@ -175,6 +136,7 @@ def provisioned(
         "csi": FrozenMap({"driver": of.provisioner, "volumeHandle": name}),
         "persistentVolumeReclaimPolicy": of.rest.get("reclaimPolicy", "Delete"),
     }
+    rest["volumeMode"] = claim.spec.rest.get("volumeMode", "Filesystem")
     zone = "" if node is None else node.metadata.labels.get(ZONE, "")
     if zone:
         here = {"key": ZONE, "operator": "In", "values": [zone]}
@@ -182,11 +144,11 @@ def provisioned(
             {"required": {"nodeSelectorTerms": [{"matchExpressions": [here]}]}}
         )
     spec = PersistentVolumeSpec(
-        FrozenMap({"storage": claim.spec.resources.requests.get("storage", 0)}),
+        FrozenMap({"storage": requested_by(claim)}),
         of.metadata.name,
         Rest(rest),
     )
-    return PersistentVolume(ObjectMeta(name, ""), with_claim(spec, claim))
+    return with_claim(PersistentVolume(ObjectMeta(name, ""), spec), claim)
 
 
 def told_of(volume: PersistentVolume) -> Rest:
@@ -199,8 +161,8 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Pod.kind:
         return tuple(claims_of(event.obj)) if event.obj.spec.node_name else ()
     if event.kind == PersistentVolumeClaim.kind:
-        own = event.obj.spec.rest.get("volumeName")
-        return (event.key,) if event.type != "DELETED" or not own else (own,)
+        own = (key_of(e) for e in view.list(PersistentVolume) if claimant(e)[0] == event.key)
+        return (event.key, *own)
     if event.kind == Node.kind:
         return ()
     waiting = tuple(

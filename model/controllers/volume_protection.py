@@ -12,7 +12,7 @@ from wavetank.model.api.meta import KubeObject, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.apiserver.admission.storage_in_use import FINALIZERS, protected
-from wavetank.model.apiserver.requests import Response
+from wavetank.model.apiserver.requests import List, Response
 from wavetank.model.client.asks import Reconciled, Reconciling, try_again
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
@@ -28,8 +28,12 @@ def reconcile_claim(view: View, key: str) -> Reconciling:
     claim = view.get(PersistentVolumeClaim, key)
     if claim is None:
         return None
-    pods = view.list(Pod, claim.metadata.namespace)
-    is_used = any(pod.spec.node_name and key in claims_of(pod) for pod in pods)
+    is_used = False
+    if is_deleting(claim):  # the cache may not show its pod yet
+        pods: Response = yield List(Pod.kind, f"{claim.metadata.namespace}/")
+        if not pods.ok:
+            return try_again(pods.reason)
+        is_used = any(e.value.spec.node_name and key in claims_of(e.value) for e in pods.obj)
     return (yield from _held(view, claim, is_used))
 
 
@@ -54,7 +58,7 @@ def _held(view: View, obj: KubeObject, is_used: bool) -> Reconciling:
     if wanted.metadata.finalizers == metadata.finalizers:
         return None
     answer: Response = yield view.update(wanted)
-    return None if answer.ok or answer.code == 404 else try_again(answer.reason)
+    return Reconciled() if answer.ok or answer.code == 404 else try_again(answer.reason)
 
 
 def _claims(view: View, event: WatchEvent) -> tuple[str, ...]:

@@ -30,7 +30,8 @@ from wavetank.model.scheduler.plugins import VOLUME_BINDING
 from wavetank.model.scheduler.profile import Profile
 from wavetank.model.scheduler.queue import backoff_left, profile_for, with_failure, woken_by_room
 from wavetank.model.scheduler.refusal import Refusal
-from wavetank.model.scheduler.volumes import open_claims
+from wavetank.model.scheduler.unschedulable import ERROR, report
+from wavetank.model.scheduler.volumes import open_claims, wait_for_claims
 
 WAIT_MAX = 900
 """Seconds that a pod waits at Permit at most, whatever the plugin says."""
@@ -41,15 +42,12 @@ def assume(view: View, memory: Memory, profile: Profile, pod: Pod, node: str) ->
     key = key_of(pod)
     is_slow = bool(memory.plugins or open_claims(view, pod))
     waiting = tuple(other for other, each in memory.assumed.items() if each.waits_for)
-    kept = memory.nominated.get(key)
     assumed = Assumed(pod.metadata.uid, node, view.now, is_slow=is_slow)
     memory = nominate(evolve(memory, assumed=memory.assumed.set(key, assumed)), key, pod, "")
     yield Remember(memory)
     if is_slow:
         yield Tell(Reserves(key, node, view, memory))
         yield Enqueue(waiting)
-    if kept is not None and kept.node_name != node:
-        yield Enqueue(woken_by_room(memory, view, pod))
     for plugin, reserve in profile.at["reserve"]:
         snapshot = snapshot_of(view, memory)
         refusal = reserve(pod, snapshot.named(node), snapshot)
@@ -62,10 +60,9 @@ def go_on(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconciling
     """Begin the binding cycle of an assumed pod, unless it has to wait or has waited too long."""
     key = key_of(pod)
     assumed = memory.assumed[key]
-    node, has_asked = assumed.node_name, assumed.waits_for == VOLUME_BINDING
-    if has_asked:
-        name, seconds = VOLUME_BINDING, profile.config.bind_timeout_seconds
-        said: Refusal | Wait | None = Wait(seconds) if open_claims(view, pod) else None
+    node = assumed.node_name
+    if assumed.waits_for == VOLUME_BINDING:
+        name, said = VOLUME_BINDING, wait_for_claims(view, pod, profile.config.bind_timeout_seconds)
     else:
         name, said = _permit(view, memory, profile, pod, node)
     if isinstance(said, Wait):
@@ -79,14 +76,14 @@ def go_on(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconciling
     if assumed.waits_for:
         yield Remember(_waiting(memory, pod, ""))
     yield Spawn(bind, (view, key, node))
-    return Reconciled(note="its claims are bound" if has_asked else f"assumed on {node}")
+    return Reconciled(note=f"assumed on {node}")
 
 
 def _permit(
     view: View, memory: Memory, profile: Profile, pod: Pod, node: str
 ) -> tuple[str, Refusal | Wait | None]:
     """The first plugin that refuses, else the least patient of those that let the pod wait."""
-    waits = []
+    waits = {}
     for plugin, permit in profile.at["permit"]:
         snapshot = snapshot_of(view, memory)
         info = snapshot.named(node)
@@ -94,8 +91,8 @@ def _permit(
         if isinstance(said, Refusal):
             return plugin.name, said
         if said is not None:
-            waits.append((min(said.seconds, WAIT_MAX), plugin.name))
-    return (min(waits)[1], Wait(min(waits)[0])) if waits else ("", None)
+            waits[min(said.seconds, WAIT_MAX)] = plugin.name
+    return next(((waits[seconds], Wait(seconds)) for seconds in sorted(waits)), ("", None))
 
 
 def _assumed(memory: Memory, pod: Pod) -> Assumed | None:
@@ -136,16 +133,17 @@ def give_up(
     for _, unreserve in reversed(profile.at["unreserve"]):
         yield from unreserve(view, pod, node)
     key, why = key_of(pod), ", ".join(refusal.reasons)
+    yield from report(view, pod, ERROR, why)
     memory: Memory = yield Recall()
     assumed = _assumed(memory, pod)
     if assumed is None:
-        return Reconciled(0, why)
+        return Reconciled(note=why)
     now: View = yield Look()
     if not is_settled(assumed, now.get(Pod, key)):
         memory = with_failure(memory, pod, now.now, (plugin,), is_error=True)
     memory = forget(memory, key)
     yield Remember(memory)
-    yield Enqueue(woken_by_room(memory, now, pod))
+    yield Enqueue(woken_by_room(memory, now, pod, node))
     return Reconciled(backoff_left(memory, key, now.now), why)
 
 

@@ -23,7 +23,7 @@ from wavetank.model.scheduler.snapshot import (
     with_nodes,
     with_pods,
 )
-from wavetank.model.scheduler.storage import Storage
+from wavetank.model.scheduler.storage import storage_of
 
 
 def assumed_pod_expired(bound_at: int, now: int) -> bool:
@@ -57,21 +57,24 @@ def snapshot_of(view: View, memory: Memory) -> Snapshot:
     """What the scheduler believes of the nodes: what its cache shows, and what it has assumed."""
     pods = view.cache(Pod)
     shown = _shown(view.cache(Node), pods)
-    if len(view.kinds) > 2:
-        pairs = zip(view.kinds, view.caches, strict=True)
-        around = _around(*(each for kind, each in pairs if kind not in (Pod.kind, Node.kind)))
-        storage = (around.storage or Storage({}, {})) if "StorageClass" in view.kinds else None
+    further = [view.cache(kind) for kind in view.kinds if kind not in (Pod.kind, Node.kind)]
+    if further:
+        around = _around(*further)
+        storage = around.storage if "StorageClass" in view.kinds else None
         shown = evolve(around, nodes=shown.nodes, has_affinity=shown.has_affinity, storage=storage)
-    found = ((pods.objects.get(key), each.node_name) for key, each in memory.assumed.items())
-    there = ((cached.obj, node) for cached, node in found if cached is not None)
-    assumed = [(pod, node) for pod, node in there if not pod.spec.node_name]
-    return with_assumed(shown, assumed) if assumed else shown
+    assumed = current(view, memory, view.now).assumed
+    there = [(pods[key].obj, each.node_name) for key, each in assumed.items()]
+    return with_assumed(shown, there) if there else shown
 
 
 @once
 def _around(*caches: Cache) -> Snapshot:
     """All but nodes and pods."""
-    return snapshot_of_objects(cached.obj for each in caches for cached in each.values())
+    objects = [cached.obj for each in caches for cached in each.values()]
+    return evolve(
+        snapshot_of_objects(objects),
+        storage=storage_of(objects, is_whole=True)
+    )
 
 
 @cache

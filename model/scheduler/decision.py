@@ -48,12 +48,12 @@ def decide(
 ) -> Decision:
     """The best node for the pod; before all the one where room was made for it.
 
-    ``nominated``: other pods, for which room is being made on the nodes that their status names.
+    ``nominated``: pods for which room is being made on the nodes that their status names.
     ``among``: the nodes to look at, in this order, until ``enough`` of them fit; None: all.
     """
     waited_for = {each.status.nominated_node_name for each in nominated}
     beside = Preemption(pod, snapshot, nominated, profile=profile)
-    chosen = pod.status.nominated_node_name and snapshot.named(pod.status.nominated_node_name)
+    chosen = snapshot.named(pod.status.nominated_node_name)
     if chosen and beside.refuses(chosen) is None:
         return Decision(chosen.name, {}, (), 0)
     rows = prepared(profile, pod, snapshot)
@@ -61,7 +61,7 @@ def decide(
     plugins: set[str] = set()
     fitting: list[NodeInfo] = []
     for info in snapshot.nodes if among is None else among:
-        if waited_for and info.name in waited_for:
+        if info.name in waited_for:
             plugin, refusal = beside.first_refusal(info)
         else:
             plugin, refusal = first_refusal(rows, pod, info)

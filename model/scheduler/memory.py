@@ -17,6 +17,8 @@ from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.sorts import Mark, Moment, NodeName, ObjectKey, Uid
 
+DEFAULT = SchedulerConfig()
+
 
 @frozen
 class Assumed:
@@ -61,35 +63,25 @@ class Nominated:
 
 
 @frozen
-class Preempting:
-    """A pod whose victims are being deleted right now.
-
-    ``uid``: the pod's. ``last``: the key of the last victim once the deletion of all others has
-    been asked for, "" before that.
-    """
-
-    uid: Uid
-    last: ObjectKey = ""
-
-
-@frozen
 class Memory:
     """What one process of the scheduler remembers.
 
     ``assumed``: by pod key; gone once the cache shows them bound. ``failed``: by key, the
     pods that were tried in vain and are not bound yet. ``nominated``: by key, the pods that room
-    is being made for; ``preempting``: by key, those whose victims are being deleted.
+    is being made for; ``preempting``: by key the uids of those with victims before the last.
     ``next_node``: the place of the node at which the next search begins. ``config``: as it was read
     at the start, None for the default. ``plugins``: those of a user's own that it is built with.
+    ``tells``: it writes into pods why they have no node.
     """
 
     assumed: FrozenMap[ObjectKey, Assumed] = FrozenMap()
     failed: FrozenMap[ObjectKey, Failed] = FrozenMap()
     nominated: FrozenMap[ObjectKey, Nominated] = FrozenMap()
-    preempting: FrozenMap[ObjectKey, Preempting] = FrozenMap()
+    preempting: FrozenMap[ObjectKey, Uid] = FrozenMap()
     next_node: int = 0
     config: SchedulerConfig | None = None
     plugins: tuple[Plugin, ...] = ()
+    tells: bool = False
 
 
 def nominate(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
@@ -111,7 +103,7 @@ def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
 
 def is_responsible(memory: Memory, pod: Pod) -> bool:
     """Whether the pod names one of its profiles; of other pods it only sees where they run."""
-    profiles = (memory.config or SchedulerConfig()).profiles
+    profiles = (memory.config or DEFAULT).profiles
     return any(each.scheduler_name == pod.spec.scheduler_name for each in profiles)
 
 
@@ -123,17 +115,12 @@ def follow(memory: Memory, event: WatchEvent) -> Memory:
     if event.kind != Pod.kind:
         return memory
     pod: Pod = event.obj
-    failed = memory.failed.get(event.key)
-    if failed is not None and (
-        event.type == "DELETED" or pod.spec.node_name or failed.uid != pod.metadata.uid
-    ):
-        memory = evolve(memory, failed=memory.failed.discard(event.key))
-    known, told = memory.nominated.get(event.key), pod.status.nominated_node_name
-    if known is None and not (told and is_responsible(memory, pod)):
+    is_over = event.type == "DELETED" or pod.spec.node_name or is_terminal(pod)
+    was = event.old
+    if is_over or was is None or was.metadata.uid != pod.metadata.uid:
+        if event.key in memory.failed:
+            memory = evolve(memory, failed=memory.failed.discard(event.key))
+    elif was.status.nominated_node_name == pod.status.nominated_node_name == "":
         return memory
-    if event.type == "DELETED" or pod.spec.node_name or is_terminal(pod):
-        return nominate(memory, event.key, pod, "")
-    before = "" if event.old is None else event.old.status.nominated_node_name
-    if known is not None and known.uid == pod.metadata.uid and not before and not told:
-        return memory
-    return nominate(memory, event.key, pod, told)
+    told = "" if is_over else pod.status.nominated_node_name
+    return nominate(memory, event.key, pod, told if is_responsible(memory, pod) else "")

@@ -38,7 +38,9 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             "NodeUnschedulable",
             filter=lambda *seen: filters.node_unschedulable(*seen),
             is_local=True,
-            hint=lambda *seen: hints.taints_change(*seen),
+            hint=lambda pod, event: hints.a_node_opens(
+                pod, event, filters.node_unschedulable, None
+            ),
         ),
         Plugin(
             "NodeName",
@@ -53,7 +55,7 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             score=lambda pod, nodes, _: scoring.taint_toleration_scores(pod, nodes),
             normalize=lambda raw: scores.normalized(raw, reverse=True),
             weight=3,
-            hint=lambda *seen: hints.taints_change(*seen),
+            hint=lambda pod, event: hints.a_node_opens(pod, event, filters.taint_toleration, None),
         ),
         Plugin(
             "NodeAffinity",
@@ -63,14 +65,16 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             score=lambda pod, nodes, _: scoring.node_affinity_scores(pod, nodes, args),
             normalize=lambda raw: scores.normalized(raw),
             weight=2,
-            hint=lambda *seen: hints.labels_change(*seen),
+            hint=lambda pod, event: hints.a_node_opens(
+                pod, event, filters.node_affinity, args.added_affinity
+            ),
         ),
         Plugin(
             "NodePorts",
             pre_filter=lambda pod, _: filters.ports_wanted(pod),
             filter=lambda *seen: filters.node_ports(*seen),
             is_local=True,
-            hint=lambda *seen: hints.a_pod_leaves(*seen),
+            hint=lambda *seen: hints.a_port_is_free(*seen),
         ),
         Plugin(
             "NodeResourcesFit",
@@ -78,35 +82,37 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             filter=lambda *seen: filters.node_resources_fit(*seen),
             is_local=True,
             score=lambda pod, nodes, _: scoring.allocation_scores(pod, nodes, args),
-            hint=lambda *seen: hints.room_grows(*seen),
+            hint=lambda pod, event: hints.room_grows(
+                pod, event, filters.room_wanted(pod, args.ignored_resources)
+            ),
         ),
         Plugin(
             "VolumeRestrictions",
             pre_filter=lambda *seen: volumes.exclusive(*seen),
             filter=lambda *seen: volumes.volume_restrictions(*seen),
-            hint=lambda *seen: hints.storage_changes(*seen),
+            hint=lambda *seen: hints.a_volume_is_free(*seen),
         ),
         Plugin(
             "NodeVolumeLimits",
             pre_filter=lambda *seen: volumes.to_attach(*seen),
             filter=lambda *seen: volumes.node_volume_limits(*seen),
             is_local=True,
-            hint=lambda *seen: hints.storage_changes(*seen),
+            hint=lambda *seen: hints.a_volume_is_free(*seen),
         ),
         Plugin(
             VOLUME_BINDING,
             pre_filter=lambda *seen: volumes.storage_for(*seen),
             filter=lambda *seen: volumes.volume_binding(*seen),
             is_local=True,
-            pre_bind=lambda *seen: volumes.select_node(*seen),
-            hint=lambda *seen: hints.storage_changes(*seen),
+            pre_bind=lambda *seen: volumes.ask_for_volumes(*seen),
+            hint=lambda *seen: hints.volumes_move(*seen),
         ),
         Plugin(
             "VolumeZone",
             pre_filter=lambda *seen: volumes.zones_of(*seen),
             filter=lambda *seen: volumes.volume_zone(*seen),
             is_local=True,
-            hint=lambda *seen: hints.storage_changes(*seen),
+            hint=lambda *seen: hints.volumes_move(*seen),
         ),
         Plugin(
             "PodTopologySpread",
@@ -117,7 +123,7 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             ),
             normalize=lambda raw: spread.fewer_is_better(raw),
             weight=2,
-            hint=lambda *seen: hints.neighbours_change(*seen),
+            hint=lambda *seen: hints.spread_changes(*seen),
         ),
         Plugin(
             "InterPodAffinity",

@@ -54,19 +54,18 @@ class Preemption:
     def is_eligible(self) -> bool:
         """Whether the pod may make room for itself: not where its policy forbids it, nor while
         less important pods are still leaving the node that was chosen for it before."""
-        pod, profile = self.pod, self.profile
+        pod = self.pod
         if pod.spec.rest.get("preemptionPolicy") == "Never":
             return False
-        chosen = pod.status.nominated_node_name
-        for info in self.snapshot.nodes if chosen else ():
-            if info.name != chosen:
-                continue
-            refusal = self.refuses(info)
-            if refusal is not None and refusal.unresolvable:
-                return True
-            less = (each for each in info.pods if each.spec.priority < pod.spec.priority)
-            return not any(is_leaving(each, profile.is_1_20) for each in less)
-        return True
+        info = self.snapshot.named(pod.status.nominated_node_name)
+        if info is None or not self._may_help(info):
+            return True
+        less = (each for each in info.pods if each.spec.priority < pod.spec.priority)
+        return not any(is_leaving(each, self.profile.is_1_20) for each in less)
+
+    def _may_help(self, info: NodeInfo) -> bool:
+        refusal = self.refuses(info)
+        return refusal is not None and not refusal.unresolvable
 
     def refuses(self, info: NodeInfo) -> Refusal | None:
         """Why the pod does not fit on the node as ``info`` has it."""
@@ -104,14 +103,13 @@ class Preemption:
 
         The search ends when there are as many as the profile asks for, and one breaks no budget.
         """
-        args, found, is_free = self.profile.config, list[Candidate](), False
-        refused = ((info, self.refuses(info)) for info in self.snapshot.nodes)
-        nodes = [info for info, why in refused if why is not None and not why.unresolvable]
+        args, found = self.profile.config, list[Candidate]()
+        nodes = list(filter(self._may_help, self.snapshot.nodes))
         share = len(nodes) * args.min_candidate_nodes_percentage // 100
+        enough = max(share, args.min_candidate_nodes_absolute)
         for each in filter(None, map(self._candidate, nodes)):
             found.append(each)
-            is_free = is_free or not each.violations
-            if is_free and len(found) >= max(share, args.min_candidate_nodes_absolute):
+            if len(found) >= enough and not all(one.violations for one in found):
                 break
         return tuple(found)
 
@@ -134,7 +132,7 @@ class Preemption:
                 broken += number < len(guarded)
         if not self.profile.is_1_20:
             victims.sort(key=_importance)
-        return Candidate(info.name, tuple(victims), broken)
+        return Candidate(info.name, tuple(victims), broken) if victims else None
 
 
 PREEMPTED = Condition(
@@ -209,17 +207,13 @@ PREFERENCES: tuple[Callable[[Candidate], float], ...] = (
 
 def _first_started(victims: Sequence[Pod]) -> float:
     """When the first of the most important victims was started."""
-    highest = max(pod.spec.priority for pod in victims)
-    return min(_started(pod) for pod in victims if pod.spec.priority == highest)
+    return _started(min(victims, key=_importance))
 
 
 def best(found: Sequence[Candidate]) -> tuple[str, ...]:
     """The nodes among which the real scheduler takes any (``pickOneNodeForPreemption``)."""
-    free = tuple(each.node_name for each in found if not each.victims)
-    if free:
-        return free
     left = list(found)
     for preference in PREFERENCES:
-        least = min(map(preference, left), default=0)
+        least = min(map(preference, left), default=None)
         left = [each for each in left if preference(each) == least]
     return tuple(each.node_name for each in left)

@@ -68,8 +68,7 @@ class Profile:
             raw = score(pod, nodes, snapshot)
             if raw is not None:
                 points = raw if plugin.normalize is None else plugin.normalize(raw)
-                weight = plugin.weight
-                yield plugin.name, points if weight == 1 else [each * weight for each in points]
+                yield plugin.name, [each * plugin.weight for each in points]
 
     def weighed(
         self, pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot
@@ -84,10 +83,12 @@ class Profile:
 
 @once
 def prepared(profile: Profile, pod: Pod, snapshot: Snapshot) -> Prepared:
-    """Run PreFilter."""
+    """Run PreFilter. Where one refuses the pod, that is said of every node."""
     found = []
     for plugin, check in profile.at["filter"]:
         state = snapshot if plugin.pre_filter is None else plugin.pre_filter(pod, snapshot)
+        if isinstance(state, Refusal):
+            return [(plugin, lambda pod, info, said: said, evolve(state, of_the_pod=True))]
         if state is not None:
             found.append((plugin, check, state))
     return found

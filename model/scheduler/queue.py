@@ -20,14 +20,13 @@ from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.same import Same
 from wavetank.model.scheduler.config import SchedulerConfig
-from wavetank.model.scheduler.memory import Failed, Memory
+from wavetank.model.scheduler.hints import sides
+from wavetank.model.scheduler.memory import DEFAULT, Failed, Memory
 from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.scheduler.profile import Profile, profile_of
 
 FLUSH_SECONDS = 300
 """After so long an unschedulable pod is tried again although nothing has changed."""
-
-DEFAULT = SchedulerConfig()
 
 
 @lru_cache(maxsize=32)
@@ -51,11 +50,13 @@ def is_held_back(profile: Profile, pod: Pod) -> bool:
 def with_failure(
     memory: Memory, pod: Pod, now: int, plugins: tuple[str, ...], *, is_error: bool = False
 ) -> Memory:
-    """These plugins have refused the pod, or have met an error: it backs off twice as long."""
+    """These plugins have refused the pod, or have met an error: it backs off twice as long
+    as after the last failure, if that was of the same sort."""
     key, config = key_of(pod), memory.config or DEFAULT
     before = memory.failed.get(key)
-    seconds = config.pod_initial_backoff_seconds if before is None else 2 * before.backoff
-    seconds = min(seconds, config.pod_max_backoff_seconds)
+    seconds = config.pod_initial_backoff_seconds
+    if before is not None and before.is_error == is_error:
+        seconds = min(2 * before.backoff, config.pod_max_backoff_seconds)
     failed = Failed(pod.metadata.uid, plugins, seconds, now + seconds, is_error)
     return evolve(memory, failed=memory.failed.set(key, failed))
 
@@ -72,39 +73,48 @@ def pop(memory: Memory, view: View, keys: Sequence[Hashable]) -> Hashable:
 
     def place(key: Hashable) -> tuple[int, int]:
         cached = pods.get(str(key))
-        left = backoff_left(memory, str(key), view.now) if memory.failed else 0
+        left = backoff_left(memory, str(key), view.now)
         return left, 0 if cached is None else -cached.obj.spec.priority
 
     return min(keys, key=place)
 
 
 def own_key(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """A pod without a node is looked at when it comes, changes or goes."""
-    return (event.key,) if event.kind == Pod.kind and not event.obj.spec.node_name else ()
+    """A pod without a node is looked at when it comes or goes, or more than its status changes."""
+    if event.kind != Pod.kind or event.obj.spec.node_name:
+        return ()
+    was, now = (each and (each.metadata, each.spec) for each in sides(event, Pod.kind))
+    return () if was == now else (event.key,)
 
 
 def woken(memory: Memory, view: View, event: WatchEvent) -> tuple[str, ...]:
     """The pods that wait on their nodes, and the unschedulable ones that the event may help."""
     found = [key for key, each in memory.assumed.items() if each.waits_for]
+    was, now = (each and each.metadata.uid for each in sides(event, Pod.kind))
+    if event.key in memory.assumed and was not in (None, now):
+        event = _leaving(event.old, memory.assumed[event.key].node_name)
     for key, failed in memory.failed.items():
-        pod = None if failed.is_error or key in memory.assumed else view.get(Pod, key)
-        profile = None if pod is None else profile_for(memory, pod)
-        if pod is not None and profile is not None and _may_help(event, pod, failed, profile):
-            found.append(key)
+        pod = None if failed.is_error else view.get(Pod, key)
+        if pod and (profile := profile_for(memory, pod)):
+            hints = [profile.plugins[name].hint for name in failed.plugins]
+            if not hints or any(hint is None or hint(pod, event) for hint in hints):
+                found.append(key)
     return tuple(found)
 
 
-def _may_help(event: WatchEvent, pod: Pod, failed: Failed, profile: Profile) -> bool:
-    if event.kind == "Node" and event.type == "ADDED":
-        return True
-    hints = (profile.plugins[name].hint for name in failed.plugins)
-    return any(hint is None or hint(pod, event) for hint in hints)
+def _leaving(pod: Pod, node: str) -> WatchEvent:
+    there = evolve(pod, spec=evolve(pod.spec, node_name=node))
+    return WatchEvent("DELETED", Pod.kind, key_of(pod), there, there)
 
 
-def woken_by_room(memory: Memory, view: View, pod: Pod) -> tuple[str, ...]:
-    """The others that it may help when the pod no longer has what was assumed or kept for it."""
-    gone = WatchEvent("DELETED", Pod.kind, key_of(pod), pod, pod)
-    return tuple(key for key in woken(memory, view, gone) if key != gone.key)
+def woken_by_room(memory: Memory, view: View, pod: Pod, node: str) -> tuple[str, ...]:
+    """Those that it may help when the pod is no longer assumed on the node."""
+    return woken(memory, view, _leaving(pod, node))
+
+
+def is_preempting(memory: Memory, pod: Pod) -> bool:
+    """Whether victims of the pod are still to be deleted before its last, which holds it back."""
+    return memory.preempting.get(key_of(pod)) == pod.metadata.uid
 
 
 def queue_of(process: Process, view: View, pod: Pod) -> str:

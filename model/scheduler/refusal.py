@@ -17,11 +17,13 @@ class Refusal:
     """What one plugin has against a node.
 
     ``reasons``: at least one. ``unresolvable``: it would not help if pods left the node, so that
-    preemption is not tried there (code ``UnschedulableAndUnresolvable``).
+    preemption is not tried there (code ``UnschedulableAndUnresolvable``). ``of_the_pod``: PreFilter
+    has said it, before any node was looked at.
     """
 
     reasons: tuple[str, ...]
     unresolvable: bool = False
+    of_the_pod: bool = False
 
 
 def never(reason: str) -> Refusal:
@@ -32,5 +34,10 @@ def never(reason: str) -> Refusal:
 def explain(refusals: Mapping[str, Refusal]) -> str:
     """The scheduler's sentence: how many nodes there are, and how many for each reason."""
     counts = Counter(reason for refusal in refusals.values() for reason in refusal.reasons)
-    words = ", ".join(sorted(f"{count} {reason}" for reason, count in counts.items()))
-    return f"0/{len(refusals)} nodes are available: {words or 'no nodes'}."
+    if not refusals:
+        return "no nodes available to schedule pods"
+    is_counted = not next(iter(refusals.values())).of_the_pod
+    words = sorted(
+        f"{count} {reason}" if is_counted else reason for reason, count in counts.items()
+    )
+    return f"0/{len(refusals)} nodes are available: {', '.join(words)}."

@@ -17,7 +17,6 @@ from wavetank.model.scheduler.config import ProfileConfig
 from wavetank.model.scheduler.filters import (
     node_affinity,
     short_of,
-    taint_toleration,
 )
 from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.scheduler.plugins import default_plugins
@@ -50,7 +49,7 @@ def node_affinity_1_20(pod: Pod, info: NodeInfo, added: NodeAffinity) -> Refusal
 def taint_toleration_1_20(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
     """The same in other words."""
     taint = untolerated(info.node.spec.taints, pod.spec.tolerations)
-    if taint_toleration(pod, info, snapshot) is None or taint is None:
+    if taint is None:
         return None
     return never(f"node(s) had taint {{{taint.key}: {taint.value}}}, that the pod didn't tolerate")
 
@@ -71,8 +70,8 @@ def node_resources_fit_1_20(
     at all (``fitsRequest``)."""
     wanted = dict(asked)
     names = {"pods"}
-    if any(amount for name, amount in wanted.items() if name != "pods"):
-        names |= {"cpu", "memory", "ephemeral-storage", *(n for n, more in wanted.items() if more)}
+    if wanted.keys() - names:
+        names |= {"cpu", "memory", "ephemeral-storage", *wanted}
     allocatable, there = info.node.status.allocatable, info.requested
     short = [
         name

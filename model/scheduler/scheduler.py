@@ -22,9 +22,10 @@ from wavetank.model.scheduler.cache import current, snapshot_of
 from wavetank.model.scheduler.decision import decide, nodes_to_find
 from wavetank.model.scheduler.memory import Memory, follow
 from wavetank.model.scheduler.plugin import Plugin
-from wavetank.model.scheduler.preempting import is_preempting, make_room, nominated_beside
+from wavetank.model.scheduler.preempting import make_room, nominated_pods
 from wavetank.model.scheduler.profile import Profile
 from wavetank.model.scheduler.refusal import explain
+from wavetank.model.scheduler.unschedulable import UNSCHEDULABLE, report
 from wavetank.model.sorts import ProcessName
 
 NAMES = tuple(map(ProcessName, ("scheduler", "scheduler-2", "scheduler-3")))
@@ -50,7 +51,7 @@ def schedule(view: View, key: str) -> Reconciling:
         if memory.assumed[key].waits_for:
             return (yield from go_on(view, memory, profile, pod))
         return Reconciled(note="its binding is on the way")
-    if is_preempting(view, memory, pod):
+    if queue.is_preempting(memory, pod):
         return Reconciled(queue.FLUSH_SECONDS, "its victims are being deleted")
     left = queue.backoff_left(memory, key, view.now)
     if left and (memory.failed[key].is_error or profile.is_1_20):
@@ -60,9 +61,10 @@ def schedule(view: View, key: str) -> Reconciling:
 
 def _cycle(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconciling:
     snapshot = snapshot_of(view, memory)
-    nominated = nominated_beside(view, memory, pod) if memory.nominated else ()
+    nominated = nominated_pods(view, memory)
     nodes, first = snapshot.nodes, memory.next_node
     enough = nodes_to_find(len(nodes), profile.config.percentage_of_nodes_to_score)
+    enough = enough if profile.at["score"] else 1
     among = nodes[first:] + nodes[:first]
     decision = decide(pod, snapshot, nominated, profile, among=among, enough=enough)
     if decision.looked_at < len(nodes):
@@ -75,17 +77,23 @@ def _cycle(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconcilin
         done = yield from make_room(view, pod, snapshot, nominated, profile)
     for _, post_filter in profile.at["post_filter"]:
         done = done or (yield from post_filter(view, pod, snapshot)) or ""
+    yield from report(view, pod, UNSCHEDULABLE, explain(decision.refusals))
     return Reconciled(queue.FLUSH_SECONDS, f"{explain(decision.refusals)} {done}".strip())
 
 
-def scheduler(number: int = 0, plugins: tuple[Plugin, ...] = ()) -> Controller:
-    """The scheduler that reads this one of a world's configurations, built with these plugins."""
-    start = Memory(plugins=plugins)
+def scheduler(
+    number: int = 0, plugins: tuple[Plugin, ...] = (), *, tells: bool = False
+) -> Controller:
+    """The scheduler that reads this one of a world's configurations, built with these plugins.
+
+    ``tells``: it writes into pods why they have no node.
+    """
+    start = Memory(plugins=plugins, tells=tells)
 
     def configured(world: Any) -> Memory:
-        if number and number >= len(world.schedulers):
-            raise ValueError(f"{NAMES[number]} needs {number + 1} configurations in schedulers")
-        if not world.schedulers:
+        if not world.schedulers[number:]:
+            if number:
+                raise ValueError(f"{NAMES[number]} needs {number + 1} configurations in schedulers")
             return start
         queue.profiles(world.schedulers[number], Same(plugins))  # a wrong one is refused at once
         return evolve(start, config=world.schedulers[number])
@@ -108,3 +116,4 @@ def scheduler(number: int = 0, plugins: tuple[Plugin, ...] = ()) -> Controller:
 
 
 SCHEDULER = scheduler()
+SCHEDULER_IN_FULL = scheduler(tells=True)

@@ -10,12 +10,13 @@ from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property, lru_cache
+from itertools import chain
 from operator import attrgetter
 from typing import Any
 
 from attrs import field, frozen
 
-from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import (
     Container,
@@ -28,11 +29,10 @@ from wavetank.model.api.pod import (
 from wavetank.model.api.pod_requests import requests_of
 from wavetank.model.api.selectors import LabelSelector, node_affinity_matches, satisfies
 from wavetank.model.api.service import Service
-from wavetank.model.api.storage import attach_limits
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
-from wavetank.model.scheduler.storage import Storage
+from wavetank.model.scheduler.storage import Storage, storage_of
 from wavetank.model.scheduler.terms import Namespaces, Term, terms_of
 
 
@@ -197,9 +197,8 @@ def take_snapshot(
     """
     on: dict[str, list[Pod]] = {}
     for pod in pods:
-        where = pod.spec.node_name
-        if where and not is_terminal(pod):
-            on.setdefault(where, []).append(pod)
+        if not is_terminal(pod):
+            on.setdefault(pod.spec.node_name, []).append(pod)
     infos = [
         with_pods(NodeInfo(node), on.get(node.metadata.name, ()))
         for node in sorted(nodes, key=lambda node: node.metadata.name)
@@ -215,15 +214,10 @@ def snapshot_of_objects(objects: Iterable[KubeObject]) -> Snapshot:
     of: dict[str, list[Any]] = defaultdict(list)
     for obj in objects:
         of[obj.kind].append(obj)
-    storage = Storage(
-        {key_of(each): each for each in of["PersistentVolumeClaim"]},
-        {each.metadata.name: each for each in of["PersistentVolume"]},
-        tuple(of["StorageClass"]),
-        {each.metadata.name: attach_limits(each) for each in of["CSINode"]},
-    )
+    has_storage = not of.keys().isdisjoint(("PersistentVolume", "StorageClass", "CSINode"))
     return evolve(
         take_snapshot(of["Node"], of["Pod"], of["Service"]),
-        storage=storage if storage.volumes or storage.classes or storage.limits else None,
+        storage=storage_of(chain(*of.values())) if has_storage else None,
         owners={
             (each.kind, each.metadata.namespace, each.metadata.name): each.spec.selector
             for each in (*of["ReplicaSet"], *of["StatefulSet"])
@@ -251,12 +245,12 @@ def with_node(snapshot: Snapshot, info: NodeInfo) -> Snapshot:
 
 def with_nodes(snapshot: Snapshot, changed: Mapping[str, NodeInfo | None]) -> Snapshot:
     """The snapshot in which the nodes of these names are new, otherwise, or (None) gone."""
-    nodes, has_affinity = list(snapshot.nodes), snapshot.has_affinity
+    nodes = list(snapshot.nodes)
     for name, info in changed.items():
         at = bisect_left(nodes, name, key=_NAME)
         is_there = at < len(nodes) and nodes[at].name == name
         nodes[at : at + is_there] = () if info is None else (info,)
-        has_affinity = has_affinity or (info is not None and _has_affinity(info))
+    has_affinity = snapshot.has_affinity or any(map(_has_affinity, filter(None, changed.values())))
     return evolve(snapshot, nodes=tuple(nodes), has_affinity=has_affinity)
 
 
@@ -280,8 +274,6 @@ def only_with(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
 def with_pods(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
     """The node with these pods as well."""
     more = tuple(pods)
-    if not more:
-        return info
     requested = _sum(info.requested, map(pod_requests, more))
     counted = _sum(info.counted, map(counted_requests, more))
     return NodeInfo(info.node, (*info.pods, *more), requested, counted)

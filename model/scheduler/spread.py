@@ -212,7 +212,8 @@ def pod_topology_spread_scores(
 
 def fewer_is_better(raw: Sequence[int]) -> list[int]:
     """NormalizeScore: the least crowded node has 100, one that was left out 0."""
-    least, most = min((each for each in raw if each >= 0), default=0), max(raw, default=0)
-    if most <= 0:
+    judged = [each for each in raw if each >= 0]
+    if not any(judged):
         return [0 if each < 0 else MAX_NODE_SCORE for each in raw]
+    least, most = min(judged), max(judged)
     return [0 if each < 0 else MAX_NODE_SCORE * (most + least - each) // most for each in raw]

@@ -6,15 +6,24 @@ the tree against the driver that they are migrated to (``csi-translation-lib``).
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
+from typing import Any
 
 from attrs import frozen
 
 from wavetank.model.api.carried import items_of, text_of, within
-from wavetank.model.api.claims import class_of, size_of
+from wavetank.model.api.claims import claimant, class_of, volumes_for
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
+from wavetank.model.api.storage import (
+    PersistentVolume,
+    PersistentVolumeClaim,
+    StorageClass,
+    attach_limits,
+)
 from wavetank.model.api.wire import Rest
 from wavetank.model.frozen_map import FrozenMap
 
@@ -34,18 +43,26 @@ class Storage:
     """``claims`` by key, ``volumes`` by name, and ``classes``.
 
     ``limits``: by node and driver, how many volumes can be attached, as CSINode objects say.
+    ``is_whole``: a volume that is not here is nowhere; else it was only left out of the input.
     """
 
     claims: Mapping[str, PersistentVolumeClaim]
     volumes: Mapping[str, PersistentVolume]
     classes: tuple[StorageClass, ...] = ()
     limits: Mapping[str, Mapping[str, int]] = FrozenMap()
+    is_whole: bool = False
 
     @cached_property
-    def free(self) -> list[PersistentVolume]:
-        """The volumes that no claim has, the smallest first."""
-        found = (each for each in self.volumes.values() if not each.spec.rest.get("claimRef"))
-        return sorted(found, key=size_of)
+    def _by_claim(self) -> Mapping[str, list[PersistentVolume]]:
+        found: dict[str, list[PersistentVolume]] = {}
+        for each in self.volumes.values():
+            found.setdefault(claimant(each)[0], []).append(each)
+        return found
+
+    def choices(self, claim: PersistentVolumeClaim, node: Node | None) -> list[PersistentVolume]:
+        """The volumes that the claim can get on the node (None: anywhere), the smallest first."""
+        among = (each for key in ("", key_of(claim)) for each in self._by_claim.get(key, ()))
+        return volumes_for(claim, class_of(claim, self.classes), among, node)
 
     def volume_of(self, key: str) -> PersistentVolume | None:
         """That of the claim with this key, None while it has none."""
@@ -65,6 +82,18 @@ class Storage:
                 yield from _disk(said if volume is None else volume.spec.rest)
             elif (of := class_of(claim, self.classes)) is not None:
                 yield _DRIVERS.get(of.provisioner, of.provisioner), key
+
+
+def storage_of(objects: Iterable[Any], *, is_whole: bool = False) -> Storage:
+    """That among these objects of any kinds."""
+    of: dict[str, dict[str, Any]] = defaultdict(dict)
+    for each in objects:
+        of[each.kind][
+            key_of(each) if each.kind == PersistentVolumeClaim.kind else each.metadata.name
+        ] = each
+    limits = {name: attach_limits(each) for name, each in of["CSINode"].items()}
+    claims, volumes = of[PersistentVolumeClaim.kind], of[PersistentVolume.kind]
+    return Storage(claims, volumes, tuple(of[StorageClass.kind].values()), limits, is_whole)
 
 
 def _disk(source: Rest) -> Iterator[tuple[str, str]]:

@@ -1,61 +1,71 @@
-"""A pod that fits nowhere is told so: the condition ``PodScheduled=False``, for clients to read.
+"""A pod whose attempt has failed is told where room is made for it, and why it has no node.
 
 Models ``updatePod`` of ``handleSchedulingFailure`` (pkg/scheduler/schedule_one.go). Rules of this
-file: it is written beside the cycles, only when it says something new, and wakes no scheduler.
-Nobody inside a world reads it, so only served clusters have it.
+file: it is one write beside the cycles (``SchedulerAsyncAPICalls``), made only when it says
+something new. Nobody inside a world reads ``PodScheduled=False``, so only served clusters have it.
 """
 
 from __future__ import annotations
 
-from wavetank.model.api.meta import Condition, condition
+from collections.abc import Callable
+from typing import Any
+
+from wavetank.model.api.meta import Condition, condition, key_of
 from wavetank.model.api.pod import Pod, PodStatus
-from wavetank.model.client.asks import Recall, Reconciled, Reconciling, Spawn
-from wavetank.model.client.controller import WatchEvent
+from wavetank.model.apiserver.requests import Get, Response, UpdateStatus
+from wavetank.model.client.asks import Ask, Recall, Reconciled, Reconciling, Spawn
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.program import program
-from wavetank.model.scheduler import queue
-from wavetank.model.scheduler.preempting import with_status
-from wavetank.model.scheduler.scheduler import SCHEDULER, schedule
+from wavetank.model.program import Program, program
+from wavetank.model.scheduler.memory import Memory
 from wavetank.model.sorts import Uid
 
-SCHEDULED = "PodScheduled"
+UNSCHEDULABLE, ERROR = "Unschedulable", "SchedulerError"
+
+TRIES = 8
+"""How often a change of a pod's status is tried when others are faster."""
+
+
+def report(view: View, pod: Pod, reason: str, message: str) -> Program[Ask, Any, None]:
+    """Have the pod's status say what is remembered of it now."""
+    memory: Memory = yield Recall()
+    key = key_of(pod)
+    node = memory.nominated[key].node_name if key in memory.nominated else ""
+    why = Condition("PodScheduled", "False", view.now, reason, message) if memory.tells else None
+    if why or node != pod.status.nominated_node_name:
+        yield Spawn(tell, (view, key, pod.metadata.uid, node, why))
 
 
 @program
-def schedule_and_tell(view: View, key: str) -> Reconciling:
-    """A scheduling cycle, and what it has found if it has failed."""
-    before = (yield Recall()).failed.get(key)
-    done = yield from schedule(view, key)
-    failed = (yield Recall()).failed.get(key)
-    if done is not None and failed is not None and failed != before:
-        yield Spawn(tell_why, (view, key, failed.uid, done.note))
-    return done
-
-
-@program
-def tell_why(view: View, key: str, uid: Uid, message: str) -> Reconciling:
-    """Write the condition, unless the pod has a node by now."""
+def tell(view: View, key: str, uid: Uid, node: str, why: Condition | None) -> Reconciling:
+    """Write it, unless the pod has a node by now; an error goes to whoever bears the name."""
 
     def told(pod: Pod) -> PodStatus:
-        if pod.metadata.uid != uid or pod.spec.node_name:
-            return pod.status
-        was = condition(pod.status.conditions, SCHEDULED)
-        since = (was and was.last_transition_time) or view.now
-        others = (each for each in pod.status.conditions if each is not was)
-        said = Condition(SCHEDULED, "False", since, "Unschedulable", message)
-        return evolve(pod.status, conditions=(*others, said))
+        status = pod.status if why is None else saying(pod.status, why)
+        if (pod.metadata.uid, pod.spec.node_name) == (uid, ""):
+            return evolve(status, nominated_node_name=node)
+        return status if why and why.reason == ERROR else pod.status
 
-    yield from with_status(key, told)
-    return Reconciled()
+    answer: Response = yield from with_status(key, told)
+    return Reconciled(note=f"its status is told: {answer.reason or 'done'}")
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    keys, was, now = queue.own_key(view, event), event.old, event.obj
-    if keys and event.type == "MODIFIED":
-        otherwise = evolve(now, status=evolve(now.status, conditions=was.status.conditions))
-        return () if otherwise == was else keys
-    return keys
+def saying(status: PodStatus, said: Condition) -> PodStatus:
+    """The status with this condition in the place of that of its type, whose time stays."""
+    was = condition(status.conditions, said.type)
+    if was is None:
+        return evolve(status, conditions=(*status.conditions, said))
+    said = evolve(said, last_transition_time=was.last_transition_time)
+    return evolve(status, conditions=tuple(said if e is was else e for e in status.conditions))
 
 
-SCHEDULER_IN_FULL = evolve(SCHEDULER, reconcile=schedule_and_tell, keys=_keys)
+def with_status(key: str, change: Callable[[Pod], PodStatus]) -> Program[Ask, Any, Response]:
+    """A patch of a pod's status: what others write at the same time stays."""
+    for _ in range(TRIES):
+        answer: Response = yield Get(Pod.kind, key)
+        if answer.ok and change(answer.obj) != answer.obj.status:
+            wanted = evolve(answer.obj, status=change(answer.obj))
+            answer = yield UpdateStatus(wanted, answer.resource_version)
+        if answer.code != 409:
+            break
+    return answer

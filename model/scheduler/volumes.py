@@ -20,16 +20,19 @@ from wavetank.model.api.claims import (
     can_be_on,
     class_of,
     modes_of,
-    suffices,
+    requested_by,
     waits_for_a_pod,
+    with_claim,
 )
-from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.apiserver.requests import Response
+from wavetank.model.client.asks import Recall
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler.plugin import Binding
+from wavetank.model.scheduler.cache import snapshot_of
+from wavetank.model.scheduler.plugin import Binding, Wait
 from wavetank.model.scheduler.refusal import Refusal, never
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.scheduler.storage import Storage
@@ -86,7 +89,7 @@ def _disks(pod: Pod) -> Iterator[Disk]:
 def volume_restrictions(pod: Pod, info: NodeInfo, state: tuple[list[Disk], bool]) -> Refusal | None:
     """A disk is written by one pod of a node; a claim that one pod may use is used by no other."""
     mine, is_taken = state
-    for other in info.pods if mine else ():
+    for other in info.pods:
         for disk, shares in _disks(other):
             if any(disk == own and not (shares and reads) for own, reads in mine):
                 return Refusal(("node(s) had no available disk",))
@@ -116,48 +119,59 @@ def node_volume_limits(
     return None
 
 
-def storage_for(pod: Pod, snapshot: Snapshot) -> Storage | None:
-    """Claims and volumes, for a pod that has a claim."""
-    return snapshot.storage if snapshot.storage is not None and any(claims_of(pod)) else None
-
-
-def volume_binding(pod: Pod, info: NodeInfo, storage: Storage) -> Refusal | None:
-    """Claims are there; their volumes can be on the node, or one can be found or made for each."""
-    lacking = False
+def storage_for(pod: Pod, snapshot: Snapshot) -> Storage | Refusal | None:
+    """Claims and volumes, for a pod that has a claim; or why one of them is of no use anywhere."""
+    storage = snapshot.storage
+    if storage is None or not any(claims_of(pod)):
+        return None
     for key in claims_of(pod):
         claim = storage.claims.get(key)
         if claim is None or is_deleting(claim):
             name = key.partition("/")[2]
             gone = "not found" if claim is None else "is being deleted"
             return never(f'persistentvolumeclaim "{name}" {gone}')
-        if claim.status.phase == "Bound":
-            volume = storage.volume_of(key)
-            if volume is not None and not can_be_on(volume, info.node):
-                return never("node(s) didn't match PersistentVolume's node affinity")
-            continue
-        of = class_of(claim, storage.classes)
-        if of is None or not waits_for_a_pod(of):
-            return never("pod has unbound immediate PersistentVolumeClaims")
-        lacking = lacking or not can_be_made_for(of, info.node)
-    if lacking and not _finds_volumes(pod, info, storage):
-        return never("node(s) didn't find available persistent volumes to bind")
+        volume = claim.spec.rest.get("volumeName")
+        if claim.status.phase != "Bound":
+            if volume or not waits_for_a_pod(class_of(claim, storage.classes)):
+                return never("pod has unbound immediate PersistentVolumeClaims")
+        elif storage.is_whole and volume not in storage.volumes:
+            return never(f'persistentvolume "{volume}" not found')
+    return storage
+
+
+def volume_binding(pod: Pod, info: NodeInfo, storage: Storage) -> Refusal | None:
+    """Its volumes can be on the node, and one can be found or made for each claim without."""
+    volumes = filter(None, map(storage.volume_of, claims_of(pod)))
+    if not all(can_be_on(each, info.node) for each in volumes):
+        return never("node(s) didn't match PersistentVolume's node affinity")
+    for claim, volume in _matched(pod, info, storage):
+        is_here = claim.metadata.annotations.get(SELECTED_NODE, info.name) == info.name
+        if not is_here or not (
+            volume or can_be_made_for(class_of(claim, storage.classes), info.node)
+        ):
+            return never("node(s) didn't find available persistent volumes to bind")
     return None
 
 
-def _finds_volumes(pod: Pod, info: NodeInfo, storage: Storage) -> bool:
-    """Each claim gets a free volume of its own, after those of the pods assumed there (Reserve)."""
-    free = [each for each in storage.free if can_be_on(each, info.node)]
-    for key in dict.fromkeys(key for each in (*info.pods, pod) for key in claims_of(each)):
-        claim = storage.claims.get(key)
-        of = None if claim is None else class_of(claim, storage.classes)
-        if claim is None or of is None or claim.status.phase == "Bound":
-            continue
-        found = next((each for each in free if suffices(each, claim, of)), None)
-        if found is not None:
-            free.remove(found)
-        elif key in claims_of(pod) and not can_be_made_for(of, info.node):
-            return False
-    return True
+def _matched(
+    pod: Pod, info: NodeInfo, storage: Storage
+) -> list[tuple[PersistentVolumeClaim, PersistentVolume | None]]:
+    """The pod's open claims, each with a volume of its own if there is one on the node.
+
+    Those of the pods that are assumed there choose before (Reserve); of a pod the smallest first.
+    """
+    own = _open(pod, storage)
+    taken: dict[str, PersistentVolume | None] = {}
+    for each in (*info.pods, pod) if own else ():
+        for claim in _open(each, storage):
+            left = (it for it in storage.choices(claim, info.node) if it not in taken.values())
+            taken.setdefault(key_of(claim), next(left, None))
+    return [(claim, taken[key_of(claim)]) for claim in own]
+
+
+def _open(pod: Pod, storage: Storage) -> list[PersistentVolumeClaim]:
+    claims = filter(None, map(storage.claims.get, dict.fromkeys(claims_of(pod))))
+    return sorted((each for each in claims if each.status.phase != "Bound"), key=requested_by)
 
 
 def open_claims(view: View, pod: Pod) -> list[str]:
@@ -168,18 +182,28 @@ def open_claims(view: View, pod: Pod) -> list[str]:
     return [key for key, claim in claims if claim is None or claim.status.phase != "Bound"]
 
 
-def select_node(view: View, pod: Pod, node: str) -> Binding:
-    """PreBind: say for which node the claims of a pod want their volumes."""
-    for key in open_claims(view, pod):
-        claim = view.get(PersistentVolumeClaim, key)
-        if claim is None or claim.metadata.annotations.get(SELECTED_NODE) == node:
-            continue
+def ask_for_volumes(view: View, pod: Pod, node: str) -> Binding:
+    """PreBind: a volume that was found names its claim; a claim without says for which node."""
+    if not open_claims(view, pod):
+        return None
+    snapshot = snapshot_of(view, (yield Recall()))
+    info = snapshot.named(node)
+    assert info is not None and snapshot.storage is not None
+    for claim, volume in _matched(pod, info, snapshot.storage):
         notes = claim.metadata.annotations.set(SELECTED_NODE, node)
-        wanted = evolve(claim, metadata=evolve(claim.metadata, annotations=notes))
-        answer: Response = yield view.update(wanted)
+        selecting = evolve(claim, metadata=evolve(claim.metadata, annotations=notes))
+        answer: Response = yield view.update(with_claim(volume, claim) if volume else selecting)
         if not answer.ok:
             return Refusal((f"{answer.reason}: {answer.message}",))
     return None
+
+
+def wait_for_claims(view: View, pod: Pod, seconds: int) -> Refusal | Wait | None:
+    """After PreBind: for at most so long, while some are open and none is gone."""
+    for key in claims_of(pod):
+        if view.get(PersistentVolumeClaim, key) is None:
+            return Refusal((f"its claim {key} is gone",))
+    return Wait(seconds) if open_claims(view, pod) else None
 
 
 def zones_of(pod: Pod, snapshot: Snapshot) -> list[tuple[str, str, list[str]]] | None:

@@ -46,7 +46,6 @@ from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
 from wavetank.model.controllers.volumes import VOLUMES
-from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.memory import Memory
 from wavetank.model.scheduler.scheduler import NAMES, SCHEDULER, scheduler
 from wavetank.model.sorts import Moment
@@ -105,10 +104,10 @@ def cast_of(
     extra = tuple(extra)
     plugins = tuple(p for c in extra if isinstance(c.start, Memory) for p in c.start.plugins)
     extra = tuple(each for each in extra if not isinstance(each.start, Memory))
-    first, *further = (scheduler(number, plugins) for number in range(len(NAMES)))
+    further = [scheduler(number, plugins) for number in range(1, len(NAMES))]
     stock = (
-        evolve(first, reconcile=each.reconcile, keys=each.keys)
-        if plugins and each.name == first.name
+        scheduler(0, plugins, tells=each.start.tells)
+        if plugins and isinstance(each.start, Memory)
         else each
         for each in stock
     )

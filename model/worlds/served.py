@@ -26,7 +26,7 @@ from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
 from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler.unschedulable import SCHEDULER_IN_FULL
+from wavetank.model.scheduler.scheduler import SCHEDULER_IN_FULL
 from wavetank.model.world import Component, Layer
 from wavetank.model.worlds.kube import STOCK, kube_layer
 

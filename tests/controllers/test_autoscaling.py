@@ -66,9 +66,9 @@ def test_a_load_that_is_gone_is_waited_out_for_five_minutes() -> None:
 def test_between_two_looks_no_more_is_added_than_the_rules_let() -> None:
     policy = FrozenMap({"type": "Pods", "value": 1, "periodSeconds": 60})
     rules = FrozenMap({"scaleUp": FrozenMap({"policies": (policy,)})})
-    assert limited(2, 9, 1, 10, History(), rules, 100) == 3
-    assert limited(3, 9, 1, 10, History(added=((1, 90),)), rules, 100) == 3
-    assert limited(3, 9, 1, 10, History(added=((1, 40),)), rules, 100) == 4
+    assert limited(2, 9, 1, 10, History(), rules, 100)[0] == 3
+    assert limited(3, 9, 1, 10, History(changes=((1, 90),)), rules, 100)[0] == 3
+    assert limited(3, 9, 1, 10, History(changes=((1, 40),)), rules, 100)[0] == 4
 
 
 def test_a_tenth_more_than_the_target_is_tolerated() -> None:

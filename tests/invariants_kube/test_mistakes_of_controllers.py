@@ -75,7 +75,7 @@ MISTAKES = {
     ),
     "an_autoscaler_follows_its_metrics": (
         "metrics",
-        "controllers.autoscaling.replicas.is_within_tolerance",
+        "controllers.autoscaling.replicas._is_tolerated",
         gives(False),
         Crash("horizontal-pod-autoscaler"),
     ),

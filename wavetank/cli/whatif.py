@@ -22,7 +22,7 @@ from wavetank.manifests.dump import read_dump
 from wavetank.manifests.files import SUFFIXES
 from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.program import NoProgram
-from wavetank.model.scheduler.queue import DEFAULT
+from wavetank.model.scheduler.memory import DEFAULT
 from wavetank.report.words import replay_command
 from wavetank.shipped import shipped
 from wavetank.traces.keep import keep

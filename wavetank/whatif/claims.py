@@ -7,12 +7,17 @@ from collections.abc import Iterable
 from attrs import evolve
 
 from wavetank.model.api.attachment import claims_of
-from wavetank.model.api.claims import BY_HAND, can_be_on, class_of, suffices, waits_for_a_pod
+from wavetank.model.api.claims import (
+    BY_HAND,
+    class_of,
+    waits_for_a_pod,
+    with_claim,
+)
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, VolumeStatus
-from wavetank.model.controllers.binding import BOUND, provisioned, with_claim
+from wavetank.model.controllers.binding import BOUND, provisioned
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import Snapshot
 from wavetank.model.scheduler.storage import Storage
@@ -50,8 +55,7 @@ def bound(storage: Storage, key: str, node: Node | None) -> Storage:
     of = class_of(claim, storage.classes)
     if waits_for_a_pod(of) and node is None:
         return storage
-    free = (each for each in storage.free if node is None or can_be_on(each, node))
-    volume = next((each for each in free if suffices(each, claim, of)), None)
+    volume = next(iter(storage.choices(claim, node)), None)
     if volume is None and of is not None and of.provisioner == BY_HAND:
         return storage
     if volume is None and of is not None and node is not None:
@@ -66,7 +70,7 @@ def _with(
     volumes, spec = FrozenMap(storage.volumes), claim.spec
     if volume is not None:
         name = volume.metadata.name
-        volumes = volumes.set(name, evolve(volume, spec=with_claim(volume.spec, claim)))
+        volumes = volumes.set(name, with_claim(volume, claim))
         spec = evolve(spec, rest=spec.rest.set("volumeName", name))
     claim = evolve(claim, spec=spec, status=VolumeStatus(BOUND))
     return evolve(

@@ -28,7 +28,8 @@ from wavetank.model.kubelet.static_pods import MIRROR
 from wavetank.model.same import Same
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.decision import AT_LEAST
-from wavetank.model.scheduler.queue import DEFAULT, profiles
+from wavetank.model.scheduler.memory import DEFAULT
+from wavetank.model.scheduler.queue import profiles
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 from wavetank.model.scheduler.spread import HOSTNAME
 from wavetank.whatif.claims import with_claims_of

@@ -14,7 +14,7 @@ from itertools import count
 from typing import Any
 
 from wavetank.model.api.batch import Job, JobSpec
-from wavetank.model.api.claims import class_of
+from wavetank.model.api.claims import class_of, with_claim
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.node import Node
@@ -28,7 +28,7 @@ from wavetank.model.api.wire import Rest, freeze
 from wavetank.model.api.workloads import Deployment, DeploymentSpec, ReplicaSet, ReplicaSetSpec
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.taken_over import sandbox_of
-from wavetank.model.controllers.binding import BINDER, BOUND, provisioned, with_claim
+from wavetank.model.controllers.binding import BINDER, BOUND, provisioned
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT
 from wavetank.model.controllers.disruption import DISRUPTION
 from wavetank.model.controllers.job.controller import JOB
@@ -125,7 +125,7 @@ class Seeding:
                 volume = volumes.get(name) or PersistentVolume(ObjectMeta(name, ""))
                 if name not in volumes and (of := class_of(claim, storage.classes)):
                     volume = evolve(volume, spec=provisioned(claim, of, None).spec)
-                volumes[name] = evolve(volume, spec=with_claim(volume.spec, claim))
+                volumes[name] = with_claim(volume, claim)
                 spec = evolve(claim.spec, rest=claim.spec.rest.set("volumeName", name))
                 claim = evolve(claim, spec=spec)
             yield claim

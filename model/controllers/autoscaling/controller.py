@@ -17,16 +17,18 @@ from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerStatus,
 )
-from wavetank.model.api.meta import Condition, condition
+from wavetank.model.api.carried import text_of, within
+from wavetank.model.api.meta import Condition
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import NotAQuantity, format_cpu, parse_quantity
 from wavetank.model.api.rows import KINDS
-from wavetank.model.api.selectors import LabelSelector, matches
+from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.wire import Rest
 from wavetank.model.apiserver.requests import Get, Response, Update
 from wavetank.model.client.asks import Ask, Recall, Reconciled, Reconciling, Remember, try_again
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
-from wavetank.model.controllers.autoscaling.behavior import History, changed, limited, remembered
+from wavetank.model.controllers.autoscaling.behavior import History, limited, remembered, stabilized
 from wavetank.model.controllers.autoscaling.metrics import (
     LOAD,
     declared,
@@ -49,6 +51,12 @@ from wavetank.model.sorts import ProcessName, Uid
 EVERY_SECONDS = 15
 """How often it looks."""
 
+SOURCES = ("Resource", "ContainerResource", "Pods", "Object", "External")
+ABLE, ACTIVE, LIMITED = "AbleToScale", "ScalingActive", "ScalingLimited"
+
+Said = dict[str, tuple[str, str, str]]
+"""Conditions: status, reason and message by type."""
+
 Memory = FrozenMap[Uid, History]
 """What is remembered of each autoscaler, by uid."""
 
@@ -57,12 +65,12 @@ Memory = FrozenMap[Uid, History]
 class Asked:
     """What a metric asks for: a ``proposal``, or ``error``, why there is no telling.
 
-    ``status``: what was read, as the JSON of a MetricStatus, None with an error. ``reason``: of the
-    condition that tells the error.
+    ``status``: what was read, as the JSON of a MetricStatus, empty with an error. ``reason``: of
+    the condition that tells the error.
     """
 
     proposal: Proposal | None = None
-    status: Any = None
+    status: Any = FrozenMap({"type": ""})
     error: str = ""
     reason: str = ""
 
@@ -87,89 +95,87 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Program[Ask, Any, Reconc
     found = Response(404, "NotFound", f"no kind {reference.kind}")
     if reference.kind in KINDS:
         found = yield Get(reference.kind, f"{namespace}/{reference.name}")
-    replicas = getattr(getattr(found.obj, "spec", None), "replicas", None)
-    if not found.ok or replicas is None:
+    current, now = getattr(getattr(found.obj, "spec", None), "replicas", None), view.now
+    if current is None:
         why = f"the HPA controller was unable to get the target's current scale: {found.message}"
-        told = _told(hpa.status, view.now, AbleToScale=("False", "FailedGetScale", why))
-        return (yield from _say(view, hpa, told))
+        return (yield from _say(view, hpa, hpa.status, {ABLE: ("False", "FailedGetScale", why)}))
     target = found.obj
-    history = (yield from _history(hpa)) or History(((replicas, view.now),))
-    now, current = view.now, replicas
-    wanted, status, history = _decided(view, hpa, target, history, as_of_1_20)
-    if wanted != current:
+    history = (yield Recall()).get(hpa.metadata.uid, History(((current, now),)))
+    wanted, said, metrics, history = _decided(view, hpa, target, history, as_of_1_20)
+    status = evolve(hpa.status, current_replicas=current, current_metrics=metrics)
+    if wanted == current:
+        status = evolve(status, desired_replicas=wanted)
+    elif wanted is not None:
         spec = evolve(target.spec, replicas=wanted)
         scaled: Response = yield Update(evolve(target, spec=spec), found.resource_version)
-        if not scaled.ok:
-            why = f"the HPA controller was unable to update the target scale: {scaled.message}"
-            status = _told(status, now, AbleToScale=("False", "FailedUpdateScale", why))
-            yield from _say(view, hpa, evolve(status, desired_replicas=current))
-            return try_again(why)
-        history = changed(history, current, wanted, now)
-        why = f"the HPA controller was able to update the target scale to {wanted}"
-        status = _told(status, now, AbleToScale=("True", "SucceededRescale", why))
-        status = evolve(status, last_scale_time=now)
+        if scaled.code == 409:
+            return try_again(scaled.message)
+        why = f"the HPA controller was unable to update the target scale: {scaled.message}"
+        said[ABLE] = "False", "FailedUpdateScale", why
+        if scaled.ok:
+            why = f"the HPA controller was able to update the target scale to {wanted}"
+            said[ABLE] = "True", "SucceededRescale", why
+            history = evolve(history, changes=(*history.changes, (wanted - current, now)))
+            status = evolve(status, desired_replicas=wanted, last_scale_time=now)
     memory: Memory = yield Recall()
     yield Remember(memory.set(hpa.metadata.uid, history))
-    return (yield from _say(view, hpa, status))
-
-
-def _history(hpa: HorizontalPodAutoscaler) -> Program[Ask, Any, History | None]:
-    memory: Memory = yield Recall()
-    return memory.get(hpa.metadata.uid)
+    return (yield from _say(view, hpa, status, said))
 
 
 def _say(
-    view: View, hpa: HorizontalPodAutoscaler, status: HorizontalPodAutoscalerStatus
+    view: View, hpa: HorizontalPodAutoscaler, status: HorizontalPodAutoscalerStatus, said: Said
 ) -> Program[Ask, Any, Reconciled]:
-    """Write the status where it has changed."""
+    """Write the status with these conditions where it has changed. If that fails, next time."""
+    told = {each.type: each for each in status.conditions}
+    for type, (value, reason, message) in said.items():
+        stays = type in told and told[type].status == value
+        since = told[type].last_transition_time if stays else view.now
+        told[type] = Condition(type, value, since, reason, message)
+    status = evolve(status, conditions=tuple(told.values()))
     if status != hpa.status:
-        answer: Response = yield view.update_status(evolve(hpa, status=status))
-        if not answer.ok and answer.code != 404:
-            return try_again(f"{answer.reason}: {answer.message}")
+        yield view.update_status(evolve(hpa, status=status))
     return Reconciled(EVERY_SECONDS, f"{status.desired_replicas} replicas wanted")
 
 
 def _decided(
-    view: View,
-    hpa: HorizontalPodAutoscaler,
-    target: Any,
-    history: History,
-    as_of_1_20: bool,
-) -> tuple[int, HorizontalPodAutoscalerStatus, History]:
-    """(how many pods there are to be, the status that says so, what is remembered)."""
+    view: View, hpa: HorizontalPodAutoscaler, target: Any, history: History, as_of_1_20: bool
+) -> tuple[int | None, Said, tuple[Any, ...], History]:
+    """How many pods there are to be, None where there is no telling; conditions; what was read of
+    each metric; what is remembered."""
     spec, now, current = hpa.spec, view.now, target.spec.replicas
-    status = evolve(hpa.status, current_replicas=current, desired_replicas=current)
-    able = ("True", "SucceededGetScale", "the HPA controller was able to get the target's scale")
-    status = _told(status, now, AbleToScale=able)
+    why = "the HPA controller was able to get the target's scale"
+    said: Said = {ABLE: ("True", "SucceededGetScale", why)}
     least, most = spec.min_replicas, spec.max_replicas
     if current == 0 and least != 0:
         why = "scaling is disabled since the replica count of the target is zero"
-        off = ("False", "ScalingDisabled", why)
-        return 0, _told(status, now, ScalingActive=off), history
-    if current > most or current < least:
-        wanted = max(least, min(most, current))
-        return wanted, evolve(status, desired_replicas=wanted), history
-    if not as_of_1_20 and _is_shared(view, hpa):
+        return 0, said | {ACTIVE: ("False", "ScalingDisabled", why)}, (), history
+    if not least <= current <= most:
+        return max(least, min(most, current)), said, (), history
+    selector: LabelSelector | None = getattr(target.spec, "selector", None)
+    pods = view.cache(Pod).selected(hpa.metadata.namespace, selector)
+    if pods and not as_of_1_20 and _is_shared(view, hpa):
         why = "its pods are controlled by multiple HPAs"
-        return (
-            current,
-            _told(status, now, ScalingActive=("False", "AmbiguousSelector", why)),
-            history,
-        )
-    asked = [_ask(view, hpa, target, metric, as_of_1_20) for metric in spec.metrics]
+        return None, said | {ACTIVE: ("False", "AmbiguousSelector", why)}, (), history
+    measured = Measured(pods, current, {}, "", now, as_of_1_20)
+    asked = [_ask(hpa, target, metric, measured) for metric in spec.metrics or (None,)]
+    metrics = tuple(each.status for each in asked)
     proposals = [each.proposal.replicas for each in asked if each.proposal is not None]
-    failed = [each for each in asked if each.proposal is None]
-    if not proposals or (failed and max(proposals) < current):
-        first = failed[0] if failed else Asked(error="it has no metrics", reason="InvalidMetric")
-        why = f"the HPA was unable to compute the replica count: {first.error}"
-        return current, _told(status, now, ScalingActive=("False", first.reason, why)), history
+    for each in asked:
+        if each.proposal is None and all(count < current for count in proposals):
+            why = f"the HPA was unable to compute the replica count: {each.error}"
+            return None, said | {ACTIVE: ("False", each.reason, why)}, metrics, history
     asks = max(proposals)
-    wanted = limited(current, asks, least, most, history, spec.behavior, now)
-    history = remembered(history, spec.behavior, now, asks)
-    fine = "the HPA was able to successfully calculate a replica count"
-    status = _told(status, now, ScalingActive=("True", "ValidMetricFound", fine))
-    metrics = tuple(each.status for each in asked if each.status is not None)
-    return wanted, evolve(status, desired_replicas=wanted, current_metrics=metrics), history
+    steady = stabilized(current, asks, history, spec.behavior, now)
+    wanted, limit = limited(current, steady, least, most, history, spec.behavior, now)
+    is_up = spec.behavior is not None and asks > current
+    held = "ScaleUpStabilized" if is_up else "ScaleDownStabilized"
+    why = f"{asks} replicas are recommended, {steady} with the recent recommendations"
+    said = {
+        ABLE: ("True", "ReadyForNewScale" if steady == asks else held, why),
+        ACTIVE: ("True", "ValidMetricFound", "the HPA was able to calculate a replica count"),
+        LIMITED: (str(wanted != steady), limit, f"its bounds and policies allow {wanted} replicas"),
+    }
+    return wanted, said, metrics, remembered(history, spec.behavior, now, asks)
 
 
 def _is_shared(view: View, hpa: HorizontalPodAutoscaler) -> bool:
@@ -179,54 +185,23 @@ def _is_shared(view: View, hpa: HorizontalPodAutoscaler) -> bool:
     return sum((each.kind, each.name) == (its.kind, its.name) for each in targets) > 1
 
 
-def _told(
-    status: HorizontalPodAutoscalerStatus, now: int, **conditions: tuple[str, str, str]
-) -> HorizontalPodAutoscalerStatus:
-    """The status with these conditions: (status, reason, message) by type."""
-    told = status.conditions
-    for type, (value, reason, message) in conditions.items():
-        before = condition(told, type)
-        same = before is not None and before.status == value
-        since = before.last_transition_time if before is not None and same else now
-        new = Condition(type, value, since, reason, message)
-        if before is None:
-            told = (*told, new)
-        elif before != new:
-            told = tuple(new if each is before else each for each in told)
-    return evolve(status, conditions=told)
-
-
-def _ask(
-    view: View,
-    hpa: HorizontalPodAutoscaler,
-    target: Any,
-    metric: Any,
-    as_of_1_20: bool,
-) -> Asked:
+def _ask(hpa: HorizontalPodAutoscaler, target: Any, metric: Any, measured: Measured) -> Asked:
     """What one metric asks for."""
     type = metric.get("type", "") if isinstance(metric, Mapping) else ""
-    source = metric.get(f"{type[:1].lower()}{type[1:]}") if type else None
-    if not isinstance(source, Mapping):
+    source = metric.get(f"{type[:1].lower()}{type[1:]}") if type in SOURCES else None
+    if not isinstance(source, FrozenMap):
         return Asked(error=f"unknown metric source type {type!r}", reason="InvalidMetricSourceType")
     reason = f"FailedGet{type}Metric"
-    name = source.get("name") or (source.get("metric") or {}).get("name", "")
-    selector: LabelSelector | None = getattr(target.spec, "selector", None)
-    pods = [
-        pod
-        for pod in view.list(Pod, hpa.metadata.namespace)
-        if matches(selector, pod.metadata.labels)
-    ]
-    goal = source.get("target") or {}
-    current, usage = target.spec.replicas, usage_of(target, pods, name)
-    resource = name if type.endswith("Resource") else ""
-    measured = Measured(pods, current, usage, resource, view.now, as_of_1_20)
+    resource, goal = text_of(source, "name"), within(source, "target")
+    name, pods = resource or text_of(within(source, "metric"), "name"), measured.pods
+    measured = evolve(measured, usage=usage_of(target, pods, name), resource=resource)
     proposal: Proposal | str
     if type in ("Object", "External"):
-        of = hpa if type == "External" else _described(view, target, source)
+        of = hpa if type == "External" else _described(target, source)
         amount = None if of is None else declared(of, LOAD, name)
-        proposal = _of_object(pods, current, amount, goal, name)
+        proposal = _of_object(measured, target, amount, goal)
     elif goal.get("averageUtilization") is not None:
-        requests = requests_of(pods, name)
+        requests = requests_of(pods, name, text_of(source, "container"))
         proposal = f"missing request for {name}"
         if requests is not None:
             proposal = for_resource(measured, requests, goal["averageUtilization"])
@@ -240,31 +215,28 @@ def _ask(
     return Asked(proposal, _status(type, source, proposal, goal))
 
 
-def _described(view: View, target: Any, source: Mapping[str, Any]) -> Any:
+def _described(target: Any, source: Rest) -> Any:
     """The object that a metric is of, where it is the target itself; others are not looked at."""
-    named = source.get("describedObject") or {}
+    named = within(source, "describedObject")
     is_target = (named.get("kind"), named.get("name")) == (target.kind, target.metadata.name)
     return target if is_target else None
 
 
-def _of_object(
-    pods: list[Pod], current: int, amount: int | None, goal: Mapping[str, Any], name: str
-) -> Proposal | str:
+def _of_object(of: Measured, target: Any, amount: int | None, goal: Rest) -> Proposal | str:
     if amount is None:
-        return f"unable to get metric {name}: no metrics returned"
+        return "no metrics returned"
     whole, average = _amount(goal.get("value")), _amount(goal.get("averageValue"))
     if average:
-        return for_object_per_pod(current, amount, average)
+        return for_object_per_pod(of, target.status.replicas or of.current, amount, average)
     if not whole:
         return "neither a value target nor an average value target was set"
-    ready = sum(pod.status.phase == "Running" and pod.status.ready for pod in pods)
-    return for_object(current, ready, amount, whole)
+    return for_object(of, amount, whole)
 
 
 def _amount(quantity: Any) -> int | None:
     """A quantity in thousandths, None for none."""
     try:
-        return None if quantity is None else parse_quantity(str(quantity), 1000)
+        return parse_quantity(str(quantity), 1000)
     except NotAQuantity:
         return None
 
@@ -284,17 +256,14 @@ def _status(
 
 def _observe(memory: Memory, event: WatchEvent) -> Memory:
     """An autoscaler that is gone is forgotten."""
-    if event.kind != HorizontalPodAutoscaler.kind:
-        return memory
-    gone = event.obj if event.type == "DELETED" else event.old
-    if gone is None or (event.type != "DELETED" and gone.metadata.uid == event.obj.metadata.uid):
-        return memory
-    return memory.discard(gone.metadata.uid)
+    return memory.discard(event.obj.metadata.uid) if event.type == "DELETED" else memory
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """Pods change all the time; it looks at them when it is time."""
-    return (event.key,) if event.kind == HorizontalPodAutoscaler.kind else ()
+    """A new one is looked at at once; whatever changes then, when it is time."""
+    return (
+        (event.key,) if (event.kind, event.type) == (HorizontalPodAutoscaler.kind, "ADDED") else ()
+    )
 
 
 AUTOSCALER = Controller(

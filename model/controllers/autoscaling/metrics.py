@@ -37,26 +37,28 @@ def declared(obj: KubeObject, prefix: str, metric: str) -> int | None:
 def usage_of(target: KubeObject, pods: Sequence[Pod], metric: str) -> Mapping[str, int]:
     """What each pod of a workload uses of a metric, by name; without those that have no metric."""
     load = declared(target, LOAD, metric)
-    bearing = [pod for pod in pods if pod.status.ready and not is_deleting(pod)]
-    share = 0 if load is None or not bearing else -(-load // len(bearing))
-    names = {pod.metadata.name for pod in bearing}
+    bearing = {pod.metadata.name for pod in pods if pod.status.ready and not is_deleting(pod)}
     found: dict[str, int] = {}
     for pod in pods:
         name, own = pod.metadata.name, declared(pod, USAGE, metric)
         if own is not None:
             found[name] = own
         elif load is not None and pod.status.phase == "Running":
-            found[name] = share if name in names else 0
+            found[name] = -(-load // len(bearing)) if name in bearing else 0
     return found
 
 
-def requests_of(pods: Sequence[Pod], resource: str) -> Mapping[str, int] | None:
-    """What each pod requests of a resource, by name; None when a container requests nothing."""
+def requests_of(pods: Sequence[Pod], resource: str, container: str) -> Mapping[str, int] | None:
+    """What each pod requests of a resource, by name; None when a container requests nothing.
+
+    Sidecars count. ``container``: the only one that does, "" for all.
+    """
     unit = 1 if resource == "cpu" else 1000
     found = {}
     for pod in pods:
-        amounts = [container.requests.get(resource) for container in pod.spec.containers]
-        if None in amounts:
+        sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
+        asked = [e.requests for e in (*pod.spec.containers, *sidecars) if container in ("", e.name)]
+        if not all(resource in each for each in asked):
             return None
-        found[pod.metadata.name] = unit * sum(amount or 0 for amount in amounts)
+        found[pod.metadata.name] = unit * sum(each[resource] for each in asked)
     return found

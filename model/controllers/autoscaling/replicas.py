@@ -58,39 +58,25 @@ class Measured:
     usage: Mapping[str, int]
     resource: str
     now: Moment
-    as_of_1_20: bool = False
+    as_of_1_20: bool
 
 
-@frozen
-class Groups:
-    """Pods by what their metrics are worth.
-
-    ``ready``: how many count. ``ignored``: on their way out or failed. ``unready``: their usage
-    says nothing yet. ``missing``: they have no metric.
-    """
-
-    ready: int
-    ignored: tuple[str, ...]
-    unready: tuple[str, ...]
-    missing: tuple[str, ...]
-
-
-def group(pods: Sequence[Pod], usage: Mapping[str, int], resource: str, now: int) -> Groups:
-    """Which pods' metrics count. ``resource``: "" for metrics that are none."""
-    found: dict[str, list[str]] = {"ready": [], "ignored": [], "unready": [], "missing": []}
-    for pod in pods:
+def _grouped(of: Measured) -> tuple[dict[str, int], list[str], list[str]]:
+    """The usage that counts; the pods whose usage says nothing yet; those without a metric."""
+    counted, unready, missing = {}, [], []
+    for pod in of.pods:
         name = pod.metadata.name
         if is_deleting(pod) or pod.status.phase == "Failed":
-            kind = "ignored"
-        elif pod.status.phase == "Pending":
-            kind = "unready"
-        elif name not in usage:
-            kind = "missing"
+            continue
+        if pod.status.phase == "Pending":
+            unready.append(name)
+        elif name not in of.usage:
+            missing.append(name)
+        elif of.resource == "cpu" and _is_starting(pod, of.now):
+            unready.append(name)
         else:
-            kind = "unready" if resource == "cpu" and _is_starting(pod, now) else "ready"
-        found[kind].append(name)
-    ignored, unready, missing = (tuple(found[k]) for k in ("ignored", "unready", "missing"))
-    return Groups(len(found["ready"]), ignored, unready, missing)
+            counted[name] = of.usage[name]
+    return counted, unready, missing
 
 
 def _is_starting(pod: Pod, now: int) -> bool:
@@ -107,95 +93,84 @@ def _is_starting(pod: Pod, now: int) -> bool:
 def for_resource(of: Measured, requests: Mapping[str, int], target: int) -> Proposal | str:
     """For a share of what pods request, ``target`` in percent; or why there is no telling."""
 
-    def ratio(usage: Mapping[str, int]) -> tuple[float, int]:
-        known = [name for name in usage if name in requests]
-        requested = sum(requests[name] for name in known)
-        percent = sum(usage[name] for name in known) * 100 // requested if requested else 0
-        return percent / target, percent
+    def percent(usage: Mapping[str, int]) -> int:
+        return sum(usage.values()) * 100 // sum(requests[name] for name in usage)
 
+    counted = _grouped(of)[0]
+    if not any(requests[name] for name in counted):
+        return NO_METRICS
     fallback = 100 if of.as_of_1_20 else max(100, target)
     guess = {name: amount * fallback // 100 for name, amount in requests.items()}
-    found = _proposed(of, ratio, guess)
-    if isinstance(found, str):
-        return found
-    replicas, counted = found
-    average = sum(counted.values()) // len(counted)
-    return Proposal(replicas, average, ratio(counted)[1])
+    replicas = _proposed(of, lambda usage: percent(usage) / target, guess, may_turn=False)
+    return Proposal(replicas, _average(counted), percent(counted))
 
 
 def for_average(of: Measured, target: int) -> Proposal | str:
     """For so much a pod, ``target`` in thousandths; or why there is no telling."""
-
-    def ratio(usage: Mapping[str, int]) -> tuple[float, int]:
-        average = sum(usage.values()) // len(usage)
-        return average / target, average
-
+    counted = _grouped(of)[0]
+    if not counted:
+        return NO_METRICS
     guess = {pod.metadata.name: target for pod in of.pods}
-    found = _proposed(of, ratio, guess, may_turn=of.as_of_1_20)
-    if isinstance(found, str):
-        return found
-    replicas, counted = found
-    return Proposal(replicas, ratio(counted)[1])
+    replicas = _proposed(of, lambda usage: _average(usage) / target, guess, may_turn=of.as_of_1_20)
+    return Proposal(replicas, _average(counted))
 
 
-Ratio = Callable[[Mapping[str, int]], tuple[float, int]]
+def _average(usage: Mapping[str, int]) -> int:
+    return sum(usage.values()) // len(usage)
 
 
 def _proposed(
-    of: Measured, ratio: Ratio, guess: Mapping[str, int], *, may_turn: bool = False
-) -> tuple[int, Mapping[str, int]] | str:
-    """(replicas, the usage that counted), or why there is no telling.
+    of: Measured,
+    ratio: Callable[[Mapping[str, int]], float],
+    guess: Mapping[str, int],
+    *,
+    may_turn: bool,
+) -> int:
+    """The replicas.
 
     ``ratio``: of usage to target. ``guess``: what a pod without a metric uses when fewer would do.
     ``may_turn``: a low usage may lead to more pods, a high one to fewer.
     """
-    current = of.current
+    counted, unready, missing = _grouped(of)
+    first = ratio(counted)
+    if first > 1.0:
+        guessed = dict.fromkeys((*missing, *unready), 0)
+    elif first < 1.0:
+        guessed = {name: guess[name] for name in missing}
+    else:
+        guessed = dict.fromkeys(missing if may_turn else (), 0)
+    second = ratio(counted | guessed)
+    if _is_tolerated(of, second) or (first - 1.0) * (second - 1.0) < 0:
+        return of.current
+    replicas = ceil(second * len(counted | guessed))
+    if may_turn or not guessed:
+        return replicas
+    return min(replicas, of.current) if second < 1.0 else max(replicas, of.current)
+
+
+def _is_tolerated(of: Measured, ratio: float) -> bool:
+    """Whether a usage is near enough to its target to be left alone; just 1.1 was not in 1.20."""
+    if of.as_of_1_20:
+        return abs(1.0 - ratio) <= TOLERANCE
+    return 1.0 - TOLERANCE <= ratio <= 1.0 + TOLERANCE
+
+
+def for_object(of: Measured, usage: int, target: int) -> Proposal | str:
+    """For the metric of an object, or an external one, as a whole; or why there is no telling."""
+    ratio = usage / target
+    if of.current == 0:
+        return Proposal(ceil(ratio), usage)
+    if _is_tolerated(of, ratio):
+        return Proposal(of.current, usage)
     if not of.pods:
         return "no pods returned by selector while calculating replica count"
-    groups = group(of.pods, of.usage, of.resource, of.now)
-    left_out = {*groups.ignored, *groups.unready}
-    counted = {name: amount for name, amount in of.usage.items() if name not in left_out}
-    if not counted:
-        return NO_METRICS
-    first = ratio(counted)[0]
-    more = first > 1.0
-    rebalances = bool(groups.unready) and more
-    if not groups.missing and not rebalances:
-        if is_within_tolerance(first):
-            return current, counted
-        return ceil(first * groups.ready), counted
-    guessed = dict(counted)
-    if first != 1.0 or not of.resource:
-        guessed.update({name: guess[name] if first < 1.0 else 0 for name in groups.missing})
-    if rebalances:
-        guessed.update(dict.fromkeys(groups.unready, 0))
-    second = ratio(guessed)[0]
-    if is_within_tolerance(second) or (first < 1.0 < second) or (second < 1.0 < first):
-        return current, counted
-    replicas = ceil(second * len(guessed))
-    turns = (second < 1.0 and replicas > current) or (second > 1.0 and replicas < current)
-    if turns and not may_turn:
-        return current, counted
-    return replicas, counted
+    ready = sum(pod.status.phase == "Running" and pod.status.ready for pod in of.pods)
+    return Proposal(ceil(ratio * ready), usage)
 
 
-def is_within_tolerance(ratio: float) -> bool:
-    """Whether a usage is near enough to its target to be left alone."""
-    return abs(1.0 - ratio) <= TOLERANCE
-
-
-def for_object(current: int, ready: int, usage: int, target: int) -> Proposal:
-    """For the metric of an object, or an external one, as a whole."""
-    ratio = usage / target
-    if current == 0:
-        return Proposal(ceil(ratio), usage)
-    return Proposal(current if is_within_tolerance(ratio) else ceil(ratio * ready), usage)
-
-
-def for_object_per_pod(current: int, usage: int, target: int) -> Proposal:
-    """For the same, shared among the pods."""
-    if current == 0:
+def for_object_per_pod(of: Measured, there: int, usage: int, target: int) -> Proposal:
+    """For the same, shared among the pods that are ``there`` by the status of their owner."""
+    if there == 0:
         return Proposal(ceil(usage / target), usage)
-    ratio = usage / (target * current)
-    replicas = current if is_within_tolerance(ratio) else ceil(usage / target)
-    return Proposal(replicas, ceil(usage / current))
+    is_near = _is_tolerated(of, usage / (target * there))
+    return Proposal(there if is_near else ceil(usage / target), ceil(usage / there))

@@ -91,8 +91,9 @@ def limits(given: Any) -> dict[str, Any]:
     rules = {key: {**given[key], "stabilizationWindowSeconds": 0} for key in _FREELY}
     source = {"metric": {"name": "queue"}, "target": {"averageValue": "1"}}
     metric = {"type": "External", "external": source}
-    up, _ = _scaled(current, metric, rules, load=_MOST, history=History(added=events))
-    down, _ = _scaled(current, metric, rules, load=0, history=History(removed=events))
+    up, _ = _scaled(current, metric, rules, load=_MOST, history=History(changes=events))
+    removed = tuple((-count, at) for count, at in events)
+    down, _ = _scaled(current, metric, rules, load=0, history=History(changes=removed))
     return {"scaleUpLimit": up, "scaleDownLimit": down}
 
 

@@ -52,9 +52,11 @@ autoscaler:
     Deployment web replicas=2; Scaler h queueeach=1 load=queue:3; refuse status h 500; look
     look
     delete Scaler h; look
+  the target has changed meanwhile: |
+    Deployment web replicas=2; Scaler h queueeach=1 load=queue:4; refuse update web 409; look
   two for the same pods: |
-    Deployment web replicas=2; web w1; Scaler h queueeach=1 load=queue:2; Scaler i queueeach=1 load=queue:2; look
-    wait 20
+    Deployment web replicas=2; Scaler h{1..2} objecteach=web:1; look
+    web w1; wait 20
   two for different pods: |
     Deployment web replicas=2; Deployment db replicas=1; web w1; Scaler h queueeach=1 load=queue:3;
     Scaler i target=Deployment:db objecteach=db:1; look
@@ -74,7 +76,7 @@ autoscaler:
     look
     look
   periods up: |
-    Deployment web replicas=4; Scaler h queueeach=1 up=Max:0 adds=Pods:3:30 adds=Percent:50:45 down=Max:0 removes=Pods:1:15 load=queue:90; look
+    Deployment web replicas=4; Scaler h queueeach=1 up=Max:0 adds=Pods:3:29 adds=Percent:50:46 down=Max:0 removes=Pods:1:15 load=queue:90; look
     look
     look
     look
@@ -82,7 +84,7 @@ autoscaler:
     look
     Scaler h up=Disabled:0; look
   periods down: |
-    Deployment web replicas=40; Scaler h queueeach=1 down=Max:0 removes=Pods:7:30 removes=Percent:25:45 up=Max:0 adds=Pods:1:15 load=queue:1; look
+    Deployment web replicas=40; Scaler h queueeach=1 down=Max:0 removes=Pods:7:31 removes=Percent:25:44 up=Max:0 adds=Pods:1:15 load=queue:1; look
     look
     look
     look

@@ -19,7 +19,7 @@ LEFT_OUT = re.compile(
 )
 """Texts for people, and what the model does not write."""
 
-CYCLE = "cycle of "
+CYCLE, IN_VAIN, READ = "cycle of ", "written as it was", "is read"
 
 
 def changes(old: Any, new: Any) -> Iterator[str]:
@@ -30,7 +30,7 @@ def changes(old: Any, new: Any) -> Iterator[str]:
     parts = [part for part in ("metadata", "spec", "status") if old.get(part) != new.get(part)]
     was, now = (dict(f for p in parts for f in _fields(obj.get(p), p)) for obj in (old, new))
     if was == now:
-        yield "written as it was"
+        yield IN_VAIN
     for path in sorted({*was, *now}):
         before, after = _meant(path, was.get(path)), _meant(path, now.get(path))
         if before != after and not LEFT_OUT.fullmatch(path):
@@ -65,7 +65,9 @@ def in_order(done: list[str]) -> list[str]:
     return sorted(done, key=lambda each: "" if each.startswith(CYCLE) else each)
 
 
-def with_scores(done: list[str], scores: Mapping[str, Mapping[str, Mapping[str, int]]]) -> list[str]:
+def with_scores(
+    done: list[str], scores: Mapping[str, Mapping[str, Mapping[str, int]]]
+) -> list[str]:
     """With the points (by pod, node and plugin); where several nodes are best, all are named."""
     for pod, nodes in scores.items():
         totals = {node: sum(points.values()) for node, points in nodes.items()}

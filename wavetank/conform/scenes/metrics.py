@@ -27,7 +27,9 @@ def measured(objects: list[Any], path: list[str], app: str) -> list[Any]:
             return [
                 now | {"metadata": {"name": pod}, "window": "30s", "containers": [container]}
                 for pod in used["cpu"] | used["memory"]
-                for container in [{"name": "c", "usage": {k: v[pod] for k, v in used.items() if pod in v}}]
+                for container in [
+                    {"name": "c", "usage": {k: v[pod] for k, v in used.items() if pod in v}}
+                ]
             ]
         case ["pods", "*", metric]:
             values = _usage(objects, app, metric)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from difflib import unified_diff
 from typing import Any
 
-from wavetank.conform.scenes.done import CYCLE, in_order, with_scores
+from wavetank.conform.scenes.done import CYCLE, IN_VAIN, READ, in_order, with_scores
 from wavetank.conform.scenes.roles import ROLES
 from wavetank.conform.scenes.store import Store, merged
 from wavetank.manifests.scheduler_config import scheduler_config_of
@@ -21,9 +22,10 @@ from wavetank.model.client.life import due, notice
 from wavetank.model.client.process import Around, Process, hear, reconcile, why_not_reconcile
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.plugin import Plugin
-from wavetank.model.scheduler.queue import profile_for
+from wavetank.model.scheduler.queue import profile_for, queue_of
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 
 BEGINS = 1_800_000_000
@@ -47,7 +49,9 @@ class _Player:
         if self.controller.configured is not None:
             said = (scheduler_config_of(scene["config"], "config"),) if scene["config"] else ()
             self._plain = self.controller.configured(KubeConfig(schedulers=said))
-            memory = evolve(self._plain, plugins=(Plugin("Notes", score=self._note_scores),))
+            notes = Plugin("Notes", score=self._note_scores)
+            is_scored = any(" on " in each for line in scene["lines"] for each in line["done"])
+            memory = evolve(self._plain, plugins=(notes,) if is_scored else ())
         self.process = Process(self.controller.name, memory)
 
     def _note_scores(self, pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> None:
@@ -78,6 +82,11 @@ class _Player:
                 self._reconcile()
         self.store.done.append("it never comes to rest")
 
+    def queues(self) -> dict[str, int]:
+        """How many pods a scheduler has in each of its queues."""
+        where = (queue_of(self.process, self._view, pod) for pod in self._view.list(Pod))
+        return dict(Counter(sorted(e for e in where if e not in ("", "waiting", "binding"))))
+
     def _reconcile(self) -> None:
         was = self.process.memory
         stepped = reconcile(self.controller, self.process, Around(self._view))
@@ -97,7 +106,9 @@ class _Player:
                 key = key_of(obj)
                 event = WatchEvent(type, obj.kind, key, obj, self._view.get(obj.kind, key), version)
                 self._caches[obj.kind] = (
-                    cache.discard(key) if type == "DELETED" else cache.set(key, Cached(obj, version))
+                    cache.discard(key)
+                    if type == "DELETED"
+                    else cache.set(key, Cached(obj, version))
                 )
                 self.process = notice(self.controller, self.process, self._view, (event,))
         self._heard = len(self.store.events)
@@ -107,13 +118,17 @@ class _Player:
             (kind, key), (verb, body) = requests.target_of(running.request), _sent(running.request)
             if (verb, key.rpartition("/")[2]) not in self.store.held:
                 code, data = self.store.ask(verb, kind, key, body)
-                answer = requests.Response(code, "", "", *(_decoded(data) if data else (None, 0)))
+                answer = requests.Response(
+                    code, "", "", *((None, 0) if data is None else _decoded(data))
+                )
                 self.process = hear(self.process, Around(self._view), number, answer).process
                 return True
         return False
 
 
 def _decoded(data: Any) -> tuple[Any, int]:
+    if isinstance(data, list):
+        return tuple(KeyValue("", obj, at, at, 1) for obj, at in map(_decoded, data)), 0
     obj = decode_object(merged(data, {"metadata": {"resourceVersion": None}}))
     return obj, int(data["metadata"]["resourceVersion"])
 
@@ -132,7 +147,10 @@ def _sent(request: requests.Request) -> tuple[str, Any]:
 
 
 def differences(scene: Any) -> Iterator[str]:
-    """The lines after which the model does something else: ``-`` recorded, ``+`` the model."""
+    """The lines after which the model does something else: ``-`` recorded, ``+`` the model.
+
+    It may spare itself a read, or a write that changes nothing, and must not add one.
+    """
     player, late = _Player(scene), ROLES[scene["role"]].late
     for number, line in enumerate(scene["lines"]):
         waited = 0
@@ -145,6 +163,15 @@ def differences(scene: Any) -> Iterator[str]:
         player.settle()
         ours, theirs = in_order(with_scores(player.store.done, player.scores)), line["done"]
         player.store.done, player.scores = [], {}
+        spared = Counter(each for each in theirs if each.endswith((IN_VAIN, READ))) - Counter(ours)
+        theirs = list(theirs)
+        for each in spared.elements():
+            theirs.remove(each)
+        if "queues" in line:
+            ours, theirs = (
+                [*ours, f"queues {player.queues()}"],
+                [*theirs, f"queues {line['queues']}"],
+            )
         if not -EARLY <= line.get("after", waited) - waited <= late:
             ours, theirs = [*ours, f"after {waited} s"], [*theirs, f"after {line['after']} s"]
         if ours != theirs:

@@ -91,9 +91,11 @@ scheduler:
     try cpu=1 port=80:TCP prefers=HOST:n1:1
   no scores: |
     config without=score:*
-    nodes
+    Node n{1..3} cpu=#
     try
-    try cpu=3
+    try
+    try
+    try cpu=2
   another name: |
     config named=batch
     Node n1; Pod other cpu=2 priority=5 nominated=n1
@@ -232,6 +234,14 @@ scheduler:
     config candidates=0:1
     Node n{1..3}; Budget b selects=web; Pod r{1..2} on=n# cpu=2 app=web; Pod s on=n3 cpu=2 priority=1
     Pod a cpu=2 priority=5
+  the first candidate is enough: |
+    config candidates=50:0
+    Node n{1..2}; Pod r{1..2} on=n# cpu=2 priority=-#; Node n{3..4} taint=t:NoSchedule
+    Pod a cpu=2 priority=5
+  one candidate that breaks no budget is enough: |
+    config candidates=0:1
+    Node n{1..3}; Pod r{1..3} on=n# cpu=2 priority=-#; Pod r1 app=web; Budget b selects=web
+    Pod a cpu=2 priority=5
   all nodes are searched: |
     config candidates=100:1
     Node n{1..3}; Pod r{1..3} on=n# cpu=2 priority=-#
@@ -265,9 +275,12 @@ scheduler:
   room is kept on one node: |
     Node n1 cpu=3; Node n2 cpu=1; Pod r on=n1 cpu=2
     Pod a cpu=3 priority=5 away=web:HOST app=db
-    try app=web selects=HOST:n1
+    try app=web away=db:HOST selects=HOST:n1
     try near=db:HOST
     Pod b cpu=1
+  a nominated pod will not have it: |
+    Node n1 cpu=3; Pod r on=n1 cpu=2; Pod a cpu=3 priority=5 away=web:HOST
+    try app=web
   room is kept after a restart: |
     Node n1 cpu=3; Pod r on=n1 cpu=2 deleting disrupted=PreemptionByScheduler ready=True:-5; Pod s on=n1 cpu=1m;
     Pod a cpu=3 priority=5 nominated=n1

@@ -1,5 +1,44 @@
 # When a pod is tried, and tried again: events, failed and slow requests, caches that lag.
+queues:
+  one of each: |
+    config backoff=60:60
+    Node n1; Pod r on=n1; Pod a gated; Pod b cpu=3; Pod c by=other
+    hold bind d; Pod d
+    refuse bind e 500; Pod e
+    Pod e note=1; Node n2 cpu=1
+    delete Pod b
+  a wait for a volume: |
+    Node n1; Class late by=disks; Claim c class=late; Pod a claim=c
 scheduler:
+  a namesake in one event: |
+    Node n1; Pod r on=n1 cpu=2; Pod a cpu=2
+    replace Pod r; Pod r on=n1 cpu=1
+  a device is given back: |
+    Node n1 has=a.io/x:1; Pod r on=n1 asks=a.io/x:1; Pod a asks=a.io/x:1
+    Pod r asks=a.io/x:0
+  a pod without a node shrinks: |
+    Node n1; Pod r cpu=2 gated; Pod s on=n1; Pod a cpu=3
+    Pod s note=1
+  a foe ends: |
+    Node n1; Pod r on=n1 app=db; Pod a away=db:HOST likes=log:HOST:1
+    Pod r phase=Failed
+  one of two foes leaves: |
+    Node n1; Pod r on=n1 app=db; Pod a away=db:HOST away=log:HOST
+    Pod r note=1
+    Pod r app=web
+  a zone fills that is spread by default: |
+    config spread=ZONE:1:DoNotSchedule
+    Node n1 zone=a; Node n2 zone=b cordoned=true; Service s selects=app:web; Pod r on=n1 app=web; Pod a app=web
+    Pod s on=n2 app=web
+  a pod that waits is to be deleted: |
+    Node n1; Pod a cpu=3
+    Pod a deleting
+    Node n1 cpu=3
+  a namesake of a pod that has failed twice: |
+    config backoff=4:60
+    Node n1; refuse bind a 500; refuse bind a 500; Pod a
+    delete Pod a; Pod a
+    next 20
   the most important first: |
     Node n1; Pod a priority=1; Pod b priority=3; Pod c priority=2; Pod d priority=3; Pod e priority=-1
   the most important first after a wait: |
@@ -27,6 +66,16 @@ scheduler:
     Node n1 taint=u:NoSchedule
     Node n2 taint=u:PreferNoSchedule
     delete Node n1
+  a taint for a taint: |
+    Node n1 taint=t:NoSchedule; Pod a
+    Node n1 taint=u:NoSchedule
+    Node n2 taint=u:NoSchedule
+  a taint where there is no room: |
+    Node n1; Pod a cpu=3
+    Node n1 taint=u:NoSchedule
+  a label on a node that had the right ones: |
+    Node n1; Node n2 zone=a cpu=1; Pod a selects=ZONE:a cpu=2
+    Node n2 app=x
   a toleration comes: |
     Node n1 taint=t:NoSchedule; Pod a
     Pod a tolerates=t
@@ -237,7 +286,7 @@ scheduler:
   a victim is gone before it is marked: |
     Node n1; Pod r{1..2} on=n1 cpu=1 priority=-#; hold status r1
     Pod a cpu=2 priority=5
-    lag Pod; delete Pod r1; release
+    delete Pod r1; release
   a victim changes while it is marked: |
     Node n1; Pod r on=n1 cpu=2; hold status r
     Pod a cpu=2 priority=5

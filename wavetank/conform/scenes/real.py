@@ -10,15 +10,17 @@ import json
 import re
 import subprocess
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Thread
 from typing import Any
 
 from wavetank.bad_input import BadInput
+from wavetank.conform.etcd.real_server import free_ports
+from wavetank.conform.kubernetes.record.real_server import RealApiServer
 from wavetank.conform.scenes.done import CYCLE, in_order, with_scores
-from wavetank.conform.scenes.roles import ROLES
+from wavetank.conform.scenes.roles import COUNTED, ROLES
 from wavetank.conform.scenes.served import Served
 from wavetank.conform.scenes.store import Store
 
@@ -26,7 +28,9 @@ QUIET, STARTING, PATIENCE = 0.4, 2.0, 90
 """Seconds: of silence after a move, and after the start; until it has to have started."""
 
 _CYCLE = re.compile(r'"Attempting to schedule pod" .*?pod="\w+/(.+?)"')
-_SCORE = re.compile(r'scored node for pod" .*?pod="\w+/(.+?)" plugin="(\w+)" node="(.+?)" score=(\d+)')
+_SCORE = re.compile(
+    r'scored node for pod" .*?pod="\w+/(.+?)" plugin="(\w+)" node="(.+?)" score=(\d+)'
+)
 
 
 class _Take:
@@ -39,12 +43,13 @@ class _Take:
 
     def read_log(self) -> None:
         """Until the program ends."""
-        for self.last in self.process.stderr or ():
-            if found := _CYCLE.search(self.last):
+        for line in self.process.stderr or ():
+            self.last = line
+            if found := _CYCLE.search(line):
                 with self.served.lock:
                     self.served.store.done.append(CYCLE + found[1])
                     self.served.stirred = self.served.did = time.time()
-            elif found := _SCORE.search(self.last):
+            elif found := _SCORE.search(line):
                 pod, plugin, node, points = found.groups()
                 self.scores.setdefault(pod, {}).setdefault(node, {})[plugin] = int(points)
 
@@ -90,6 +95,9 @@ def recorded(programs: Path, scene: Any) -> Any:
         Thread(target=served.serve_forever, daemon=True).start()
         ending.callback(_close, served)
         command = _command(programs, scene, Path(folder), served.server_port)
+        (port,) = free_ports(1) if scene["role"] == COUNTED else (0,)
+        command += [f"--secure-port={port}", "--bind-address=127.0.0.1", f"--cert-dir={folder}"]
+        command += ["--authorization-always-allow-paths=/metrics"]
         process = subprocess.Popen(command, stderr=subprocess.PIPE, text=True, env={"GOGC": "400"})
         ending.enter_context(process)
         take = _Take(served, process)
@@ -103,8 +111,17 @@ def recorded(programs: Path, scene: Any) -> Any:
             with served.lock:
                 done = in_order(with_scores(store.done, take.scores))
                 store.done, take.scores = [], {}
-            lines.append(line | {"done": done} | (told[-1] if number else {}))
+            counted = {"queues": _queues(port, folder)} if port else {}
+            lines.append(line | counted | {"done": done} | (told[-1] if number else {}))
     return scene | {"lines": lines}
+
+
+def _queues(port: int, folder: str) -> dict[str, int]:
+    with closing(RealApiServer(port, "", f"{folder}/kube-scheduler.crt", "").connect()) as asking:
+        asking.request("GET", "/metrics")
+        text = asking.getresponse().read().decode()
+    found = re.findall(r'scheduler_pending_pods\{queue="(\w+)"\} ([1-9]\d*)', text)
+    return {name: int(count) for name, count in found}
 
 
 def _close(served: Served) -> None:
@@ -116,10 +133,13 @@ def _close(served: Served) -> None:
 
 def _command(programs: Path, scene: Any, folder: Path, port: int) -> list[str]:
     role, master = ROLES[scene["role"]], f"--master=http://127.0.0.1:{port}"
-    command = [str(programs / role.program), master, "--leader-elect=false", "--secure-port=0"]
+    command = [str(programs / role.program), master, "--leader-elect=false"]
     if role.program != "kube-scheduler":
         plugins = f"--flex-volume-plugin-dir={folder}"
-        plainly = "--kube-api-content-type=application/json", "--feature-gates=WatchListClient=false"
+        plainly = (
+            "--kube-api-content-type=application/json",
+            "--feature-gates=WatchListClient=false",
+        )
         return [*command, *role.options, plugins, *plainly]
     config = {
         "apiVersion": "kubescheduler.config.k8s.io/v1",

@@ -9,7 +9,7 @@ from wavetank.model.controllers.attach_detach import ATTACH_DETACH
 from wavetank.model.controllers.autoscaling.controller import AUTOSCALER
 from wavetank.model.controllers.binding import BINDER
 from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
-from wavetank.model.scheduler.unschedulable import SCHEDULER_IN_FULL
+from wavetank.model.scheduler.scheduler import SCHEDULER_IN_FULL
 
 
 @frozen
@@ -25,8 +25,14 @@ class Role:
     late: float = 0.9
 
 
+_SCHEDULER = Role(SCHEDULER_IN_FULL, ("--vmodule=schedule_one=10",), "kube-scheduler", 1.5)
+
+COUNTED = "queues"
+"""A scheduler of which it is also compared how many pods each queue has, by its metrics."""
+
 ROLES = {
-    "scheduler": Role(SCHEDULER_IN_FULL, ("--vmodule=schedule_one=10",), "kube-scheduler", 1.5),
+    "scheduler": _SCHEDULER,
+    COUNTED: _SCHEDULER,
     "autoscaler": Role(AUTOSCALER, ("--controllers=horizontalpodautoscaling",)),
     "binder": Role(
         BINDER, ("--controllers=persistentvolume-binder", "--pvclaimbinder-sync-period=2s")

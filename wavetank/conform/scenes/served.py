@@ -51,10 +51,9 @@ class Served(ThreadingHTTPServer):
         if plural == "events":
             return 201, body
         kind = _KINDS.get(plural, "")
-        if not name:
-            items = [each for each in objects if each["kind"] == kind and _is_shown(each, query)]
-            return 200, {"metadata": {"resourceVersion": str(len(self.store.events))}, "items": items}
-        verb = {"GET": "get", "DELETE": "delete", "POST": "bind"}.get(method, "update")
+        verb = {"GET": "get" if name else "list", "DELETE": "delete", "POST": "bind"}.get(
+            method, "update"
+        )
         verb, key = "status" if part == "status" else verb, f"{space}/{name}" if space else name
         self.lock.wait_for(lambda: self.is_over or (verb, name) not in self.store.held)
         if part == "scale":
@@ -63,17 +62,26 @@ class Served(ThreadingHTTPServer):
             body = merged(self.store.objects.get((kind, key)), body)
         code, obj = self.store.ask(verb, kind, key, body)
         self.did = time.time()
-        self.lock.notify_all()
+        if verb not in ("get", "list"):
+            self.lock.notify_all()
         if obj is None:
             failure = {"status": "Failure", "code": code, "reason": _REASONS.get(code, "")}
             return code, {"apiVersion": "v1", "kind": "Status"} | failure
+        if verb == "list":
+            items = [each for each in obj if _is_shown(each, query)]
+            return 200, {
+                "metadata": {"resourceVersion": str(len(self.store.events))},
+                "items": items,
+            }
         return code, _scale(obj) if part == "scale" else obj
 
 
 def _groups(path: str) -> Any:
     if path == "/api":
         return {"versions": ["v1"]}
-    versions = [{"groupVersion": each, "version": each.split("/")[1]} for each in _TOLD if "/" in each]
+    versions = [
+        {"groupVersion": each, "version": each.split("/")[1]} for each in _TOLD if "/" in each
+    ]
     return {
         "groups": [
             {"name": e["groupVersion"].split("/")[0], "versions": [e], "preferredVersion": e}
@@ -83,14 +91,20 @@ def _groups(path: str) -> Any:
 
 
 def _resources(version: str) -> Any:
-    rows = [{"name": KINDS[e].plural, "kind": e, "namespaced": True} for e in _TOLD.get(version, ())]
+    rows = [
+        {"name": KINDS[e].plural, "kind": e, "namespaced": True} for e in _TOLD.get(version, ())
+    ]
     scale = {"name": "deployments/scale", "kind": "Scale", "group": "autoscaling", "version": "v1"}
     return {"groupVersion": version, "resources": [*rows, scale] if "apps" in version else rows}
 
 
 def _scale(obj: Any) -> Any:
     spec = {"replicas": obj["spec"]["replicas"]}
-    status = spec | obj.get("status", {}) | {"selector": f"app={obj['spec']['selector']['matchLabels']['app']}"}
+    status = (
+        spec
+        | obj.get("status", {})
+        | {"selector": f"app={obj['spec']['selector']['matchLabels']['app']}"}
+    )
     return obj | {"apiVersion": "autoscaling/v1", "kind": "Scale", "spec": spec, "status": status}
 
 
@@ -126,7 +140,7 @@ class _Handler(BaseHTTPRequestHandler):
             served.stirred = time.time()
         return None
 
-    do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = _handle
+    do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = _handle  # noqa: N815
 
     def _begin(self, code: int) -> None:
         self.send_response(code)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from wavetank.conform.scenes.done import changes
+from wavetank.conform.scenes.done import READ, changes
 from wavetank.model.api.rows import KINDS
 from wavetank.model.api.times import format_time
 
@@ -71,18 +71,26 @@ class Store:
                 self.events += self._lagging.pop(kind, ())
 
     def ask(self, verb: str, kind: str, key: str, body: Any) -> tuple[int, Any]:
-        """Code and object for a request of the program: get, update, status, bind or delete."""
-        old, name = self.objects.get((kind, key)), key.rpartition("/")[2]
+        """Code and answer for a request of the program: get, list, update, status, bind or delete."""
+        old, name = self.objects.get((kind, key)), key.rpartition("/")[2] or kind
         if codes := self._refused.get((verb, name)):
             self.done.append(f"{kind} {name}: {verb} is refused")
             return codes.pop(0), None
+        if verb == "list":
+            return 200, [
+                obj for (of, at), obj in self.objects.items() if of == kind and at.startswith(key)
+            ]
         if verb == "get" and kind == "Deployment":
-            self.done.append(f"{kind} {name} is read")
+            self.done.append(f"{kind} {name} {READ}")
         if old is None or verb == "get":
             return 404 if old is None else 200, old
         meant, its = body.get("metadata", {}), old["metadata"]
-        is_stale = any(meant.get(each, its[each]) != its[each] for each in ("uid", "resourceVersion"))
-        if verb == "bind" and (is_stale or old["spec"].get("nodeName") or "deletionTimestamp" in its):
+        is_stale = any(
+            meant.get(each, its[each]) != its[each] for each in ("uid", "resourceVersion")
+        )
+        if verb == "bind" and (
+            is_stale or old["spec"].get("nodeName") or "deletionTimestamp" in its
+        ):
             self.done.append(f"{kind} {name}: bind is refused")
             return 409, None
         if is_stale:

@@ -134,9 +134,19 @@ scheduler:
     Claim c bound=v2; wait 2
   volumes that are of no use: |
     Node n1; Class late; Claim c class=late mode=RWO selects=db; Volume v{1..6} class=late mode=RWO app=db;
-    Volume v1 deleting; Volume v2 block; Volume v3 app=web; Volume v4 phase=Pending; Volume v5 mode=ROX; Volume v6 class=other
+    Volume v1 deleting; Volume v2 block; Volume v3 app=web; Volume v4 kept=other; Volume v5 mode=ROX; Volume v6 class=other
     Pod a claim=c
-    Volume v4 phase=Available
+    Volume v4 free
+  a volume that is not available yet: |
+    Node n1; Class late; Claim c class=late; Volume v1 class=late phase=Pending
+    Pod a claim=c
+  a limit rises: |
+    Node n1; CSINode n1 limit=disks:0; Volume v1 csi=disks; Claim c bound=v1; Pod a claim=c
+    Node n1 cpu=3; Service s
+    CSINode n1 limit=disks:1
+  a node without the disk: |
+    Node n1; Pod r on=n1 gce=g:false; Pod a gce=g:false
+    Node n2
   two claims need two volumes: |
     Node n1; Class late; Claim c class=late size=2; Claim d class=late; Volume v1 class=late size=2
     Pod a claim=c claim=d
@@ -215,6 +225,9 @@ binder:
     Volume v1 mode=RWO
     lag Claim; Claim c mode=RWO; Volume v1 of=c
     deliver Claim
+  a claim cannot be read: |
+    Volume v1 mode=RWO
+    lag Claim; Claim c mode=RWO; refuse get c 500; Volume v1 of=c; wait 5
   a claim that is being deleted: |
     Volume v1 mode=RWO
     Claim c mode=RWO deleting finalizer=x
@@ -270,7 +283,7 @@ attacher:
     Node n2 ready=False; wait 1
 claim protection:
   a claim in use: |
-    Claim c; Pod a on=n1 claim=c; Pod b claim=c; Pod other on=n1 claim=d; Pod x/far on=n1 claim=c
+    Claim c; Pod a on=n1 claim=c; Pod b claim=c; Pod other on=n1 claim=d; Pod x/far on=n1 claim=c cpu=1
     Claim c deleting
     Pod a phase=Succeeded
     delete Pod a
@@ -278,6 +291,9 @@ claim protection:
     Claim c finalizer=x
     Claim c deleting
     Claim c note=1
+  pods cannot be listed: |
+    Claim c
+    refuse list Pod 500; Claim c deleting; wait 1
   a write fails: |
     refuse update c 500
     Claim c; wait 1
