@@ -92,6 +92,28 @@ def a_pod_gets_a_node_or_rightly_waits(
                 yield f"{seen.process} finds no node for {key}, though it fits on {name}"
 
 
+@transition(
+    "kube",
+    source="schedule_one.go: skipPodSchedule [SCHED-4]",
+    sees=(ReconcileBegan,),
+    by=(SCHEDULER,),
+)
+def an_assumed_pod_has_no_further_cycle(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
+) -> Iterator[str]:
+    """A pod that comes out of the queue while its binding is on the way is left as it is."""
+    for seen, pod in _taken(observed):
+        was, now, key = seen.memory, after.processes[seen.process].memory, seen.key
+        assumed = was.assumed.get(key)
+        if assumed is None or assumed.uid != pod.metadata.uid or assumed.waits_for:
+            continue
+        asks_more = len(after.processes[seen.process].running) > len(
+            before.processes[seen.process].running
+        )
+        if asks_more or now.failed.get(key) != was.failed.get(key):
+            yield f"{seen.process} schedules {key} again, assumed on {assumed.node_name}"
+
+
 def _has_further_rules(seen: ReconcileBegan, pod: Pod) -> bool:
     """Whether more may keep the pod off a node than ``pods.py`` knows."""
     memory = seen.memory

@@ -1,8 +1,8 @@
 """Claims get their volumes: one that is there and fits, or one that is made for them.
 
 Models ``pkg/controller/volume/persistentvolume`` (pv_controller.go) and the provisioners of storage
-classes. Rules of this file: of the volumes with the fewest access modes that suffice the smallest is
-taken; one that is provisioned is as large as the claim.
+classes. Rules of this file: of the volumes with the fewest access modes that suffice the smallest
+is taken; one that is provisioned is as large as the claim.
 
 With ``WaitForFirstConsumer`` a claim waits until the scheduler has chosen a
 node for a pod that wants it, or where that does not look at claims, until such a pod has a node;

@@ -71,10 +71,7 @@ def snapshot_of(view: View, memory: Memory) -> Snapshot:
 def _around(*caches: Cache) -> Snapshot:
     """All but nodes and pods."""
     objects = [cached.obj for each in caches for cached in each.values()]
-    return evolve(
-        snapshot_of_objects(objects),
-        storage=storage_of(objects, is_whole=True)
-    )
+    return evolve(snapshot_of_objects(objects), storage=storage_of(objects, is_whole=True))
 
 
 @cache

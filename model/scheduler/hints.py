@@ -72,7 +72,9 @@ def room_grows(pod: Pod, event: WatchEvent, wanted: list[tuple[str, int]]) -> bo
     """A pod leaves or takes less of what is ``wanted``; a node that is large enough has more."""
     was, now = sides(event, Pod.kind)
     if _room_of(was):
-        return a_pod_leaves(pod, event) or _is_less(pod_requests(event.obj), pod_requests(was), wanted)
+        return a_pod_leaves(pod, event) or _is_less(
+            pod_requests(event.obj), pod_requests(was), wanted
+        )
     was, now = sides(event, Node.kind)
     if now is None or node_resources_fit(pod, NodeInfo(now), wanted):
         return False
@@ -89,7 +91,9 @@ def _pods_change(pod: Pod, event: WatchEvent, concerns: Callable[[Pod], list[boo
     def counted(other: Pod) -> list[bool] | None:
         return concerns(other) if other.spec.node_name and any(concerns(other)) else None
 
-    return _differs(event, Pod.kind, counted) or (a_pod_leaves(pod, event) and any(concerns(event.old)))
+    return _differs(event, Pod.kind, counted) or (
+        a_pod_leaves(pod, event) and any(concerns(event.old))
+    )
 
 
 def neighbours_change(pod: Pod, event: WatchEvent) -> bool:

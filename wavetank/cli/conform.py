@@ -13,6 +13,7 @@ examples:
   wavetank conform controllers controllers/    recorded decisions of Kubernetes' controllers
   wavetank conform scheduler decisions.jsonl   recorded decisions of Kubernetes' scheduler
   wavetank conform cluster stories.jsonl.gz    what a real control plane made of random stories
+  wavetank conform scenes scenes.jsonl.gz      what one real program did, write for write
   wavetank conform trace node.ndjson           a state trace that etcd's library has written
   wavetank conform etcd                        random requests, to a real etcd and to the model
 
@@ -25,6 +26,7 @@ SUITES = {
     "controllers": "conform_controllers",
     "scheduler": "conform_scheduler",
     "cluster": "conform_cluster",
+    "scenes": "conform_scenes",
     "trace": "conform_trace",
     "etcd": "conform_etcd",
 }

@@ -62,4 +62,13 @@ def neighbours() -> KubeConfig:
     return KubeConfig(in_zones("aab").nodes, objects=(web, *caches))
 
 
-VARIANTS: Mapping[str, KubeConfig] = {"neighbours": neighbours()}
+def queues() -> KubeConfig:
+    """The scheduler alone with pods that wait for each other's node, and are labelled anew."""
+    pods = [web_pod(name, affinity=APART) for name in "abc"]
+    labels = pods[0].metadata.labels.set("tier", "front")
+    edits = tuple(evolve(pod, metadata=evolve(pod.metadata, labels=labels)) for pod in pods)
+    faults = FrozenMap({"refuse write": 2, "break watch": 1})
+    return in_zones("ab", *pods, edits=edits, wishes=6, faults=faults, controllers=("scheduler",))
+
+
+VARIANTS: Mapping[str, KubeConfig] = {"neighbours": neighbours(), "queues": queues()}

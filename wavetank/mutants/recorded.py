@@ -16,6 +16,8 @@ from wavetank.conform.json_lines import json_lines
 from wavetank.conform.kubernetes.apiserver import run_sequence
 from wavetank.conform.kubernetes.recording import Sequence, read_recording
 from wavetank.conform.raft.raft import run_script
+from wavetank.conform.scenes import modelled as of_scenes
+from wavetank.conform.scenes.script import read_scenes
 from wavetank.conform.scheduler.decisions import DECISIONS
 from wavetank.conform.scheduler.logged import differences
 from wavetank.model.apiserver.release import RELEASES, V1_20
@@ -55,6 +57,8 @@ def _questions(path: Path) -> list[Trial]:
         stories = list(read_stories(path))
         roughly = [partial(_refused, each) for each in stories[::3]]
         return [*(partial(_story, each) for each in stories), *roughly]
+    if isinstance(first, dict) and "role" in first:
+        return [partial(of_scenes.first_difference, each) for each in read_scenes(path)]
     if isinstance(first, dict) and "decisions" in first:
         return [partial(_logged, first)]
     return [

@@ -146,6 +146,11 @@ def _sent(request: requests.Request) -> tuple[str, Any]:
             return type(request).__name__.lower(), {}
 
 
+def first_difference(scene: Any) -> str:
+    """The first of the :func:`differences`, "" for none."""
+    return next(differences(scene), "")
+
+
 def differences(scene: Any) -> Iterator[str]:
     """The lines after which the model does something else: ``-`` recorded, ``+`` the model.
 

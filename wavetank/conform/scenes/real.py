@@ -70,10 +70,13 @@ class _Take:
         served, store, told = self.served, self.served.store, {}
         if move[0] == "wait":
             self.moved += move[1]
-            time.sleep(max(0, self.moved - time.time()))
+            while time.time() < self.moved and self.process.poll() is None:
+                time.sleep(max(0, min(1, self.moved - time.time())))
         elif move[0] == "next":
             done, did = len(store.done), served.did
             while len(store.done) == done and time.time() < did + move[1]:
+                if self.process.poll() is not None:
+                    break
                 time.sleep(0.1)
             told["after"] = round(served.did - did, 1) if len(store.done) > done else move[1]
             store.now, self.moved = int(served.did), served.did

@@ -20,6 +20,7 @@ from wavetank.bad_input import BadInput
 from wavetank.conform.json_lines import json_lines
 from wavetank.conform.scenes.roles import ROLES
 from wavetank.conform.scenes.store import merged
+from wavetank.model.api.rows import KINDS
 
 
 @cache
@@ -105,9 +106,10 @@ def _is_line(line: Any) -> bool:
 
 def _is_move(move: Any) -> bool:
     match move:
+        case ["put", str(kind), str(), {}] | ["delete" | "replace", str(kind), str()]:
+            return kind in KINDS
         case (
-            ["put", str(), str(), {}]
-            | ["delete" | "replace" | "hold", str(), str()]
+            ["hold", str(), str()]
             | ["refuse", str(), str(), int()]
             | ["lag" | "deliver", str()]
             | ["wait" | "next", int()]

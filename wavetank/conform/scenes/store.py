@@ -71,7 +71,7 @@ class Store:
                 self.events += self._lagging.pop(kind, ())
 
     def ask(self, verb: str, kind: str, key: str, body: Any) -> tuple[int, Any]:
-        """Code and answer for a request of the program: get, list, update, status, bind or delete."""
+        """Code and answer for a request: get, list, update, status, bind or delete."""
         old, name = self.objects.get((kind, key)), key.rpartition("/")[2] or kind
         if codes := self._refused.get((verb, name)):
             self.done.append(f"{kind} {name}: {verb} is refused")

@@ -23,7 +23,7 @@ DEFECT = Defect(
     title="An assumed pod expires before its binding is seen, and its room is given to another.",
     source="kubernetes/kubernetes issue 106361, pull requests 106412 and 110925",
     layer="kube",
-    breaks=("node_is_not_overcommitted",),
+    breaks=("node_is_not_overcommitted", "an_assumed_pod_has_no_further_cycle"),
     faults="none: a slow cache, and time",
     config=KubeConfig(
         nodes=tuple(evolve(example_node(n, f"zone-{n}"), status=SMALL) for n in ("n1", "n2")),

@@ -1,0 +1,41 @@
+"""The scheduler, the autoscaler and the controllers of volumes do what those of 1.34 have."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from wavetank.cli import main
+from wavetank.conform.scenes.modelled import first_difference
+from wavetank.conform.scenes.script import read_scenes, written
+
+ROOT = Path(__file__).parents[2]
+RECORDING = ROOT / "tests/conform/recorded/scenes_1.34.jsonl.gz"
+
+
+def test_the_scenes_that_differ_are_those_that_the_page_names() -> None:
+    page = (ROOT / "docs/scenes.md").read_text(encoding="utf-8")
+    for scene in read_scenes(RECORDING):
+        if len(scene["lines"][0]["moves"]) < 100:  # large clusters are left to the command
+            found = first_difference(scene)
+            assert bool(found) == (f"*{scene['name'].partition(': ')[2]}*" in page), found
+
+
+def test_words_become_objects() -> None:
+    scene = next(each for each in written() if each["name"] == "scheduler: to the last unit")
+    (put, kind, name, pod), deletion = scene["lines"][1]["moves"]
+    assert (put, kind, name, deletion) == ("put", "Pod", "p", ["delete", "Pod", "p"])
+    assert pod["spec"]["containers"][0]["resources"] == {"requests": {"cpu": "2001m"}}
+
+
+def test_a_difference_is_told_with_its_line(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    scene = next(each for each in read_scenes(RECORDING) if each["name"] == "scheduler: gates")
+    scene["lines"][1]["done"].append("cycle of a")
+    (path := tmp_path / "one.jsonl").write_text(json.dumps(scene))
+    assert main(["conform", "scenes", str(path)]) == 1
+    assert "gates, line 2: Pod a app=web\n-cycle of a" in capsys.readouterr().out
+    path.write_text(json.dumps(scene | {"role": "nobody"}))
+    assert main(["conform", "scenes", str(path)]) == 2
+    assert "one.jsonl:1: expected a scene" in capsys.readouterr().err
