@@ -6,7 +6,7 @@ import argparse
 import gzip
 import json
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -79,7 +79,7 @@ def _record(scenes: list[Any], programs: Path, path: Path) -> None:
     for name in sorted({ROLES[each["role"]].program for each in scenes}):
         if not (programs / name).is_file():
             raise BadInput(f"--record {programs}: expected a folder with the program {name}")
-    takes = []
+    takes: list[Future[Any]] = []
     with status("scenes") as tell, ThreadPoolExecutor(AT_ONCE) as pool:
         try:
             for scene in scenes:

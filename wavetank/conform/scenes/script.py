@@ -63,7 +63,7 @@ def _moves(line: str, there: set[tuple[str, str]]) -> Iterator[list[Any]]:
 
 
 def _fields(kind: str, name: str, words: list[str]) -> Any:
-    known, found = _read("words")["any"] | _read("words")[kind], {}
+    known, found = _read("words")["any"] | _read("words")[kind], dict[str, Any]()
     for word, _, values in (each.partition("=") for each in words):
         text = known[word].replace("$0", name)
         for number, value in enumerate([*values.split(":"), "", "", ""], 1):

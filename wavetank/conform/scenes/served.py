@@ -43,7 +43,7 @@ class Served(ThreadingHTTPServer):
         version, space, rest = found.groups()
         if not rest:
             return 200, _resources(version)
-        plural, name, part, *_ = *rest.split("/"), "", ""
+        plural, name, part, *_ = f"{rest}//".split("/")
         objects = list(self.store.objects.values())
         if version in GROUPS:
             items = measured(objects, rest.split("/"), query.partition("app=")[2].split("&")[0])
