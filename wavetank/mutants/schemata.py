@@ -166,8 +166,8 @@ class Probes:
     def __init__(self) -> None:
         self.placed: set[str] = set()
         self._infected: set[str] = set()
-        self._tries: Counter[str] = Counter()
-        self._is_trying = False
+        self._tries: Counter[tuple[str, bool]] = Counter()
+        self._trying: list[str] = []
         vars(builtins).update(_compared=self._compared, _reached=self._infected.update)
 
     def put_into(self, mutations: Sequence[Mutation], text: str) -> ast.Module:
@@ -196,19 +196,21 @@ class Probes:
     def _compared(
         self, right: Any, ids: tuple[str, ...], is_test: bool, wrong: Callable[[str], Any]
     ) -> Any:
-        if self._is_trying or self._infected.issuperset(ids):
+        """What a wrong form calls is probed too: a cache may keep its answer for later."""
+        if ids[0] in self._trying or self._infected.issuperset(ids):
             return right
-        tries = self._tries[ids[0]] = self._tries[ids[0]] + 1
-        if tries > TRIES and tries % 10:
+        site = ids[0], bool(self._trying)
+        tries = self._tries[site] = self._tries[site] + 1
+        if tries > TRIES and (self._trying or tries % 10):
             return right
         for id in ids:
             if id not in self._infected:
-                self._is_trying = True
+                self._trying.append(ids[0])
                 try:
                     if bool(wrong(id)) != bool(right) if is_test else wrong(id) != right:
                         self._infected.add(id)
                 except Exception:
                     self._infected.add(id)
                 finally:
-                    self._is_trying = False
+                    self._trying.pop()
         return right
