@@ -87,7 +87,7 @@ def _starts(pod: Pod, now: int) -> bool:
     told = next((each for each in pod.status.conditions if each.type == "Ready"), None)
     if told is None or pod.status.start_time is None:
         return True
-    turned = told.last_transition_time or 0
+    turned = told.last_transition_time or pod.status.start_time
     if now - pod.status.start_time < STARTING:
         return not is_ready(pod) or now - turned < SAMPLE
     return not is_ready(pod) and turned - pod.status.start_time < SAMPLE

@@ -11,6 +11,7 @@ from collections.abc import Generator, Iterable, Iterator, Mapping
 from typing import Any
 
 from wavetank.invariants.invariant import eventually, history, transition
+from wavetank.invariants.kube.claims import is_out_of_reach
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.model.api.meta import is_deleting, key_of
@@ -26,6 +27,7 @@ from wavetank.model.world import Action
 BINDER, ATTACHER = "persistentvolume-binder-controller", "attachdetach-controller"
 DOCS = "Kubernetes documentation: Persistent Volumes"
 DEFAULT = "storageclass.kubernetes.io/is-default-class"
+SELECTED, ZONE = "volume.kubernetes.io/selected-node", "topology.kubernetes.io/zone"
 SHARED = ("ReadOnlyMany", "ReadWriteMany")
 
 
@@ -99,6 +101,12 @@ def a_claim_gets_a_volume_that_fits(nothing: None, seen: Asked) -> Generator[str
     if isinstance(request, Create):
         better = [v for v in free if _fits(v, claim, classes)]
         of = classes.get(volume.spec.storage_class_name)
+        node = view.get(Node, claim.metadata.annotations.get(SELECTED, ""))
+        zone = node and node.metadata.labels.get(ZONE)
+        if zone and of and of.rest.get("volumeBindingMode") == "WaitForFirstConsumer":
+            for other in view.list(Node):
+                if is_out_of_reach(volume, other) == (other.metadata.labels.get(ZONE) == zone):
+                    yield f"{said}: it is to be had in {zone} alone; see {other.metadata.name}"
         policy = None if of is None else of.rest.get("reclaimPolicy", "Delete")
         if volume.spec.rest.get("persistentVolumeReclaimPolicy") != policy:
             yield f"{said}: its class says that it is to {policy}"

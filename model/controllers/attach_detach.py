@@ -59,13 +59,11 @@ def reconcile(view: View, key: str) -> Reconciling:
                 has[name].add(volume)
                 taken.add(volume)
     yield Remember(FrozenMap(unwanted))
-    refused = False
     for name, node in nodes.items():
         if has[name] != set(attached_to(node)):
             answer: Response = yield view.update_status(with_attached(node, has[name]))
-            refused |= not answer.ok
-    if refused:
-        return Reconciled(1)
+            if not answer.ok:
+                return Reconciled(1)
     waits = [each.at + LONGEST_UNMOUNT - view.now for each in unwanted.values()]
     return Reconciled(max(1, min(waits))) if waits else None
 

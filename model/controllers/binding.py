@@ -132,7 +132,7 @@ def provisioned(
     """
     name = f"pvc-{claim.metadata.uid}"
     rest = {
-        "accessModes": claim.spec.rest.get("accessModes") or ("ReadWriteOnce",),
+        "accessModes": modes_of(claim),
         "csi": FrozenMap({"driver": of.provisioner, "volumeHandle": name}),
         "persistentVolumeReclaimPolicy": of.rest.get("reclaimPolicy", "Delete"),
     }

@@ -28,7 +28,13 @@ from wavetank.model.scheduler.memory import Assumed, Memory, nominate
 from wavetank.model.scheduler.plugin import Wait
 from wavetank.model.scheduler.plugins import VOLUME_BINDING
 from wavetank.model.scheduler.profile import Profile
-from wavetank.model.scheduler.queue import backoff_left, profile_for, with_failure, woken_by_room
+from wavetank.model.scheduler.queue import (
+    backoff_left,
+    profile_for,
+    waiting_pods,
+    with_failure,
+    woken_by_room,
+)
 from wavetank.model.scheduler.refusal import Refusal
 from wavetank.model.scheduler.unschedulable import ERROR, report
 from wavetank.model.scheduler.volumes import open_claims, wait_for_claims
@@ -41,18 +47,15 @@ def assume(view: View, memory: Memory, profile: Profile, pod: Pod, node: str) ->
     """The pod counts on the node from now on; the binding cycle goes on beside the next pod."""
     key = key_of(pod)
     is_slow = bool(memory.plugins or open_claims(view, pod))
-    waiting = tuple(other for other, each in memory.assumed.items() if each.waits_for)
     assumed = Assumed(pod.metadata.uid, node, view.now, is_slow=is_slow)
     memory = nominate(evolve(memory, assumed=memory.assumed.set(key, assumed)), key, pod, "")
     yield Remember(memory)
     if is_slow:
         yield Tell(Reserves(key, node, view, memory))
-        yield Enqueue(waiting)
-    for plugin, reserve in profile.at["reserve"]:
-        snapshot = snapshot_of(view, memory)
-        refusal = reserve(pod, snapshot.named(node), snapshot)
-        if refusal is not None:
-            return (yield from give_up(view, profile, pod, node, plugin.name, refusal))
+        yield Enqueue(waiting_pods(memory))
+    name, said = _asked("reserve", view, memory, profile, pod)
+    if isinstance(said, Refusal):
+        return (yield from give_up(view, profile, pod, node, name, said))
     return (yield from go_on(view, memory, profile, pod))
 
 
@@ -64,7 +67,7 @@ def go_on(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconciling
     if assumed.waits_for == VOLUME_BINDING:
         name, said = VOLUME_BINDING, wait_for_claims(view, pod, profile.config.bind_timeout_seconds)
     else:
-        name, said = _permit(view, memory, profile, pod, node)
+        name, said = _asked("permit", view, memory, profile, pod)
     if isinstance(said, Wait):
         left = assumed.bound_at + said.seconds - view.now
         if left > 0:
@@ -79,15 +82,15 @@ def go_on(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconciling
     return Reconciled(note=f"assumed on {node}")
 
 
-def _permit(
-    view: View, memory: Memory, profile: Profile, pod: Pod, node: str
+def _asked(
+    point: str, view: View, memory: Memory, profile: Profile, pod: Pod
 ) -> tuple[str, Refusal | Wait | None]:
     """The first plugin that refuses, else the least patient of those that let the pod wait."""
-    waits = {}
-    for plugin, permit in profile.at["permit"]:
+    waits, node = {}, memory.assumed[key_of(pod)].node_name
+    for plugin, ask in profile.at[point]:
         snapshot = snapshot_of(view, memory)
         info = snapshot.named(node)
-        said = Refusal((f"node {node} is gone",)) if info is None else permit(pod, info, snapshot)
+        said = Refusal((f"node {node} is gone",)) if info is None else ask(pod, info, snapshot)
         if isinstance(said, Refusal):
             return plugin.name, said
         if said is not None:

@@ -60,8 +60,8 @@ def snapshot_of(view: View, memory: Memory) -> Snapshot:
     further = [view.cache(kind) for kind in view.kinds if kind not in (Pod.kind, Node.kind)]
     if further:
         around = _around(*further)
-        storage = around.storage if "StorageClass" in view.kinds else None
-        shown = evolve(around, nodes=shown.nodes, has_affinity=shown.has_affinity, storage=storage)
+        shown = evolve(around, nodes=shown.nodes, has_affinity=shown.has_affinity)
+        shown = shown if "StorageClass" in view.kinds else evolve(shown, storage=None)
     assumed = current(view, memory, view.now).assumed
     there = [(pods[key].obj, each.node_name) for key, each in assumed.items()]
     return with_assumed(shown, there) if there else shown

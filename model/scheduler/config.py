@@ -42,7 +42,7 @@ class ProfileConfig:
     percentage_of_nodes_to_score: int = field(default=0, validator=[ge(0), le(100)])
     scoring_strategy: str = field(default=STRATEGIES[0], validator=in_(STRATEGIES))
     resources: FrozenMap[str, int] = FrozenMap({"cpu": 1, "memory": 1})
-    shape: tuple[tuple[int, int], ...] = field(default=((0, 0), (100, 10)), validator=min_len(1))
+    shape: tuple[tuple[int, int], ...] = ()
     ignored_resources: tuple[str, ...] = ()
     balanced_resources: tuple[str, ...] = ("cpu", "memory")
     added_affinity: NodeAffinity = NodeAffinity()

@@ -8,6 +8,7 @@ never matters to what must hold.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from operator import add
 
 from attrs import frozen
 
@@ -74,7 +75,8 @@ def decide(
             break
     node = fitting[0].name if fitting else ""
     if len(fitting) > 1:
-        columns = [points for _, points in profile.scores(pod, fitting, snapshot)]
-        totals = list(map(sum, zip(*columns, strict=True))) or [0]
+        totals = [0] * len(fitting)
+        for _, points in profile.scores(pod, fitting, snapshot):
+            totals = list(map(add, totals, points))
         node = fitting[totals.index(max(totals))].name
     return Decision(node, refusals, tuple(sorted(plugins)), len(fitting) + len(refusals))

@@ -12,12 +12,16 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_gated
 from wavetank.model.apiserver.requests import Bind, Response
 from wavetank.model.client.view import View
+from wavetank.model.evolve import evolve
 from wavetank.model.scheduler import affinity, filters, hints, scores, scoring, spread, volumes
 from wavetank.model.scheduler.config import ProfileConfig
 from wavetank.model.scheduler.plugin import Binding, Plugin
 from wavetank.model.scheduler.refusal import Refusal, never
 
 PREEMPTION, VOLUME_BINDING = "DefaultPreemption", "VolumeBinding"
+
+LOOK_AROUND = ("VolumeRestrictions", "PodTopologySpread", "InterPodAffinity")
+"""Those whose PreFilter counts the pods of all nodes."""
 
 
 def default_binder(view: View, pod: Pod, node: str) -> Binding:
@@ -29,7 +33,7 @@ def default_binder(view: View, pod: Pod, node: str) -> Binding:
 def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
     """Those of the current release."""
     defaults = args.default_constraints
-    return (
+    rows = (
         Plugin(
             "SchedulingGates",
             pre_enqueue=lambda pod: never("waiting for its gates") if is_gated(pod) else None,
@@ -37,7 +41,6 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
         Plugin(
             "NodeUnschedulable",
             filter=lambda *seen: filters.node_unschedulable(*seen),
-            is_local=True,
             hint=lambda pod, event: hints.a_node_opens(
                 pod, event, filters.node_unschedulable, None
             ),
@@ -46,12 +49,10 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             "NodeName",
             pre_filter=lambda pod, _: pod.spec.node_name or None,
             filter=lambda *seen: filters.node_name(*seen),
-            is_local=True,
         ),
         Plugin(
             "TaintToleration",
             filter=lambda *seen: filters.taint_toleration(*seen),
-            is_local=True,
             score=lambda pod, nodes, _: scoring.taint_toleration_scores(pod, nodes),
             normalize=lambda raw: scores.normalized(raw, reverse=True),
             weight=3,
@@ -61,7 +62,6 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             "NodeAffinity",
             pre_filter=lambda pod, _: filters.asks_for_nodes(pod, args.added_affinity),
             filter=lambda *seen: filters.node_affinity(*seen),
-            is_local=True,
             score=lambda pod, nodes, _: scoring.node_affinity_scores(pod, nodes, args),
             normalize=lambda raw: scores.normalized(raw),
             weight=2,
@@ -73,14 +73,12 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             "NodePorts",
             pre_filter=lambda pod, _: filters.ports_wanted(pod),
             filter=lambda *seen: filters.node_ports(*seen),
-            is_local=True,
             hint=lambda *seen: hints.a_port_is_free(*seen),
         ),
         Plugin(
             "NodeResourcesFit",
             pre_filter=lambda pod, _: filters.room_wanted(pod, args.ignored_resources),
             filter=lambda *seen: filters.node_resources_fit(*seen),
-            is_local=True,
             score=lambda pod, nodes, _: scoring.allocation_scores(pod, nodes, args),
             hint=lambda pod, event: hints.room_grows(
                 pod, event, filters.room_wanted(pod, args.ignored_resources)
@@ -96,14 +94,12 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             "NodeVolumeLimits",
             pre_filter=lambda *seen: volumes.to_attach(*seen),
             filter=lambda *seen: volumes.node_volume_limits(*seen),
-            is_local=True,
             hint=lambda *seen: hints.a_volume_is_free(*seen),
         ),
         Plugin(
             VOLUME_BINDING,
             pre_filter=lambda *seen: volumes.storage_for(*seen),
             filter=lambda *seen: volumes.volume_binding(*seen),
-            is_local=True,
             pre_bind=lambda *seen: volumes.ask_for_volumes(*seen),
             hint=lambda *seen: hints.volumes_move(*seen),
         ),
@@ -111,7 +107,6 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
             "VolumeZone",
             pre_filter=lambda *seen: volumes.zones_of(*seen),
             filter=lambda *seen: volumes.volume_zone(*seen),
-            is_local=True,
             hint=lambda *seen: hints.volumes_move(*seen),
         ),
         Plugin(
@@ -149,3 +144,4 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
         ),
         Plugin("DefaultBinder", bind=lambda *seen: default_binder(*seen)),
     )
+    return tuple(evolve(each, is_local=each.name not in LOOK_AROUND) for each in rows)

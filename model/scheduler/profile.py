@@ -106,15 +106,18 @@ def first_refusal(rows: Prepared, pod: Pod, info: NodeInfo) -> tuple[str, Refusa
 def profile_of(config: ProfileConfig, own: Sequence[Plugin] = ()) -> Profile:
     """The profile with a user's ``own`` plugins: after the default ones, but before the binder.
 
-    Raises ``ValueError`` for a plugin or extension point that is not there, and when nobody binds.
+    Raises ``ValueError`` for a plugin or extension point that is not there, for a strategy without
+    its shape, and when nobody binds.
     """
+    if config.scoring_strategy == "RequestedToCapacityRatio" and not config.shape:
+        raise ValueError("the strategy RequestedToCapacityRatio needs a shape")
     *stock, binder = (plugins_1_20 if config.release == "1.20" else default_plugins)(config)
     rows = {each.name: each for each in (*stock, *own, binder)}
     for said in (*config.disabled, *config.weights):
         point, _, name = said.rpartition("/")
-        if point and point not in POINTS:
+        if point not in ("", *POINTS):
             raise ValueError(f"no extension point {point!r}; there are: {', '.join(POINTS)}")
-        if name not in rows and not (point and name == "*"):
+        if name not in rows and said != f"{point}/*":
             raise ValueError(f"no plugin {name!r}{nearest(name, rows)}; known: {', '.join(rows)}")
     plugins = {
         name: evolve(each, weight=config.weights.get(name, each.weight))

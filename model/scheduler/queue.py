@@ -87,9 +87,14 @@ def own_key(view: View, event: WatchEvent) -> tuple[str, ...]:
     return () if was == now else (event.key,)
 
 
+def waiting_pods(memory: Memory) -> tuple[str, ...]:
+    """Those that are assumed, and whose binding a plugin holds up."""
+    return tuple(key for key, each in memory.assumed.items() if each.waits_for)
+
+
 def woken(memory: Memory, view: View, event: WatchEvent) -> tuple[str, ...]:
     """The pods that wait on their nodes, and the unschedulable ones that the event may help."""
-    found = [key for key, each in memory.assumed.items() if each.waits_for]
+    found = list(waiting_pods(memory))
     was, now = (each and each.metadata.uid for each in sides(event, Pod.kind))
     if event.key in memory.assumed and was not in (None, now):
         event = _leaving(event.old, memory.assumed[event.key].node_name)

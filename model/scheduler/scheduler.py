@@ -38,13 +38,11 @@ OF_SPREADING = ("Service", "ReplicaSet", "StatefulSet")
 @program
 def schedule(view: View, key: str) -> Reconciling:
     """Take one pod from the queue, and run a scheduling cycle if it is to have one."""
-    known: Memory = yield Recall()
-    memory, pod = current(view, known, view.now), view.get(Pod, key)
+    memory, pod = current(view, (yield Recall()), view.now), view.get(Pod, key)
     profile = None if pod is None else queue.profile_for(memory, pod)
-    if profile is None and key in memory.assumed and memory.assumed[key].waits_for:
+    if profile is None and key in queue.waiting_pods(memory):
         memory = forget(memory, key)
-    if memory is not known:
-        yield Remember(memory)
+    yield Remember(memory)
     if pod is None or profile is None or queue.is_held_back(profile, pod):
         return None
     if key in memory.assumed:
@@ -67,7 +65,7 @@ def _cycle(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconcilin
     enough = enough if profile.at["score"] else 1
     among = nodes[first:] + nodes[:first]
     decision = decide(pod, snapshot, nominated, profile, among=among, enough=enough)
-    if decision.looked_at < len(nodes):
+    if nodes:
         memory = evolve(memory, next_node=(first + decision.looked_at) % len(nodes))
     if decision.node:
         return (yield from assume(view, memory, profile, pod, decision.node))
@@ -76,9 +74,10 @@ def _cycle(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconcilin
     if profile.preempts:
         done = yield from make_room(view, pod, snapshot, nominated, profile)
     for _, post_filter in profile.at["post_filter"]:
-        done = done or (yield from post_filter(view, pod, snapshot)) or ""
+        if not done:
+            done = yield from post_filter(view, pod, snapshot)
     yield from report(view, pod, UNSCHEDULABLE, explain(decision.refusals))
-    return Reconciled(queue.FLUSH_SECONDS, f"{explain(decision.refusals)} {done}".strip())
+    return Reconciled(queue.FLUSH_SECONDS, f"{explain(decision.refusals)} {done or ''}".strip())
 
 
 def scheduler(

@@ -17,9 +17,7 @@ MAX_NODE_SCORE = 100
 
 def least_allocated(requested: int, capacity: int) -> int:
     """More room left is better: the free share of one resource, in percent, rounded down."""
-    if capacity == 0 or requested > capacity:
-        return 0
-    return (capacity - requested) * MAX_NODE_SCORE // capacity
+    return max(0, capacity - requested) * MAX_NODE_SCORE // capacity if capacity else 0
 
 
 def most_allocated(requested: int, capacity: int) -> int:
@@ -29,10 +27,9 @@ def most_allocated(requested: int, capacity: int) -> int:
 
 def on_shape(shape: Sequence[tuple[int, int]], utilization: int) -> int:
     """The score on the broken line through the points (utilization, score up to 10)."""
-    if utilization <= shape[0][0]:
-        return 10 * shape[0][1]
+    utilization = max(utilization, shape[0][0])
     for (left, low), (right, high) in pairwise(shape):
-        if utilization <= right:
+        if utilization < right:
             return 10 * low + int(10 * (high - low) * (utilization - left) / (right - left))
     return 10 * shape[-1][1]
 
@@ -47,27 +44,25 @@ def balanced_allocation(usage: Sequence[tuple[int, int]]) -> int:
     deviation = 0.0
     if len(shares) == 2:
         deviation = abs((shares[0] - shares[1]) / 2)
-    elif len(shares) > 2:
+    elif shares:
         mean = sum(shares) / len(shares)
-        deviation = sqrt(sum((share - mean) * (share - mean) for share in shares) / len(shares))
+        deviation = sqrt(sum((share - mean) ** 2 for share in shares) / len(shares))
     return int((1 - deviation) * MAX_NODE_SCORE)
 
 
 def balanced_allocation_1_20(cpu: tuple[int, int], memory: tuple[int, int]) -> int:
     """The formula of release 1.20: 0 on a full node, else 100 less the difference of shares."""
-    shares = [
-        1.0 if capacity == 0 else requested / capacity for requested, capacity in (cpu, memory)
-    ]
-    if any(share >= 1 for share in shares):
+    if any(requested >= capacity for requested, capacity in (cpu, memory)):
         return 0
+    shares = [requested / capacity for requested, capacity in (cpu, memory)]
     return int((1 - abs(shares[0] - shares[1])) * MAX_NODE_SCORE)
 
 
 def normalized(raw: Sequence[int], *, reverse: bool = False) -> tuple[int, ...]:
     """Raw counts brought to 0..100 by the largest; ``reverse`` where fewer is better."""
-    highest = max(raw, default=0)
-    if highest == 0:
+    if not any(raw):
         return (MAX_NODE_SCORE if reverse else 0,) * len(raw)
+    highest = max(raw)
     scaled = (MAX_NODE_SCORE * count // highest for count in raw)
     return tuple(MAX_NODE_SCORE - score if reverse else score for score in scaled)
 

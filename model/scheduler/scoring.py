@@ -67,11 +67,11 @@ def image_locality_scores(
     containers: Sequence[Container], nodes: Sequence[NodeInfo], snapshot: Snapshot
 ) -> list[int] | None:
     """More of the images are there already, by size; one that few nodes have counts less."""
-    if not containers or not any(info.node.status.images for info in nodes):
-        return None
     having = tally(_images_on, None, snapshot.nodes)
     wanted = [with_tag(container.image) for container in containers]
-    shares = [(name, having.get(name, 0) / len(snapshot.nodes)) for name in wanted]
+    shares = [(name, having[name] / len(snapshot.nodes)) for name in wanted if name in having]
+    if not shares:
+        return None
     least, most = SMALLEST_IMAGE, LARGEST_IMAGE * len(wanted)
     there = (sum(int(info.images.get(name, 0) * share) for name, share in shares) for info in nodes)
     return [MAX_NODE_SCORE * (min(max(e, least), most) - least) // (most - least) for e in there]

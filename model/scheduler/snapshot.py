@@ -217,7 +217,7 @@ def snapshot_of_objects(objects: Iterable[KubeObject]) -> Snapshot:
     has_storage = not of.keys().isdisjoint(("PersistentVolume", "StorageClass", "CSINode"))
     return evolve(
         take_snapshot(of["Node"], of["Pod"], of["Service"]),
-        storage=storage_of(chain(*of.values())) if has_storage else None,
+        storage=storage_of(chain(*of.values()), is_whole=False) if has_storage else None,
         owners={
             (each.kind, each.metadata.namespace, each.metadata.name): each.spec.selector
             for each in (*of["ReplicaSet"], *of["StatefulSet"])

@@ -84,7 +84,7 @@ class Storage:
                 yield _DRIVERS.get(of.provisioner, of.provisioner), key
 
 
-def storage_of(objects: Iterable[Any], *, is_whole: bool = False) -> Storage:
+def storage_of(objects: Iterable[Any], *, is_whole: bool) -> Storage:
     """That among these objects of any kinds."""
     of: dict[str, dict[str, Any]] = defaultdict(dict)
     for each in objects:

@@ -51,11 +51,9 @@ def _last(of_node: Hashable, question: Hashable) -> list[tuple[Nodes, dict[Any, 
 
 def changed(before: Nodes, now: Nodes) -> tuple[Nodes, Nodes]:
     """What to take from the one and to add to it, so that it is the other."""
-    if not before:
-        return (), now
     if len(before) == len(now):
         places = list(compress(range(len(now)), map(is_not, before, now)))
-        before, now = tuple([before[at] for at in places]), tuple([now[at] for at in places])
+        return tuple([before[at] for at in places]), tuple([now[at] for at in places])
     was, is_now = set(map(id, before)), set(map(id, now))
     gone = tuple([info for info in before if id(info) not in is_now])
     return gone, tuple([info for info in now if id(info) not in was])

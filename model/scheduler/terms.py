@@ -66,8 +66,8 @@ def narrowed(
     """The selector that also asks for the values which ``labels`` has for these keys (``In``), or
     for others (``NotIn``): ``matchLabelKeys`` and ``mismatchLabelKeys``."""
     more = [Requirement(key, operator, (labels[key],)) for key in keys if key in labels]
-    if selector is None or not more:
-        return selector
+    if selector is None:
+        return None
     return LabelSelector(selector.match_labels, (*selector.match_expressions, *more))
 
 

@@ -97,9 +97,9 @@ def volume_restrictions(pod: Pod, info: NodeInfo, state: tuple[list[Disk], bool]
 
 
 def to_attach(pod: Pod, snapshot: Snapshot) -> tuple[Storage, list[tuple[str, str]]] | None:
-    """What would be attached for the pod, where nodes have limits."""
+    """What would be attached for the pod."""
     storage = snapshot.storage
-    if storage is None or not storage.limits:
+    if storage is None:
         return None
     wanted = list(storage.attachments(pod))
     return (storage, wanted) if wanted else None

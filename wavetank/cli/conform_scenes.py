@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import gzip
 import json
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -12,6 +11,7 @@ from typing import Any
 
 from wavetank.bad_input import BadInput, shortened
 from wavetank.cli.terminal import say, status
+from wavetank.conform.json_lines import new_recording
 
 EPILOG = """\
 examples:
@@ -74,13 +74,15 @@ def _record(scenes: list[Any], programs: Path, path: Path) -> None:
     from wavetank.conform.scenes.real import recorded
     from wavetank.conform.scenes.roles import ROLES
 
-    if path.exists() or not path.parent.is_dir():
-        raise BadInput(f"{path}: --record writes a new file, in a folder that is there")
     for name in sorted({ROLES[each["role"]].program for each in scenes}):
         if not (programs / name).is_file():
             raise BadInput(f"--record {programs}: expected a folder with the program {name}")
     takes: list[Future[Any]] = []
-    with status("scenes") as tell, ThreadPoolExecutor(AT_ONCE) as pool:
+    with (
+        status("scenes") as tell,
+        ThreadPoolExecutor(AT_ONCE) as pool,
+        new_recording(path) as whole,
+    ):
         try:
             for scene in scenes:
                 tell(f"{len(takes)} of {len(scenes)} scenes have begun")
@@ -90,8 +92,5 @@ def _record(scenes: list[Any], programs: Path, path: Path) -> None:
                 tell(f"waiting for {scene['name']}")
                 take.result()
         finally:
-            whole = [each.result() for each in takes if each.done() and not each.exception()]
+            whole += [each.result() for each in takes if each.done() and not each.exception()]
             pool.shutdown(wait=False, cancel_futures=True)
-            text = "".join(f"{json.dumps(each)}\n" for each in whole).encode()
-            if whole:
-                path.write_bytes(gzip.compress(text) if path.suffix == ".gz" else text)

@@ -84,7 +84,7 @@ def _is_starting(pod: Pod, now: int) -> bool:
     ready, began = condition(pod.status.conditions, READY), pod.status.start_time
     if ready is None or began is None:
         return True
-    since = ready.last_transition_time or 0
+    since = ready.last_transition_time or began
     if began + CPU_INITIALIZATION > now:
         return ready.status == "False" or now < since + WINDOW
     return ready.status == "False" and began + INITIAL_READINESS > since

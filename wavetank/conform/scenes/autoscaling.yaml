@@ -147,6 +147,18 @@ autoscaler:
     web w2 second=memory:1; look
   requests of nothing: |
     Deployment web replicas=2; web w1 uses=cpu:300m; Pod w1 cpu=0; Scaler h percent=cpu:50 freely; look
+  a pod that starts holds growth back: |
+    Deployment web replicas=2; web w{1..2} uses=cpu:80m; Pod w2 started=-5 ready=False:-5; Scaler h average=cpu:50m; look
+    Pod w2 timeless; look
+  memory to the percent: |
+    Deployment web replicas=1; web w1 uses=memory:100; Scaler h percent=memory:50; look
+  shared among none, and one: |
+    Deployment web replicas=1; Scaler h queueeach=100 load=queue:105 between=0:9 freely; look
+  a higher recommendation is recent: |
+    Deployment web replicas=1; Scaler h queueeach=1 load=queue:9 between=1:4; look
+    Scaler h load=queue:5; look
+  a percentage of many: |
+    Deployment web replicas=200; Scaler h queueeach=1 between=1:900 load=queue:900 up=Max:0 adds=Percent:100:15 down=Max:0 removes=Pods:1:15; look
   no pods: |
     Deployment web replicas=2 load=cpu:1; Scaler h percent=cpu:50; look
     Scaler h queue=1 load=queue:5 freely; look
@@ -166,6 +178,6 @@ autoscaler:
     Deployment web load=hits:3; Scaler h load=queue:1; look
     Scaler h unload=queue; look
   metrics without a target: |
-    Deployment web replicas=1 load=cpu:1; web w1; Scaler h aimless=Resource:resource load=queue:1; look
+    Deployment web replicas=1 load=cpu:1; web w1; Scaler h aimless=Resource:resource:cpu load=queue:1; look
     Scaler h aimless=External:external; look
     Scaler h aimless=Other:other; look

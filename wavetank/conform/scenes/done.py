@@ -20,6 +20,10 @@ LEFT_OUT = re.compile(
 """Texts for people, and what the model does not write."""
 
 CYCLE, IN_VAIN, READ = "cycle of ", "written as it was", "is read"
+REFUSES = "it refuses its configuration"
+
+ALWAYS_ASKED = ("Filter NodeName", "Score ImageLocality")
+"""The real ones skip no pod; those of the model skip what they have nothing to say of."""
 
 
 def changes(old: Any, new: Any) -> Iterator[str]:

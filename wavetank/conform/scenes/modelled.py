@@ -7,7 +7,16 @@ from collections.abc import Iterator, Sequence
 from difflib import unified_diff
 from typing import Any
 
-from wavetank.conform.scenes.done import CYCLE, IN_VAIN, READ, in_order, with_scores
+from wavetank.bad_input import BadInput
+from wavetank.conform.scenes.done import (
+    ALWAYS_ASKED,
+    CYCLE,
+    IN_VAIN,
+    READ,
+    REFUSES,
+    in_order,
+    with_scores,
+)
 from wavetank.conform.scenes.roles import ROLES
 from wavetank.conform.scenes.store import Store, merged
 from wavetank.manifests.scheduler_config import scheduler_config_of
@@ -25,6 +34,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.plugin import Plugin
+from wavetank.model.scheduler.profile import prepared
 from wavetank.model.scheduler.queue import profile_for, queue_of
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 
@@ -43,6 +53,7 @@ class _Player:
         self.store, self.controller = Store(BEGINS), ROLES[scene["role"]].controller
         self.scores: dict[str, Any] = {}
         self._caches = dict.fromkeys((*self.controller.kinds, *self.controller.may_watch), Cache())
+        self.asked: list[str] = []
         self._heard = 0
         self._plain: Any = self.controller.start
         memory = self._plain
@@ -58,6 +69,9 @@ class _Player:
         profile = profile_for(self._plain, pod)
         assert profile is not None
         self.scores[pod.metadata.name] = profile.weighed(pod, nodes, snapshot)
+        asked = {f"Filter {plugin.name}" for plugin, *_ in prepared(profile, pod, snapshot)}
+        asked |= {f"Score {name}" for name, _ in profile.scores(pod, nodes, snapshot)}
+        self.asked = sorted(asked.difference(ALWAYS_ASKED))
 
     @property
     def _view(self) -> View:
@@ -156,7 +170,12 @@ def differences(scene: Any) -> Iterator[str]:
 
     It may spare itself a read, or a write that changes nothing, and must not add one.
     """
-    player, late = _Player(scene), ROLES[scene["role"]].late
+    try:
+        player, late = _Player(scene), ROLES[scene["role"]].late
+    except BadInput as error:
+        if scene["lines"][0]["done"] != [REFUSES]:
+            yield f"{scene['name']}\n+{REFUSES}: {error}"
+        return
     for number, line in enumerate(scene["lines"]):
         waited = 0
         for move in line["moves"]:
@@ -167,6 +186,8 @@ def differences(scene: Any) -> Iterator[str]:
                     waited = player.wait(move[1], until_done=move[0] == "next")
         player.settle()
         ours, theirs = in_order(with_scores(player.store.done, player.scores)), line["done"]
+        if player.scores and "asked" in line:
+            ours, theirs = ours + player.asked, theirs + line["asked"]
         player.store.done, player.scores = [], {}
         spared = Counter(each for each in theirs if each.endswith((IN_VAIN, READ))) - Counter(ours)
         theirs = list(theirs)

@@ -1,5 +1,66 @@
 # Where a pod goes, with how many points, and who has to make room. See script.py and words.yaml.
+queues:
+  plugins skip what is not theirs: |
+    nodes; Volume v1 csi=disks; Claim c bound=v1; Volume v2 zone=a csi=disks; Claim d bound=v2; Pod r on=n1 app=db
+    try
+    try scratch likes=db:HOST:1
+    try away=db:HOST port=80:TCP
+    try claim=c prefers=HOST:n1:1
+    try claim=d spread=ZONE:1 selects=ZONE:a
+    Pod s on=n1 away=web:HOST; try app=web
 scheduler:
+  a percentage above all: |
+    config percent=101
+    Node n1; Pod a
+  a hard weight above all: |
+    config hard=101
+    Node n1; Pod a
+  candidates above all: |
+    config candidates=101:1
+    Node n1; Pod a
+  a plugin that is not there: |
+    config weight=Nothing:1
+    Node n1; Pod a
+  nobody binds: |
+    config without=bind:DefaultBinder
+    Node n1; Pod a
+  no backoff: |
+    config backoff=0:1
+    Node n1; Pod a
+  the least of everything: |
+    config hard=0 timeout=0 backoff=1:1 candidates=0:1
+    Node n1; Pod a
+  the most of everything: |
+    config hard=100 percent=100 candidates=100:0
+    Node n1; Pod a
+  two profiles: |
+    config beside=batch
+    Node n1 cpu=3; Pod r on=n1 cpu=2; Pod a cpu=3 priority=5 by=batch
+    Pod b cpu=1
+  all scores skip: |
+    config without=score:* weight=NodeAffinity:1
+    nodes
+    try prefers=HOST:n2:1
+  an untolerated taint that no filter looks at: |
+    config without=filter:TaintToleration
+    nodes; Node n3 taint=t:NoSchedule
+    try
+  the nominated node moves no search on: |
+    config without=score:*
+    Node n{1..3}
+    try nominated=n3
+    try
+  a foe that comes later: |
+    nodes
+    try
+    Pod r on=n3 away=web:HOST; try app=web selects=HOST:n3
+    Pod s on=n1; try app=web
+  a nominated pod counts for the spread: |
+    Node n1 cpu=3 zone=a; Node n2 cpu=1 zone=b; Pod r on=n1 cpu=2; Pod a cpu=3 priority=5 app=web
+    Pod b app=web spread=ZONE:1
+  the hard weight by default: |
+    nodes; Pod r on=n1 near=web:HOST; Pod s on=n2 likes=web:HOST:3
+    try app=web
   no nodes: |
     Pod a
     Node n1

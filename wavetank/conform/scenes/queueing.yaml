@@ -10,6 +10,36 @@ queues:
   a wait for a volume: |
     Node n1; Class late by=disks; Claim c class=late; Pod a claim=c
 scheduler:
+  the first node: |
+    Pod a
+  a preemptor is deleted unseen by its status: |
+    Node n1 cpu=3; Pod r on=n1 cpu=2; refuse status a 403; Pod a cpu=3 priority=5
+    delete Pod a; Pod b cpu=1
+  a device is no longer named: |
+    Node n1 has=a.io/x:1; Pod r on=n1 cpu=2; Pod a asks=a.io/x:1 cpu=1
+    Pod r note=1
+  a friend of one who has foes: |
+    Node n1; Pod a near=db:HOST away=log:HOST
+    Pod r on=n1 app=db
+  a zone is renamed that is spread by default: |
+    config spread=ZONE:1:DoNotSchedule
+    Node n1 zone=a; Node n2 zone=b cordoned=true; Service s selects=app:web; Pod r on=n1 app=web; Pod a app=web
+    Node n2 zone=a
+  the room of a deleted pod: |
+    Node n1; hold bind a; Pod a cpu=2
+    delete Pod a; Pod b cpu=2
+  the namesake of an assumed pod waits: |
+    Node n1; Class late by=disks; Claim c class=late; hold bind a; Pod a cpu=1
+    delete Pod a; Pod a claim=c
+    release
+    Volume v1 of=c class=late; Claim c bound=v1; wait 2
+  a victim cannot be marked for long: |
+    Node n1; Pod r on=n1 cpu=2; hold status r; refuse status r 403; refuse status r 403
+    Pod a cpu=2 priority=5
+    release; wait 4
+  a first backoff by default: |
+    Node n1; refuse bind a 500; hold bind a; Pod a
+    release; next 5
   a namesake in one event: |
     Node n1; Pod r on=n1 cpu=2; Pod a cpu=2
     replace Pod r; Pod r on=n1 cpu=1

@@ -19,7 +19,7 @@ from typing import Any
 from wavetank.bad_input import BadInput
 from wavetank.conform.etcd.real_server import free_ports
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
-from wavetank.conform.scenes.done import CYCLE, in_order, with_scores
+from wavetank.conform.scenes.done import ALWAYS_ASKED, CYCLE, REFUSES, in_order, with_scores
 from wavetank.conform.scenes.roles import COUNTED, ROLES
 from wavetank.conform.scenes.served import Served
 from wavetank.conform.scenes.store import Store
@@ -28,6 +28,9 @@ QUIET, STARTING, PATIENCE = 0.4, 2.0, 90
 """Seconds: of silence after a move, and after the start; until it has to have started."""
 
 _CYCLE = re.compile(r'"Attempting to schedule pod" .*?pod="\w+/(.+?)"')
+_EVALUATED = re.compile(
+    r'evaluation_total\{extension_point="(Filter|Score)",plugin="(\w+)".* (\d+)'
+)
 _SCORE = re.compile(
     r'scored node for pod" .*?pod="\w+/(.+?)" plugin="(\w+)" node="(.+?)" score=(\d+)'
 )
@@ -108,23 +111,33 @@ def recorded(programs: Path, scene: Any) -> Any:
         reader.start()
         ending.callback(reader.join)
         ending.callback(process.kill)
-        take.settle(STARTING)
+        try:
+            take.settle(STARTING)
+        except BadInput:
+            if not re.search("Invalid value|Required value|initializing profiles", take.last):
+                raise
+            return scene | {"lines": [scene["lines"][0] | {"done": [REFUSES]}]}
+        evaluated: set[tuple[str, ...]] = set()
         for number, line in enumerate(scene["lines"]):
             told = [take.play(move) for move in line["moves"] if number or move[0] == "next"]
             with served.lock:
                 done = in_order(with_scores(store.done, take.scores))
                 store.done, take.scores = [], {}
-            counted = {"queues": _queues(port, folder)} if port else {}
+            counted = _counted(port, folder, evaluated) if port else {}
             lines.append(line | counted | {"done": done} | (told[-1] if number else {}))
     return scene | {"lines": lines}
 
 
-def _queues(port: int, folder: str) -> dict[str, int]:
+def _counted(port: int, folder: str, evaluated: set[tuple[str, ...]]) -> dict[str, Any]:
+    """The pods in each of the ``queues``, and the plugins ``asked`` since the last time."""
     with closing(RealApiServer(port, "", f"{folder}/kube-scheduler.crt", "").connect()) as asking:
         asking.request("GET", "/metrics")
         text = asking.getresponse().read().decode()
     found = re.findall(r'scheduler_pending_pods\{queue="(\w+)"\} ([1-9]\d*)', text)
-    return {name: int(count) for name, count in found}
+    new = set(_EVALUATED.findall(text)) - evaluated
+    evaluated |= new
+    asked = {f"{point} {plugin}" for point, plugin, _ in new}.difference(ALWAYS_ASKED)
+    return {"queues": {name: int(count) for name, count in found}, "asked": sorted(asked)}
 
 
 def _close(served: Served) -> None:

@@ -29,7 +29,9 @@ def merged(old: Any, new: Any, key: str = "", *, is_patch: bool = False) -> Any:
             both[name] = merged(both.get(name), value, name, is_patch=is_patch)
         return {k: v for k, v in both.items() if (is_patch or v is not None) and k[0] != "$"}
     if isinstance(new, list) and key in MERGED_BY:
-        was, now = ({e.get(MERGED_BY[key], "it"): e for e in of or ()} for of in (old, new))
+        was, now = (
+            {e.get(MERGED_BY[key], str(n)): e for n, e in enumerate(of or ())} for of in (old, new)
+        )
         return list(merged(was, now, is_patch=is_patch).values())
     return old + new if is_patch and isinstance(old, list) and new else new
 

@@ -140,6 +140,20 @@ scheduler:
   a volume that is not available yet: |
     Node n1; Class late; Claim c class=late; Volume v1 class=late phase=Pending
     Pod a claim=c
+  all its volumes are there, beyond the limit: |
+    Node n1; CSINode n1 limit=disks:0; Volume v1 csi=disks; Claim c bound=v1; Pod r on=n1 claim=c
+    try claim=c
+  a volume comes late: |
+    Node n1; Class late by=disks; Claim c class=late; Pod a claim=c
+    wait 5; Volume v1 of=c class=late; Claim c bound=v1; wait 2
+  a volume comes in the last second: |
+    config timeout=1 backoff=30:30
+    Node n1; Class late by=disks; Claim c class=late
+    Pod a claim=c
+    wait 3
+  a volume that a scheduler has given before: |
+    nodes; Class late; Claim c class=late; Volume v1 class=late size=2 of=c within=HOST:n1; Volume v2 class=late
+    Pod a claim=c
   a limit rises: |
     Node n1; CSINode n1 limit=disks:0; Volume v1 csi=disks; Claim c bound=v1; Pod a claim=c
     Node n1 cpu=3; Service s
@@ -225,6 +239,9 @@ binder:
     Volume v1 mode=RWO
     lag Claim; Claim c mode=RWO; Volume v1 of=c
     deliver Claim
+  a claim that is seen is not read: |
+    Volume v1 mode=RWO; refuse get c 500; Claim c mode=RWO
+    Volume v1 note=1
   a claim cannot be read: |
     Volume v1 mode=RWO
     lag Claim; Claim c mode=RWO; refuse get c 500; Volume v1 of=c; wait 5
@@ -262,12 +279,14 @@ attacher:
     Node n{1..2} managed ready=True; Volume v1 fibre mode=RWO,RWX of=c; Claim c bound=v1
     Pod a on=n1 claim=c; wait 1
     Pod b on=n2 claim=c; wait 1
+  two want it at once: |
+    Node n{1..2} managed ready=True; Volume v1 fibre mode=RWO of=c; Claim c bound=v1; Pod a{1..2} on=n# claim=c
   nothing to attach: |
     Node n1 managed ready=True; Volume v{1..2} fibre mode=RWO of=c#; Claim c1 wants=v1; Claim c2 bound=v2
     Pod a on=n1 claim=c1 claim=none; Pod b on=n9 claim=c2; wait 1
   the status cannot be written: |
-    Node n1 managed ready=True; Volume v1 fibre mode=RWO of=c; Claim c bound=v1; refuse status n1 500
-    Pod a on=n1 claim=c; wait 1
+    Node n1 managed ready=True; Volume v1 fibre mode=RWO of=c; Claim c bound=v1; refuse status n1 500; refuse status n1 500
+    Pod a on=n1 claim=c; wait 2
   a volume cannot be taken away: |
     Node n{1..2} managed ready=True; Volume v1 fibre mode=RWO of=c; Claim c bound=v1; Pod a on=n1 claim=c
     Pod b on=n2 claim=c; hold status n1; delete Pod a; wait 1
