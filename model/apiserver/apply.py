@@ -151,9 +151,9 @@ def _check(live: dict[str, Any] | None, applied: dict[str, Any], schema: Schema)
     if not isinstance(applied, dict):
         raise malformed("expected an object")
     check_depth(applied)
-    metadata = applied.get("metadata")
-    metadata = {} if metadata is None else metadata
-    if isinstance(metadata, dict) and metadata.get("managedFields") is not None:
+    said = without_nulls(applied)
+    metadata = said.get("metadata", {})
+    if isinstance(metadata, dict) and "managedFields" in metadata:
         raise malformed("metadata.managedFields must be nil")
     version = applied.get("apiVersion")
     if not version or not applied.get("kind"):
@@ -164,11 +164,9 @@ def _check(live: dict[str, Any] | None, applied: dict[str, Any], schema: Schema)
             f"Specified patch version: {version}, expected: {live.get('apiVersion')}"
         )
     if isinstance(schema, str):
-        causes = openapi.check(without_nulls(applied), schema, strict=False)
+        causes = openapi.check(said, schema, strict=False)
     else:
-        causes = openapi.check(
-            without_nulls(metadata), "meta/v1/ObjectMeta", "metadata", strict=False
-        )
+        causes = openapi.check(metadata, "meta/v1/ObjectMeta", "metadata", strict=False)
         for path in undeclared(applied, schema or {}):
             what = f".{path}: field not declared in schema"
             raise unexpected(f"failed to create typed patch object: {what}")

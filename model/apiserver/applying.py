@@ -12,8 +12,8 @@ from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.apply import Conflicts, apply
 from wavetank.model.apiserver.asks import Part
 from wavetank.model.apiserver.creation import create
-from wavetank.model.apiserver.custom import merged_by
-from wavetank.model.apiserver.errors import conflict
+from wavetank.model.apiserver.custom import applied_nulls, merged_by
+from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.options import flag_in
 from wavetank.model.apiserver.reading import parse, read_object
 from wavetank.model.apiserver.rendering import refusal
@@ -73,7 +73,8 @@ def _applied(call: Call, live: dict[str, Any] | None, applied: Any) -> dict[str,
     )
     if isinstance(result, Conflicts):
         return Response(result.code, result.reason, result.message, causes=result.causes)
-    return result
+    nulls = () if row.schema is None else applied_nulls(result, row.schema, subresource)
+    return invalid(row.name, call.route.key, nulls) if nulls else result
 
 
 def _read(call: Call, data: dict[str, Any]) -> Any:

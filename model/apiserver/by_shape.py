@@ -118,21 +118,16 @@ def with_named(fields: Fields, shape: Shape) -> Fields:
 
 @frozen
 class Comparison:
-    """What is between two objects: fields that were ``added``, ``modified`` and ``removed``."""
+    """What is between two objects: fields that were ``written`` (added or modified),
+    and those that were ``removed``."""
 
-    added: Fields
-    modified: Fields
+    written: Fields
     removed: Fields
-
-    @property
-    def written(self) -> Fields:
-        """What the newer object says otherwise."""
-        return self.added | self.modified
 
 
 def compare(old: Any, new: Any, shape: Shape) -> Comparison:
     """What changed from one object to the other."""
-    found: dict[str, set[Path]] = {"added": set(), "modified": set(), "removed": set()}
+    found: dict[str, set[Path]] = {"written": set(), "removed": set()}
     for what, path in _compare(old, new, shape, ()):
         found[what].add(path)
     return Comparison(**{what: frozenset(paths) for what, paths in found.items()})
@@ -142,10 +137,10 @@ def _compare(old: Any, new: Any, shape: Shape, path: Path) -> Iterator[tuple[str
     if same_json(old, new):
         return
     were, are = ({} if each is None else parts(each, shape) for each in (old, new))
-    if old is ABSENT or new is ABSENT:
-        yield "added" if old is ABSENT else "removed", path
+    if new is ABSENT:
+        yield "removed", path
     elif None in (were, are) or not (were or are):
-        yield "modified", path
+        yield "written", path
     were, are = were or {}, are or {}
     for element in were | are:
         pair = were.get(element, ABSENT), are.get(element, ABSENT)

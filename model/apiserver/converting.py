@@ -16,7 +16,9 @@ from wavetank.model.api.kinds import store_key
 from wavetank.model.apiserver.admission.behaviour import Unanswered, behaviour_in
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.admission.hooks import address_of, why_unanswered
-from wavetank.model.apiserver.asks import FromCache, Part, read
+from wavetank.model.apiserver.admission.lifecycle import definition_of
+from wavetank.model.apiserver.asks import Part, read
+from wavetank.model.apiserver.custom import stored_version
 from wavetank.model.apiserver.listing import Listed, listed
 from wavetank.model.apiserver.options import ListOptions
 from wavetank.model.apiserver.rendering import HttpResponse, failure
@@ -30,20 +32,14 @@ _SECONDS = 30
 def unconverted(route: Route, method: str, admission: Admission) -> Part:
     """The refusal of a request for objects that nobody converts; None where none is needed."""
     row = route.row
-    if row.cls is not CustomResource:
-        return None
-    found = yield FromCache(CustomResourceDefinition.kind, f"{row.plural}.{row.group}")
+    found = (yield from definition_of(row)) if row.cls is CustomResource else None
     if found is None:
         return None
-    why = why_unconverted(found.obj, row.version, admission)
+    why = why_unconverted(found, row.version, admission)
     if why is None or not (yield from _is_any(route, method)):
         return None
-    stored = f"{row.group}/{_stored(found.obj)}, Kind={row.kind}"
+    stored = f"{row.group}/{stored_version(found)}, Kind={row.kind}"
     return failure(500, f"conversion webhook for {stored} failed: {why}")
-
-
-def _stored(definition: CustomResourceDefinition) -> str:
-    return next((each.name for each in definition.spec.versions if each.storage), "")
 
 
 def why_unconverted(
@@ -51,7 +47,7 @@ def why_unconverted(
 ) -> str | None:
     """Why objects cannot be had in this version, None when they can."""
     conversion = within(definition.spec.rest, "conversion")
-    if version == _stored(definition) or text_of(conversion, "strategy") != "Webhook":
+    if version == stored_version(definition) or text_of(conversion, "strategy") != "Webhook":
         return None
     said = behaviour_in(definition.metadata.annotations, "conversion")
     webhook = said or admission.webhooks.get(definition.metadata.name, admission.others)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.carried import within
-from wavetank.model.api.causes import INVALID, Cause
+from wavetank.model.api.causes import INVALID, Cause, words
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.kinds import defined_kinds
@@ -17,7 +17,7 @@ from wavetank.model.api.objects import decode_object, encode_object
 from wavetank.model.api.schema.openapi import struct_of
 from wavetank.model.api.schema.shapes import Schema as MergeSchema
 from wavetank.model.api.structural.checking import BLOCKING, check
-from wavetank.model.api.structural.reading import read
+from wavetank.model.api.structural.reading import completed_as, read
 from wavetank.model.api.structural.rules import NOWHERE, broken, unlooked
 from wavetank.model.api.structural.schema import PRESERVES, Schema
 from wavetank.model.api.wire import ABSENT, freeze
@@ -33,9 +33,11 @@ NOT_CHECKED = (
 
 def struct_of_row(row: Kind, api_version: str = "") -> str | None:
     """The name of a kind's struct in the published schema, None for custom kinds."""
-    if row.cls is CustomResource:
-        return None
-    return struct_of(api_version, row.kind) or struct_of(row.api_version, row.kind)
+    return (
+        None
+        if row.cls is CustomResource
+        else struct_of(api_version, row.kind) or struct_of(row.api_version, row.kind)
+    )
 
 
 def merged_by(row: Kind, api_version: str = "") -> MergeSchema:
@@ -51,12 +53,17 @@ def row_of_kind(kind: str) -> Part:
     definitions: tuple[CustomResourceDefinition, ...] = yield SomeFromCache(
         CustomResourceDefinition.kind
     )
+    found = None
     for definition in definitions:
-        rows = [row for _, row in defined_kinds(definition)]
-        if rows and rows[0].name == kind:
-            stored = next((each.name for each in definition.spec.versions if each.storage), "")
-            return next((row for row in rows if row.version == stored), rows[0])
-    return None
+        for _, row in defined_kinds(definition):
+            if row.name == kind and (found is None or row.version == stored_version(definition)):
+                found = row
+    return found
+
+
+def stored_version(definition: CustomResourceDefinition) -> str:
+    """In which its objects are kept."""
+    return next((each.name for each in definition.spec.versions if each.storage), "")
 
 
 def as_defined(obj: CustomResource, row: Kind) -> CustomResource:
@@ -71,7 +78,7 @@ def as_defined(obj: CustomResource, row: Kind) -> CustomResource:
 def as_in_storage(obj: Any, terms: Terms) -> Any:
     """A custom resource as the schema of the version that is stored leaves it."""
     row = terms.row
-    if row is None or row.schema is None or row.schema.stored is None:
+    if row is None or row.schema is None:
         return obj
     return as_defined(obj, evolve(row, schema=row.schema.stored))
 
@@ -80,7 +87,7 @@ def custom_causes(obj: Any, old: Any, terms: Terms, *, status: bool = False) -> 
     """What the schema has against an object; ``old``: None for a new one. ``status``: only that
     is written."""
     schema = None if terms.row is None else terms.row.schema
-    if schema is None or not isinstance(obj, CustomResource):
+    if schema is None:
         return ()
     data = encode_object(obj)
     was: Any = ABSENT if old is None else read(encode_object(old), schema)[0]
@@ -102,6 +109,13 @@ def custom_causes(obj: Any, old: Any, terms: Terms, *, status: bool = False) -> 
     if terms.admission.rules is None:
         return causes
     return (*causes, *broken(data, schema.root, terms.admission.rules, "", was))
+
+
+def applied_nulls(data: Any, schema: Schema, subresource: str) -> tuple[Cause, ...]:
+    """Nulls that the schema does not allow: of an applied object they are not dropped."""
+    found = check(completed_as(data, schema.root, keeps_nulls=True), schema.root, "", ABSENT)
+    nulls = (each for each in found if each.message.endswith(f": {words(None)}"))
+    return tuple(each for each in nulls if each.field.startswith("status") == bool(subresource))
 
 
 def not_looked_at(schema: Schema | None, terms: Terms) -> tuple[str, ...]:

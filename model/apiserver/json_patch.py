@@ -71,7 +71,8 @@ def _operate(document: dict[str, Json], operations: list[dict[str, Json]]) -> No
         act = _OPERATIONS.get(name)
         if act is None:
             raise inapplicable(f"no operation is called {words(name)}")
-        copies += act(document, operation) or 0
+        added = act(document, operation)
+        copies += added or 0
         if copies > COPIED_LIMIT:
             raise inapplicable(f"its copies add {copies} bytes, more than {COPIED_LIMIT}")
 

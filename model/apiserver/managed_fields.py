@@ -131,7 +131,7 @@ def changes(
     ``subresource``: None for one to which everything does.
     """
     found = compare(as_written(live or {}, schema), as_written(new, schema), shape_of(schema))
-    sets = (found.added, found.modified, found.removed)
+    sets = (found.written, found.removed)
     return Comparison(*(without_reset(each, subresource, schema) for each in sets))
 
 

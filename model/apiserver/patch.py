@@ -49,7 +49,7 @@ def patched_to_nonsense(why: str) -> Unpatchable:
     """It applies, and what comes out is no object of the kind."""
     cause = Cause("patch", INVALID, why)
     return Unpatchable(
-        422, "Invalid", f' "" is invalid: patch: Invalid value: {why}', why, (cause,)
+        422, "Invalid", why, f' "" is invalid: patch: Invalid value: {why}', (cause,)
     )
 
 

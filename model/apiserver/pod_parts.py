@@ -21,7 +21,6 @@ from wavetank.model.api.kinds import causes_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.resizing import resize_change, resized
-from wavetank.model.api.wire import NOTHING
 from wavetank.model.apiserver.change import metadata_refused, with_servers_part
 from wavetank.model.apiserver.errors import invalid
 from wavetank.model.apiserver.requests import Response
@@ -80,4 +79,4 @@ def _with_managers_of(pod: Pod, wanted: Pod) -> ObjectMeta:
     managers = wanted.metadata.rest.get("managedFields")
     if managers:
         rest = rest.set("managedFields", managers)
-    return evolve(pod.metadata, rest=rest or NOTHING)
+    return evolve(pod.metadata, rest=rest)

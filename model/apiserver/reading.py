@@ -17,9 +17,10 @@ from wavetank.model.api.json_text import json_value, repeated_keys
 from wavetank.model.api.objects import decode_object
 from wavetank.model.api.quantity import canonical
 from wavetank.model.api.schema.omitted import is_written
-from wavetank.model.api.schema.openapi import check, struct, struct_of
+from wavetank.model.api.schema.openapi import check, struct
 from wavetank.model.api.schema.unset import unset
 from wavetank.model.api.structural import reading as schemas
+from wavetank.model.apiserver.custom import struct_of_row
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.apiserver.spelling import as_kept
 from wavetank.model.evolve import evolve
@@ -72,7 +73,7 @@ def read_object(
     if text:
         warnings += [f'duplicate field "{path}"' for path in repeated_keys(text)]
     unfit = f'{row.kind} in version "{row.version}" cannot be handled as a {row.kind}'
-    name = struct_of(route.api_version, row.kind) or struct_of(row.api_version, row.kind)
+    name = struct_of_row(row, route.api_version)
     strange: tuple[str, ...] = ()
     if row.schema is not None:
         data["metadata"], strange = as_struct(data["metadata"], _METADATA, unfit, "metadata")

@@ -188,7 +188,7 @@ def refusal(route: Route, response: Response, *, of_kind: bool = False) -> HttpR
         "Forbidden": f"{qualified} is forbidden: {why}",
         "Invalid": f"{qualified} is invalid: {why}",
     }.get(reason, why)
-    if reason == "AlreadyExists" and "being deleted" in response.message:
+    if response.message.startswith("object is being deleted"):
         message = f"object is being deleted: {message}"
     if reason == "TooManyRequests":
         return _later(response, why)
@@ -237,8 +237,8 @@ def _later(response: Response, why: str) -> HttpResponse:
 
 def _name_in(response: Response) -> str:
     """The name that a refusal is about, from ``Pod default/web-1: why``."""
-    words = response.message.removeprefix("object is being deleted: ").split(" ", 2)
-    return words[1].rstrip(":") if len(words) > 1 else ""
+    about = response.message.removeprefix("object is being deleted: ").partition(" ")[2]
+    return about.partition(" ")[0].rstrip(":")
 
 
 def _why(response: Response) -> str:

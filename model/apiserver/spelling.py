@@ -85,7 +85,7 @@ def _inside(name: str) -> Mapping[str, str]:
     return {
         key: inner
         for key, inner in found.items()
-        if "/" in inner and inner[0] != "{" and not inner.endswith("JSONSchemaProps")
+        if "/" in inner and not inner.endswith("JSONSchemaProps")
         if inner == _METADATA or unset(inner) or _inside(inner)
     }
 
@@ -97,7 +97,7 @@ def _say_unset(data: Any, name: str, says_no_creation: bool) -> None:
                 each[key] = copied(nothing)
         if name == _METADATA and says_no_creation:
             each.setdefault("creationTimestamp", None)
-        if name == "core/v1/PodSpec" and "serviceAccountName" in each:
+        if "serviceAccountName" in each:
             each["serviceAccount"] = each["serviceAccountName"]
         for key, inner in _inside(name).items():
             found = each.setdefault(key, {}) if inner == _METADATA else each.get(key)

@@ -221,7 +221,8 @@ def _merge_in_order(current: Object, patch: Object, key: str, order: Json, type:
         raise unexpected(f"expected a list after {ORDER}, found {key}")
     _check_order(given, order, field.merge_key)
     merged = has
-    if patch.pop(key, None) is not None:
+    if key in patch:
+        del patch[key]
         if not has and not given:
             raise unexpected("no elements in any of the given slices")
         merged = _merge_lists(has, given, field) if has else _anew(given)

@@ -3,7 +3,7 @@
 Models the errors of ``patchResource`` (apiserver/pkg/endpoints/handlers/patch.go). Rules of this
 file: functions that patch raise :class:`Unpatchable`, and whoever handles the request catches it,
 at one place. Kubernetes answers a patch that does not apply with one sentence that says nothing;
-what was wrong stands in ``why``.
+what was wrong is the text of the exception.
 """
 
 from __future__ import annotations
@@ -14,16 +14,15 @@ from wavetank.model.api.causes import Cause
 class Unpatchable(ValueError):
     """The patch is none, or does not apply to the object.
 
-    ``code``, ``reason``, ``message``, ``causes``: of the answer. ``why``: what was wrong, for
-    people.
+    ``why``: what was wrong. ``code``, ``reason``, ``causes``: of the answer; and its ``message``,
+    where that is another.
     """
 
     def __init__(
-        self, code: int, reason: str, message: str, why: str = "", causes: tuple[Cause, ...] = ()
+        self, code: int, reason: str, why: str, message: str = "", causes: tuple[Cause, ...] = ()
     ) -> None:
-        super().__init__(why or message)
-        self.code, self.reason, self.message, self.causes = code, reason, message, causes
-        self.why = why or message
+        super().__init__(why)
+        self.code, self.reason, self.message, self.causes = code, reason, message or why, causes
 
 
 def malformed(why: str) -> Unpatchable:
@@ -34,7 +33,7 @@ def malformed(why: str) -> Unpatchable:
 def inapplicable(why: str) -> Unpatchable:
     """It is a patch, but not one for this object."""
     message = "the server rejected our request due to an error in our request"
-    return Unpatchable(422, "Invalid", message, why)
+    return Unpatchable(422, "Invalid", why, message)
 
 
 def unexpected(why: str) -> Unpatchable:

@@ -88,7 +88,7 @@ def test_an_operation_that_does_not_apply_is_refused(operation: Any, why: str) -
         json_patch({"a": [1, 2]}, [operation])
     assert (refused.value.code, refused.value.reason) == (422, "Invalid")
     assert refused.value.message.startswith("the server rejected our request")
-    assert refused.value.why.startswith(why)
+    assert str(refused.value).startswith(why)
 
 
 def test_a_patch_is_bounded() -> None:
@@ -270,7 +270,7 @@ def test_whatever_is_sent_gives_an_object_or_a_refusal(kind: str, patch: Any) ->
     try:
         new = patched(WEB, patch, f"application/{kind}+json", "apps/v1/Deployment")
     except Unpatchable as refused:
-        assert refused.code in (400, 422, 500) and refused.why
+        assert refused.code in (400, 422, 500) and str(refused)
     else:
         assert isinstance(new, dict)
     assert (WEB, patch) == before

@@ -61,9 +61,9 @@ def pruned_as(value: Any, node: Node) -> Any:
     return _pruned(value, node, "", [])
 
 
-def completed_as(value: Any, node: Node) -> Any:
-    """A value with the defaults of its schema."""
-    return _completed(value, node)
+def completed_as(value: Any, node: Node, *, keeps_nulls: bool = False) -> Any:
+    """A value with the defaults of its schema. ``keeps_nulls``: also where null is no value."""
+    return _completed(value, node, keeps_nulls)
 
 
 def _pruned(value: Any, node: Node, path: str, unknown: list[str]) -> Any:
@@ -89,10 +89,13 @@ def _pruned(value: Any, node: Node, path: str, unknown: list[str]) -> Any:
     return out
 
 
-def _completed(value: Any, node: Node, *, is_root: bool = False) -> Any:
+def _completed(value: Any, node: Node, keeps_nulls: bool = False, *, is_root: bool = False) -> Any:
     """With defaults where nothing is said, or null where that is no value."""
     if isinstance(value, list):
-        return [_completed(_or_default(each, of_items(node)), of_items(node)) for each in value]
+        return [
+            _completed(_or_default(each, of_items(node)), of_items(node), keeps_nulls)
+            for each in value
+        ]
     if not isinstance(value, dict):
         return value
     out = {}
@@ -102,8 +105,8 @@ def _completed(value: Any, node: Node, *, is_root: bool = False) -> Any:
             out[name] = item
             continue
         item = _or_default(item, inside)
-        if item is not None or inside.get("nullable"):
-            out[name] = _completed(item, inside)
+        if item is not None or keeps_nulls or inside.get("nullable"):
+            out[name] = _completed(item, inside, keeps_nulls)
     for name, inside in (node.get("properties") or {}).items():
         if name not in out and inside.get("default") is not None:
             out[name] = _completed(inside["default"], inside)

@@ -8,7 +8,7 @@ and those over HTTP come through the same two functions.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Generator, Mapping
 from typing import Any
 
 from wavetank.model.api.defaults import qos_class
@@ -49,7 +49,7 @@ from wavetank.model.apiserver.transaction import Prepared
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 
-Plugins = Mapping[tuple[str, str], Mapping[str, Callable[[About], Part]]]
+Plugins = Mapping[tuple[str, str], Mapping[str, Callable[[About], Any]]]
 """By kind and occasion: the plugins that are asked, by name and in order."""
 
 _CHANGING: Plugins = {
@@ -70,7 +70,7 @@ _CHANGING: Plugins = {
     },
     (Ingress.kind, CREATE): {config.INGRESS_CLASS: with_ingress_class},
 }
-"""Each gives the object, or a refusal."""
+"""Each gives the object, or a refusal; it may ask before it does."""
 
 _REFUSING: Plugins = {
     (Pod.kind, CREATE): {config.LIMIT_RANGER: within_limits},
@@ -123,7 +123,9 @@ def _built_in(about: About, terms: Terms) -> Part:
     """What the plugins that are part of the server make of the object."""
     for name, plugin in _CHANGING.get((about.subject.kind, about.occasion), {}).items():
         if name in terms.admission.plugins:
-            found = yield from plugin(about)
+            found = plugin(about)
+            if isinstance(found, Generator):
+                found = yield from found
             if isinstance(found, Response):
                 return found
             about = evolve(about, obj=found)

@@ -18,7 +18,6 @@ from wavetank.model.api.causes import Cause
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.objects import as_stored, decode_object, encode_object
-from wavetank.model.api.schema.openapi import struct_of
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice
 from wavetank.model.api.webhooks import (
@@ -35,6 +34,7 @@ from wavetank.model.apiserver.admission.behaviour import (
     behaviour_in,
 )
 from wavetank.model.apiserver.asks import FromCache, Part, SomeFromCache
+from wavetank.model.apiserver.custom import struct_of_row
 from wavetank.model.apiserver.json_patch import json_patch
 from wavetank.model.apiserver.reading import Unreadable, as_struct
 from wavetank.model.apiserver.requests import Response, Told
@@ -252,10 +252,8 @@ def _patched(hook: Rest, about: About, verdict: Verdict) -> Any:
         return internal_error(f'admission webhook "{name}" {what}')
     try:
         data = json_patch(encode_object(about.obj), thaw(verdict.patch))
-        if struct := struct_of(about.row.api_version, about.row.kind):
+        if struct := struct_of_row(about.row):
             data, _ = as_struct(data, struct, f"the patched object is no {about.row.kind}")
         return as_stored(decode_object(data, row=about.row))
-    except Unpatchable as error:
-        return internal_error(error.message)
-    except (Undecodable, Unreadable) as error:
+    except (Unpatchable, Undecodable, Unreadable) as error:
         return internal_error(str(error))

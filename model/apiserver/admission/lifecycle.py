@@ -13,10 +13,16 @@ from wavetank.model.apiserver.asks import FromCache, Part
 from wavetank.model.apiserver.errors import namespace_terminating
 
 
+def definition_of(row: Kind) -> Part:
+    """The definition of a custom kind, None when the cache has none."""
+    found = yield FromCache(CustomResourceDefinition.kind, f"{row.plural}.{row.group}")
+    return None if found is None else found.obj
+
+
 def ending_definition(row: Kind | None) -> Part:
     """The definition of a custom kind, if it is on its way out: it takes nothing new either."""
-    found = row and (yield FromCache(CustomResourceDefinition.kind, f"{row.plural}.{row.group}"))
-    return found.obj if found and found.obj.metadata.deletion_timestamp is not None else None
+    found = row and (yield from definition_of(row))
+    return found if found and found.metadata.deletion_timestamp is not None else None
 
 
 def namespace_refuses(kind: str, namespace: str, name: str) -> Part:

@@ -8,15 +8,13 @@ from __future__ import annotations
 from wavetank.model.api.node import Node
 from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.admission.about import About
-from wavetank.model.apiserver.asks import Part
 from wavetank.model.evolve import evolve
 
 NOT_READY = Taint("node.kubernetes.io/not-ready", "", "NoSchedule")
 
 
-def with_taint(about: About) -> Part:
+def with_taint(about: About) -> Node:
     """The new node with the taint."""
-    yield from ()
     node: Node = about.obj
     taints = node.spec.taints
     if any((each.key, each.effect) == (NOT_READY.key, NOT_READY.effect) for each in taints):

@@ -70,10 +70,10 @@ def _nobodys(value: int, name: str) -> PriorityClass:
     return PriorityClass(ObjectMeta(name, ""), value)
 
 
-def with_same_priority(about: About) -> Part:
+def with_same_priority(about: About) -> Pod:
     """An update that leaves the priority out keeps it."""
-    yield from ()
-    pod, was = about.obj, about.old.spec
+    pod: Pod = about.obj
+    was: PodSpec = about.old.spec
     spec = pod.spec
     if not _is_said(spec, "priority") and _is_said(was, "priority"):
         rest = spec.rest if was.priority else spec.rest.set("priority", 0)

@@ -53,7 +53,7 @@ def where_it_is(spec: PodSpec, scheduling: Scheduling) -> PodSpec:
     every = (*spec.tolerations, *scheduling.tolerations)
     needed: list[Toleration] = []
     for number, each in enumerate(every):
-        later = [other for other in every[number + 1 :] if other != each]
+        later = [other for other in every[number:] if other != each]
         if not any(_stands_for(other, each) for other in (*needed, *later)):
             needed.append(each)
     selector = spec.node_selector.update(scheduling.node_selector)

@@ -9,7 +9,6 @@ from __future__ import annotations
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.apiserver.admission.about import About
-from wavetank.model.apiserver.asks import Part
 from wavetank.model.evolve import evolve
 
 FINALIZERS = {
@@ -27,7 +26,6 @@ def protected(obj: KubeObject) -> KubeObject:
     return evolve(obj, metadata=evolve(metadata, finalizers=(*metadata.finalizers, name)))
 
 
-def with_protection(about: About) -> Part:
+def with_protection(about: About) -> KubeObject:
     """The new volume or claim with its finalizer."""
-    yield from ()
     return protected(about.obj)

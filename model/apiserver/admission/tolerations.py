@@ -9,16 +9,14 @@ from __future__ import annotations
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import Toleration
 from wavetank.model.apiserver.admission.about import About
-from wavetank.model.apiserver.asks import Part
 from wavetank.model.evolve import evolve
 
 TOLERATED_SECONDS = 300
 _TAINTS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 
 
-def with_tolerations(about: About) -> Part:
+def with_tolerations(about: About) -> Pod:
     """The pod with both tolerations, unless it says for how long it stays itself."""
-    yield from ()
     pod: Pod = about.obj
     tolerations = pod.spec.tolerations
     for key in _TAINTS:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from string import Template
 from typing import Any
 
 from attrs import frozen
@@ -31,12 +32,16 @@ class Signs:
 
 @frozen
 class Obeys:
-    """Answers what the object's annotation ``verdict`` says: the fields of one, as JSON."""
+    """Answers what the object's annotation ``verdict`` says: the fields of one, as JSON.
+
+    ``$namespace`` there is that field of the review.
+    """
 
     def answer(self, review: Any) -> Verdict:
         """Allowed, where it says nothing."""
         about = (review["object"] or review["oldObject"])["metadata"]
-        return Verdict(**freeze(json.loads(about.get("annotations", {}).get("verdict", "{}"))))
+        said = about.get("annotations", {}).get("verdict", "{}")
+        return Verdict(**freeze(json.loads(Template(said).safe_substitute(review))))
 
 
 def _patches(**operation: Any) -> Answers:
