@@ -6,6 +6,7 @@ without an object is taken as there; over HTTP that was asked before.
 
 from __future__ import annotations
 
+from wavetank.model.api.carried import items_of
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.namespace import Namespace
@@ -20,9 +21,12 @@ def definition_of(row: Kind) -> Part:
 
 
 def ending_definition(row: Kind | None) -> Part:
-    """The definition of a custom kind, if it is on its way out: it takes nothing new either."""
+    """The definition of a custom kind, while its objects are deleted: no new ones come then."""
     found = row and (yield from definition_of(row))
-    return found if found and found.metadata.deletion_timestamp is not None else None
+    for _, each in items_of(found.status.rest, "conditions") if found else ():
+        if (each.get("type"), each.get("status")) == ("Terminating", "True"):
+            return found
+    return None
 
 
 def namespace_refuses(kind: str, namespace: str, name: str) -> Part:
