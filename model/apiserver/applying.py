@@ -18,13 +18,14 @@ from wavetank.model.apiserver.options import flag_in
 from wavetank.model.apiserver.reading import parse, read_object
 from wavetank.model.apiserver.rendering import refusal
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.apiserver.rewriting import Wanted, rewrite
+from wavetank.model.apiserver.rewriting import Wanted
 from wavetank.model.apiserver.verbs import (
     Call,
     answered,
     as_addressed,
     data_found,
     no_namespace,
+    rewrite_object,
     said_version,
     to_store,
 )
@@ -41,9 +42,9 @@ def apply_object(call: Call) -> Part:
             return wanted
         return Wanted(to_store(_read(call, wanted)), said_version(wanted))
 
-    answer = yield from rewrite(route.row.name, route.key, make, call.terms, route.subresource)
+    answer, warnings = yield from rewrite_object(call, make)
     if answer.code != 404 or route.subresource:
-        return answered(call, answer)
+        return answered(call, answer, warnings)
     return (yield from _apply_to_nothing(call, applied))
 
 

@@ -48,11 +48,11 @@ from wavetank.model.apiserver.rendering import (
     success,
 )
 from wavetank.model.apiserver.requests import Create, Delete, Removed, Response
-from wavetank.model.apiserver.rewriting import Wanted, rewrite
+from wavetank.model.apiserver.rewriting import Make, Wanted, rewrite
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.apiserver.strategies import TEMPLATE_GENERATION
 from wavetank.model.apiserver.terms import Terms
-from wavetank.model.apiserver.warnings import warnings_on_create
+from wavetank.model.apiserver.warnings import warnings_on_create, warnings_on_update
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCache
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
@@ -254,10 +254,24 @@ def to_store(obj: Any, *, is_new: bool = False) -> Any:
     return sent
 
 
+def rewrite_object(call: Call, make: Make) -> Part:
+    """The answer to a change of what the call is about, and the warnings about its outcome."""
+    route, generations = call.route, []
+
+    def made(found: KeyValue) -> Wanted | Response:
+        generations.append(found.value.metadata.generation)
+        return make(found)
+
+    answer = yield from rewrite(route.row.name, route.key, made, call.terms, route.subresource)
+    if not answer.ok or not call.release.warns or answer.obj.metadata.generation in generations:
+        return answer, ()
+    told = object_json(answer.obj, answer.resource_version, route.api_version, call.release)
+    return answer, tuple(warnings_on_update(told))
+
+
 def replace_object(call: Call) -> Part:
     """PUT of an object or of its status; of some kinds it makes the object."""
-    route, terms = call.route, call.terms
-    data = parse(call.body)
+    route, data = call.route, parse(call.body)
     obj, warnings = read_object(data, route, call.unknown, call.body)
     obj = as_addressed(obj, route)
     sent = to_store(obj)
@@ -267,10 +281,10 @@ def replace_object(call: Call) -> Part:
     def make(found: KeyValue) -> Wanted:
         return Wanted(tracked(call, sent, found), said_version(data), sent.metadata.uid)
 
-    answer = yield from rewrite(route.row.name, route.key, make, terms, route.subresource)
+    answer, more = yield from rewrite_object(call, make)
     if answer.code == 404:
         return (yield from _replace_nothing(call, obj))
-    return answered(call, answer, warnings)
+    return answered(call, answer, (*warnings, *more))
 
 
 def _replace_nothing(call: Call, obj: KubeObject) -> Part:
@@ -309,8 +323,8 @@ def patch_object(call: Call) -> Part:
         sent = tracked(call, to_store(as_addressed(obj, route)), found)
         return Wanted(sent, said_version(after))
 
-    answer = yield from rewrite(row.name, route.key, make, call.terms, route.subresource)
-    return answered(call, answer, tuple(warnings))
+    answer, more = yield from rewrite_object(call, make)
+    return answered(call, answer, (*warnings, *more))
 
 
 def _with_nulls(before: Any, after: Any, patch: Any) -> Any:

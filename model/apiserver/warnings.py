@@ -33,10 +33,9 @@ def warnings_on_create(obj: Rest) -> Iterator[str]:
     yield from _of_template(obj, way)
 
 
-def warnings_on_update(obj: Rest, generation: int) -> Iterator[str]:
-    """The same about a workload that was of this generation before."""
-    way = _TEMPLATES.get(obj["kind"])
-    if way and obj["metadata"]["generation"] != generation:
+def warnings_on_update(obj: Rest) -> Iterator[str]:
+    """The same about a workload that has come to a new generation."""
+    if way := _TEMPLATES.get(obj["kind"]):
         yield from _of_template(obj, way)
 
 

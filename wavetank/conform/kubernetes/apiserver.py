@@ -29,6 +29,7 @@ from wavetank.conform.kubernetes.recording import (
     OPEN,
     OTHERS,
     RELEASE,
+    SECOND,
     TYPED,
     Sequence,
     Step,
@@ -95,7 +96,7 @@ def run_sequence(
 ) -> tuple[Outcome, ...]:
     """Ask the model all of it, in order; or a ``server`` of this release, which must be new."""
     admission = Admission(plugins_in(sequence.plugins), WEBHOOKS, rules=cel_rules())
-    model = OneApiServer(release, admission=admission)
+    model = OneApiServer(release, _NOW, admission=admission)
     outcomes, others = _asked(sequence, model, None), None
     first = next((each for each in outcomes if not each.agrees), None)
     if first is not None and not sequence.release and "resourceVersion" in first.difference():
@@ -107,6 +108,9 @@ def run_sequence(
                 break
     return outcomes if server is None else _asked(sequence, server, others)
 
+
+_NOW = 1_800_000_000
+"""Later than the times that requests name, as a real server's clock is."""
 
 _ANOTHERS_WRITE = HttpRequest(
     "POST",
@@ -134,6 +138,9 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             continue
         if step.method == COMPACT:
             server.forget()
+            continue
+        if step.method == SECOND:
+            _within(server).now += 1
             continue
         if step.method == HOLD:
             later = pairwise(sequence.steps[number:])

@@ -21,6 +21,8 @@ from wavetank.conform.json_lines import json_lines
 from wavetank.model.apiserver.admission.config import plugins
 
 OTHERS = "OTHERS"
+SECOND = "SECOND"
+"""The method of a step in which the server's clock comes to another second."""
 TEXT = "$text"
 """The one key of a body that is sent as it is written there."""
 

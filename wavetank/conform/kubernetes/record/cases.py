@@ -30,6 +30,7 @@ from wavetank.conform.kubernetes.recording import (
     HOLD,
     LAG,
     RELEASE,
+    SECOND,
     TEXT,
     TYPED,
     plugins_in,
@@ -39,7 +40,19 @@ _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 _TOLD = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")
 _REPEATED = re.compile(r"<([^<>*\"]+)\*(\d+)>")
 _SHORT = {"rv": "metadata.resourceVersion", "uid": "metadata.uid", "continue": "metadata.continue"}
-_WORDS = ("MANAGED", "WARNINGS", "WAIT", "OTHERS", "PLUGINS", COMPACT, RELEASE, LAG, FOLLOW, TYPED)
+_WORDS = (
+    "MANAGED",
+    "WARNINGS",
+    "WAIT",
+    "OTHERS",
+    "PLUGINS",
+    SECOND,
+    COMPACT,
+    RELEASE,
+    LAG,
+    FOLLOW,
+    TYPED,
+)
 
 
 @frozen
@@ -132,6 +145,9 @@ def _asked(server: RealApiServer, name: str, steps: list[list[Any]], words: dict
             told[target] = told.get("last")
         elif word == "WAIT":
             time.sleep(float(target or 0.3))
+        elif word == SECOND:
+            time.sleep(1.1)
+            tape.note(word)
         elif word == "OTHERS":
             tape.let_others_write()
         elif word == HOLD:
