@@ -79,7 +79,9 @@ def _balanced(was: Status, now: Status, obj: Any) -> Causes:
 def _pod(was: Status, now: Status, obj: Any) -> Causes:
     for number, condition in enumerate(now.get("conditions", ())):
         yield from key_is_good(condition.get("type", ""), f"status.conditions[{number}].Type")
-    yield from named(now.get("podIP"), not_an_address, "status.podIPs[0]")
+    addresses = [each.get("ip", "") for each in now.get("podIPs", ())] or [now.get("podIP")]
+    for number, address in enumerate(addresses):
+        yield from named(address, not_an_address, f"status.podIPs[{number}]")
 
 
 def _node(was: Status, now: Status, obj: Any) -> Causes:

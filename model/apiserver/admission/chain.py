@@ -89,7 +89,8 @@ _REFUSING: Plugins = {
 def admitted(about: About, terms: Terms) -> Part:
     """The new object as it is let in, or why it is not."""
     obj = about.obj
-    if terms.in_full and (yield from ending_definition(terms.row)):
+    ending = (yield from ending_definition(terms.row)) if terms.in_full else None
+    if ending is not None:
         return about.refused("create not allowed while custom resource definition is terminating")
     if config.LIFECYCLE in terms.admission.plugins:
         why = yield from namespace_refuses(obj.kind, obj.metadata.namespace, about.name)
@@ -135,14 +136,15 @@ def _built_in(about: About, terms: Terms) -> Part:
 def refused(about: About, terms: Terms) -> Part:
     """Why the object, which is valid, is not let in; None when it is, and charged."""
     plugins = terms.admission.plugins
-    if terms.api_version and not terms.dry_run and (why := too_large(about.obj, about.old)):
-        return why
+    why = too_large(about.obj, about.old) if terms.api_version and not terms.dry_run else None
     for name, plugin in _REFUSING.get((about.subject.kind, about.occasion), {}).items():
-        if name in plugins and (why := (yield from plugin(about))):
-            return why
-    if config.VALIDATING in plugins and (why := (yield from refused_by_hooks(about, terms))):
-        return why
-    return (yield from within_quota(about, terms.dry_run)) if config.QUOTA in plugins else None
+        if why is None and name in plugins:
+            why = yield from plugin(about)
+    if why is None and config.VALIDATING in plugins:
+        why = yield from refused_by_hooks(about, terms)
+    if why is None and config.QUOTA in plugins:
+        why = yield from within_quota(about, terms.dry_run)
+    return why
 
 
 def weighed(
