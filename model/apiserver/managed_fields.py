@@ -270,7 +270,7 @@ def managed_in(obj: dict[str, Any]) -> Managed:
     """Who owns what by a decoded object's ``managedFields``; nobody if an entry makes no sense."""
     managed: Managed = {}
     for entry in _entries(obj):
-        tree = entry.get("fieldsV1", {}) if isinstance(entry, dict) else None
+        tree: Any = entry.get("fieldsV1", {}) if isinstance(entry, dict) else None
         if not is_tree(tree) or entry.get("fieldsType") != "FieldsV1":
             return {}
         if entry.get("operation") not in (APPLY, UPDATE) or not entry.get("apiVersion"):

@@ -109,6 +109,7 @@ custom-versions:
   - [[PATCH, *in2, /w], {a: 2, c: 3}, *merge]
   - [*redefine, {spec: {versions: [*v1]}}, *merge]
   - WAIT 1
+  - OTHERS
   - [[PATCH, *in1, /x], {b: 7}, *merge]
 custom-checks:
   - WARNINGS

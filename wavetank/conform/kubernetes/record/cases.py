@@ -64,8 +64,14 @@ class _Loader(yaml.SafeLoader):
     pass
 
 
-_Loader.add_constructor("!each", lambda of, node: _Each(of.construct_sequence(node, deep=True)))
-_Loader.add_constructor("!text", lambda of, node: {TEXT: of.construct_scalar(node)})
+def _tagged(loader: Any, node: Any) -> Any:
+    if node.tag == "!text":
+        return {TEXT: loader.construct_scalar(node)}
+    return _Each(loader.construct_sequence(node, deep=True))
+
+
+_Loader.add_constructor("!each", _tagged)
+_Loader.add_constructor("!text", _tagged)
 
 
 def read_cases(path: Path) -> dict[str, list[list[Any]]]:
