@@ -83,15 +83,15 @@ def goes_on(pod: Pod, run: ContainerRun) -> bool:
         return True
     policy = pod.spec.restart_policy
     if run.name in inits or policy == "OnFailure":
-        return policy != "Never" and run.exit_code != 0
+        return policy != "Never" and (run.exit_code != 0 or bool(run.stopped_for))
     return policy == "Always"
 
 
 @ghost("kube", start=_from_the_warm_up, when=machines)
 def back_offs(known: BackOffs, before: ControlPlane, seen: None, after: ControlPlane) -> BackOffs:
     """How long each container waits that was started again, and since when."""
-    for _, sandbox, run, was in begun(before, after):
-        if was is None or run.finished_at is None:  # it may have ended within this very step
+    for _, sandbox, run, _ in begun(before, after):
+        if run.finished_at is None:
             continue
         name, now = f"{sandbox.uid}/{run.name}", run.started_at or 0
         seconds, since, _ = known.get(name, (0, 0, 0))
@@ -143,8 +143,14 @@ def containers_are_started_in_their_turn(
                 break
             first = next(each for each in sandbox.containers if each.name == container.name)
             is_helper = container.restart_policy == "Always"
-            if first.started_at is None if is_helper else first.exit_code != 0:
+            is_new = was is None or was.started_at is None
+            if (is_new and not is_up(first)) if is_helper else first.exit_code != 0:
                 yield f"{name} is started before {first.name} has done its work"
+
+
+def is_up(run: ContainerRun) -> bool:
+    """Whether it runs, and its postStart hook and its startup probe are behind it."""
+    return run.state == "running" and not run.starting
 
 
 def _after_a_loss(pod: Pod, run: ContainerRun, name: str) -> Iterator[str]:

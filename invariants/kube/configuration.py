@@ -14,12 +14,11 @@ from wavetank.invariants.kube.needs import sees_single_files
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import counts
 from wavetank.invariants.kube.views import machines
-from wavetank.invariants.kube.wellness import has_key, needs_of
+from wavetank.invariants.kube.wellness import has_key, needs_of_volumes
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.evolve import evolve
 from wavetank.model.machines.machine import Sandbox
 
 
@@ -38,7 +37,7 @@ def _mounting(plane: ControlPlane) -> Iterator[tuple[str, Sandbox, Pod]]:
 def mounted_configuration_is_followed(plane: ControlPlane) -> Iterator[str]:
     """What is in a pod's volumes is the newest version of the object that they are filled from."""
     for node, sandbox, pod in _mounting(plane):
-        needs = needs_of(evolve(pod.spec, init_containers=(), containers=()))
+        needs = needs_of_volumes(pod.spec)
         space = pod.metadata.namespace
         if not all(has_key(plane, kind, space, of, key) for kind, of, key in needs):
             continue  # a volume that cannot be filled stays as it was

@@ -19,10 +19,12 @@ from wavetank.invariants.kube.back_offs import (
     back_offs,
     goes_on,
     is_static,
+    is_up,
     runs_again_from,
 )
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.probing import Life, container_of, life_of
+from wavetank.invariants.kube.terminations import has_to_stop, killed_at
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Notified, ReconcileBegan, ReconcileRan
@@ -34,9 +36,6 @@ from wavetank.model.sorts import Moment, ProcessName
 from wavetank.model.world import Action
 
 KUBELET = "kubelet-"
-
-LEFT_AFTER_HOOK = 2
-"""Seconds that a container has for SIGTERM however long its hook took."""
 
 Look = tuple[str, str, int]
 """The process and the key that somebody began to look at last, and when, on its own clock."""
@@ -78,6 +77,8 @@ class Looked:
     def runs(self) -> tuple[ContainerRun, ...]:
         """The containers of a pod that goes on."""
         goes = self.sandbox is not None and self.sandbox.state == "running"
+        if self.sandbox is not None and has_to_stop(self.pod, self.sandbox, self.now):
+            return ()
         return self.sandbox.containers if self.sandbox is not None and goes else ()
 
     @property
@@ -148,6 +149,10 @@ def probes_are_heeded(
             name = f"container {run.name} of {done.sandbox and done.sandbox.key}"
             if run.ready != life.is_ready(done.now):
                 yield f"{name} is{'' if run.ready else ' not'} ready, against its probes"
+            if done.now >= (run.started_at or 0) and is_up(run) != (
+                life.up is not None and life.up <= done.now
+            ):
+                yield f"{name} has{'' if is_up(run) else ' not'} started, against its probes"
             if life.killed is None or not life.is_over(done.now):
                 if run.stopped_for:
                     yield f"{name} is stopped, and no probe has failed"
@@ -177,6 +182,9 @@ def what_should_run_is_started(
             continue
         if done.sandbox.evicted:
             continue
+        if (most := done.pod.spec.rest.get("activeDeadlineSeconds")) and done.runs:
+            due = done.sandbox.start_time + most
+            yield from () if done.looks_again_by(due) else (f"{done.sandbox.key} outlives {due}",)
         for run in done.runs:
             name = f"container {run.name} of {done.sandbox.key}"
             if run.state != "running" and not run.held_up_by and goes_on(done.pod, run):
@@ -185,8 +193,12 @@ def what_should_run_is_started(
                     yield f"{name} should run, and does not"
                 elif not done.looks_again_by(due):
                     yield f"{name} is not started when it is due"
+            if run.held_up_by and run.exit_code is None and not done.looks_again_by(done.now + 10):
+                yield f"{name} is held up, and not tried again within ten seconds"
             if run.stage == "init" and (run.state != "ended" or run.exit_code):
                 break  # those after it wait
+            if run.starting == "postStart" or (run.stage == "sidecar" and not is_up(run)):
+                break
 
 
 @transition(
@@ -228,10 +240,15 @@ def deleted_pods_stop_in_time(
     look: Look,
 ) -> Iterator[str]:
     """When the grace period is over nothing runs any more, and its kubelet looks at that time."""
-    for done in _looked(after, observed, look, deleted=True):
-        if done.sandbox is None or done.sandbox.state == "stopped":
+    for done in (*_looked(after, observed, look, deleted=True), *_looked(after, observed, look)):
+        if done.sandbox is None or done.sandbox.state == "stopped" or done.sandbox.evicted:
             continue
-        deadline = (done.pod.metadata.deletion_timestamp or 0) + LEFT_AFTER_HOOK
+        deadline = killed_at(done.pod, done.sandbox)
+        if deadline is None:
+            runs = any(run.state == "running" for run in done.sandbox.containers)
+            if runs and has_to_stop(done.pod, done.sandbox, done.now):
+                yield f"{done.sandbox.key} is at its end, and nobody stops it"
+            continue
         if done.now >= deadline:
             yield f"{done.sandbox.key} still runs, {done.now - deadline} seconds after its time"
         elif not done.looks_again_by(deadline):

@@ -16,14 +16,18 @@ from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.probing import container_of
 from wavetank.invariants.kube.terminations import known_pod
 from wavetank.invariants.kube.views import machines
-from wavetank.invariants.kube.wellness import has_key, needs_of
+from wavetank.invariants.kube.wellness import (
+    has_key,
+    needs_of,
+    needs_of_environments,
+    needs_of_volumes,
+)
 from wavetank.model.api.kinds import store_key
-from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.apiserver.requests import Delete, Get
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.evolve import evolve
 from wavetank.model.world import Action
 
 MIRROR = "kubernetes.io/config.mirror"
@@ -45,12 +49,9 @@ def containers_start_with_what_they_need(
         if container.image in after.config.missing_images:
             yield f"{name} runs, and nobody has its image {container.image}"
         space = pod.metadata.namespace
-        bare = evolve(pod.spec, init_containers=(), containers=())
-        own = evolve(
-            pod.spec, init_containers=(), containers=(container,), rest=type(container.rest)()
-        )
-        for spec, has in ((bare, sandbox.mounted), (own, run.given)):
-            for kind, wanted, key in needs_of(spec):
+        shared, own = needs_of_volumes(pod.spec), needs_of_environments(container)
+        for needs, has in ((shared, sandbox.mounted), (own, run.given)):
+            for kind, wanted, key in needs:
                 read = f"{kind} {space}/{wanted}"
                 if read in after.config.granted:
                     continue
@@ -120,7 +121,9 @@ def kubelets_ask_for_a_reason(
         request = seen.request
         if isinstance(request, Delete):
             pod = seen.view.get(Pod, request.key)
-            is_own = pod and (MIRROR in pod.metadata.annotations or not after.config.static_pods)
+            files = after.machines[seen.process[8:]].static
+            uid = next((each.metadata.uid for each in files if key_of(each) == request.key), None)
+            is_own = pod and uid in (None, pod.metadata.annotations.get(MIRROR))
             if pod and is_own and not is_deleting(pod) and not has_ended(pod):
                 yield f"{seen.sentence()}, and nobody wants it to go"
         elif isinstance(request, Get) and request.kind in ("ConfigMap", "Secret"):

@@ -15,10 +15,12 @@ from wavetank.invariants.kube.back_offs import has_struck, is_static
 from wavetank.invariants.kube.kubelet_work import Look, is_just_now, last_look
 from wavetank.invariants.kube.pods import asks_for, has_ended
 from wavetank.invariants.kube.views import machines
+from wavetank.invariants.selection import stands
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
+from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
@@ -59,11 +61,11 @@ def used(sandbox: Sandbox, resource: str, now: int) -> int:
 
 
 def is_short(machine: Machine, resource: str, now: int) -> bool:
-    """Whether less is free than has to be: 100Mi of memory, a tenth of the disk."""
+    """Whether less is free than has to be: 100Mi of memory, 15 % of the disk."""
     status = machine.node.status
     has = status.capacity.get(resource) or status.allocatable.get(resource, 0)
     taken = sum(used(each, resource, now) for each in machine.pods.values())
-    left = MEMORY_LEFT if resource == "memory" else has // 10
+    left = MEMORY_LEFT if resource == "memory" else has * 15 // 100
     return bool(has and taken) and has - taken < left
 
 
@@ -249,7 +251,11 @@ def a_node_takes_what_it_has_room_for(
             if isinstance(known, Node)
             else set()
         )
-        asks = any(each.requests or each.limits for each in pod.spec.containers)
+        taint = Taint("node.kubernetes.io/memory-pressure", effect="NoSchedule")
+        asks = bool(true - {"Ready"}) and (
+            any(map(asks_for(pod).get, ("cpu", "memory")))
+            or any(stands(each, taint) for each in pod.spec.tolerations)
+        )
         short = pod.spec.priority < CRITICAL and (
             "DiskPressure" in true or ("MemoryPressure" in true and not asks)
         )

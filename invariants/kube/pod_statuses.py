@@ -12,12 +12,14 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.back_offs import goes_on, is_static
 from wavetank.invariants.kube.pods import has_ended, is_ready
+from wavetank.invariants.kube.wellness import gates_to_open
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.evolve import evolve
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.world import Action
@@ -44,13 +46,31 @@ def phase(pod: Pod, sandbox: Sandbox) -> str:
     return "Failed" if any(run.exit_code for run in mains) else "Succeeded"
 
 
-def _differences(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
+def _shown(pod: Pod, sandbox: Sandbox, made: str) -> Iterator[ContainerRun]:
+    """Its containers; those wait that are in their postStart hook, or restarted for a probe."""
+    for run in sandbox.containers:
+        is_restarted = run.stopped_for and pod.spec.restart_policy != "Never"
+        if run.starting == "postStart":
+            yield evolve(run, state="waiting", held_up_by=made)
+        else:
+            yield evolve(run, state="waiting") if is_restarted and run.state == "ended" else run
+
+
+def _differences(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) -> Iterator[str]:
     """What the pod's status says, and is not so."""
+    made = "PodInitializing" if pod.spec.init_containers else "ContainerCreating"
+    runs_on = any(run.state == "running" for run in sandbox.containers)
+    sandbox = evolve(sandbox, containers=tuple(_shown(pod, sandbox, made)))
     said, real = pod.status.phase, phase(pod, sandbox)
+    if runs_on and real in ("Succeeded", "Failed"):  # sidecars have to stop first
+        is_early = any(r.state == "waiting" and r.exit_code is None for r in sandbox.containers)
+        real = "Pending" if is_early else "Running"
     if said != real:
         yield f"it is {said}, and it is {real}"
     inits = {each.name for each in pod.spec.init_containers if each.restart_policy != "Always"}
     ready = real == "Running" and all(r.ready for r in sandbox.containers if r.name not in inits)
+    true = {each.type for each in pod.status.conditions if each.status == "True"}
+    ready = ready and not sandbox.overdue and true >= gates_to_open(pod.spec, granted)
     if is_ready(pod) != ready:
         yield f"it is{'' if is_ready(pod) else ' not'} ready, and it is{'' if ready else ' not'}"
     runs = {run.name: run for run in sandbox.containers}
@@ -61,8 +81,8 @@ def _differences(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
         run = runs[each.name]
         if (each.restart_count, each.ready, _state(each.state)) != _told(run):
             yield f"container {each.name} is {_state(each.state)}, and it is {_told(run)}"
-        elif _why(each) != _real_why(run):
-            yield f"container {each.name} tells {_why(each)}, and it is {_real_why(run)}"
+        elif _why(each) != _real_why(run, made):
+            yield f"container {each.name} tells {_why(each)}, and it is {_real_why(run, made)}"
 
 
 def _why(told: ContainerStatus) -> tuple[str, int | None, int | None]:
@@ -73,12 +93,12 @@ def _why(told: ContainerStatus) -> tuple[str, int | None, int | None]:
     return reason, began, None if last is None else last.exit_code
 
 
-def _real_why(run: ContainerRun) -> tuple[str, int | None, int | None]:
+def _real_why(run: ContainerRun, made: str) -> tuple[str, int | None, int | None]:
     if run.state == "ended":
-        return run.ends_for or ("Error" if run.exit_code else "Completed"), run.started_at, None
+        return run.ended_for or ("Error" if run.exit_code else "Completed"), run.started_at, None
     if run.state == "running":
         return "", run.started_at, run.exit_code
-    usual = "PodInitializing" if run.exit_code is None else "CrashLoopBackOff"
+    usual = made if run.exit_code is None else "CrashLoopBackOff"
     return run.held_up_by.split(":")[0] or usual, None, run.exit_code
 
 
@@ -92,17 +112,15 @@ def _state(said: object) -> tuple[str, int | None]:
 
 def _told(run: ContainerRun) -> tuple[int, bool, tuple[str, int | None]]:
     state = {"running": "running", "ended": "terminated"}.get(run.state, "waiting")
-    return run.restarts, run.ready, (state, run.exit_code if state == "terminated" else None)
+    ready = run.ready or (run.stage, run.state, run.exit_code) == ("init", "ended", 0)
+    return run.restarts, ready, (state, run.exit_code if state == "terminated" else None)
 
 
 @transition("kube", source="Kubernetes documentation: Pod Lifecycle", sees=(Asked,), by=(KUBELET,))
 def a_pods_status_is_what_there_is(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
 ) -> Iterator[str]:
-    """A kubelet tells phase, readiness and containers of a pod as they are on its machine.
-
-    It tells them before it acts: of a container that it has just stopped it tells next time.
-    """
+    """A kubelet tells phase, readiness and containers of a pod as they are on its machine."""
     for seen in observed:
         if seen.process[:8] != KUBELET or not isinstance(seen.request, UpdateStatus):
             continue
@@ -119,9 +137,7 @@ def a_pods_status_is_what_there_is(
             continue
         if sandbox.evicted:
             continue
-        if any(run.stopped_for and run.state == "ended" for run in sandbox.containers):
-            continue
-        for difference in _differences(pod, sandbox):
+        for difference in _differences(pod, sandbox, after.config.granted):
             yield f"{seen.sentence()}: {key_of(pod)}: {difference}"
 
 

@@ -42,16 +42,18 @@ class Life:
 
     ``turns``: (when, ready or not), in seconds on the node's clock; ``killed``: when and for which
     probe it has to be started again, None for never; ``grace``: what it is given then.
+    ``up``: from when on it counts as started, None for never.
     """
 
     turns: tuple[tuple[int, bool], ...] = ()
     killed: tuple[int, str] | None = None
     grace: int | None = None
+    up: int | None = None
 
     def is_ready(self, now: int) -> bool:
         """Whether it may be sent requests."""
         so_far = [ready for when, ready in self.turns if when <= now]
-        return bool(so_far) and so_far[-1] and not self.is_over(now)
+        return bool(so_far) and so_far[-1]
 
     def is_over(self, now: int) -> bool:
         """Whether it has to be started again."""
@@ -62,6 +64,8 @@ class Life:
         turns = [when for when, _ in self.turns if self.is_ready(when) != self.is_ready(when - 1)]
         if self.killed is not None:
             turns.append(self.killed[0])
+        if self.up is not None:
+            turns.append(self.up)
         return min((when for when in turns if when > now), default=None)
 
 
@@ -153,8 +157,8 @@ def life_of(container: Container, run: ContainerRun) -> Life:
         when = next((when for when, is_good in results if not is_good), None)
         killed, grace = None if when is None else (when, LIVENESS), probes[LIVENESS].grace
     if READINESS not in probes:
-        return Life(((up, True),), killed, grace)
-    return Life(tuple(_results(probes[READINESS], run, up, up)), killed, grace)
+        return Life(((up, True),), killed, grace, up)
+    return Life(tuple(_results(probes[READINESS], run, up, up)), killed, grace, up)
 
 
 def _results(asks: Asks, run: ContainerRun, base: int, since: int) -> Iterator[tuple[int, bool]]:

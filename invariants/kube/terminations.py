@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.back_offs import is_static
-from wavetank.invariants.kube.kubelet_work import LEFT_AFTER_HOOK
+from wavetank.invariants.kube.pod_statuses import phase
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.probing import container_of, hook_takes, life_of
 from wavetank.invariants.kube.views import machines
@@ -25,6 +25,9 @@ from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.world import Action
 
 KUBELET = "kubelet-"
+
+LEFT_AFTER_HOOK = 2
+"""Seconds that a container has for SIGTERM however long its hook took."""
 
 
 def known_pod(plane: ControlPlane, node: NodeName, sandbox: Sandbox) -> Pod | None:
@@ -40,10 +43,34 @@ def _grace(pod: Pod) -> int:
 
 
 def _longest_hook(pod: Pod, sandbox: Sandbox) -> int:
-    """Seconds that the longest of its preStop hooks takes, as far as the pod itself says so."""
-    containers = (container_of(pod, run.name) for run in sandbox.containers)
-    nothing = ContainerRun("")
-    return max((hook_takes(c, "preStop", nothing) for c in containers if c is not None), default=0)
+    """Seconds that the longest of its preStop hooks takes."""
+    both = ((container_of(pod, run.name), run) for run in sandbox.containers)
+    return max((hook_takes(c, "preStop", run) for c, run in both if c is not None), default=0)
+
+
+def has_to_stop(pod: Pod, sandbox: Sandbox, now: int) -> bool:
+    """Whether the pod has done its work, or has been active for as long as it may."""
+    most = pod.spec.rest.get("activeDeadlineSeconds")
+    if most is not None and max(now, sandbox.stops_since or now) >= sandbox.start_time + most:
+        return True
+    return pod.spec.restart_policy != "Always" and phase(pod, sandbox) in ("Succeeded", "Failed")
+
+
+def _stops_since(pod: Pod, sandbox: Sandbox) -> int | None:
+    """When its grace period has begun, None if it has no reason to stop."""
+    if pod.metadata.deletion_timestamp is not None:
+        return pod.metadata.deletion_timestamp - _grace(pod)
+    since = sandbox.stops_since
+    return since if since is not None and has_to_stop(pod, sandbox, since) else None
+
+
+def killed_at(pod: Pod, sandbox: Sandbox) -> int | None:
+    """When all that is left of a pod that stops is killed, None if it has no reason to stop."""
+    since = _stops_since(pod, sandbox)
+    if since is None:
+        return None
+    hook = min(_longest_hook(pod, sandbox), _grace(pod))
+    return since + max(_grace(pod), hook and hook + LEFT_AFTER_HOOK)
 
 
 @transition("kube", source="Pod Lifecycle: Termination of Pods [KUB-2]", sees=(PodStopped,))
@@ -63,12 +90,12 @@ def nothing_is_killed_before_its_time(
             continue  # whether it is refused rightly is asked in kubelets.py
         if there.is_known and not any(run.state == "running" for run in there.containers):
             continue
-        deadline = pod.metadata.deletion_timestamp
+        if not is_deleting(pod) and there.stops_since is None:  # it may have begun just now
+            there = after.machines[seen.node].pods.get(seen.uid, there)
+        deadline = killed_at(pod, there)
         if deadline is None:
             yield f"{seen.sentence()}, and nobody wants it to go"
             continue
-        if there.is_known and _longest_hook(pod, there) >= (_grace(pod) or 1):
-            deadline += LEFT_AFTER_HOOK
         if there.state != "stopped" and after.now(process) < deadline:
             yield f"{seen.sentence()}, {deadline - after.now(process)} seconds too early"
 
@@ -116,11 +143,11 @@ def hooks_end_before_the_pod_is_told_to_stop(
             if sandbox.state != "stopping" or sandbox.is_known or uid not in was.pods:
                 continue
             pod = known_pod(after, node, sandbox) if was.pods[uid].state == "running" else None
-            if pod is None or pod.metadata.deletion_timestamp is None:
+            begins = None if pod is None else _stops_since(pod, sandbox)
+            if pod is None or begins is None:
                 continue
             now = after.now(after.processes[ProcessName(KUBELET + node)])
             grace = _grace(pod)
-            begins = pod.metadata.deletion_timestamp - grace
             if now < begins + min(grace, _longest_hook(pod, sandbox)):
                 yield f"{sandbox.key} is told to stop at {now}, its hook began at {begins}"
 
@@ -134,20 +161,24 @@ def _is_told_rightly(
         return
     name = f"container {run.name} of {sandbox.key}"
     left = pod.spec.termination_grace_period_seconds
-    if is_deleting(pod):
-        left = (pod.metadata.deletion_timestamp or 0) - now
+    hook, since = hook_takes(container, "preStop", run), _stops_since(pod, sandbox)
+    if since is not None and not run.stopped_for:
+        left = since + _grace(pod) - now
+        if container.restart_policy == "Always":  # its hook has not waited for its turn
+            hook = max(0, since + hook - now)
         inits = {each.name for each in pod.spec.init_containers if each.restart_policy == "Always"}
         others = [r.name for r in sandbox.containers if r.state == "running"]
         if run.name in inits and (set(others) - inits or others[-1] != run.name):
             yield f"{name} is stopped, and of {', '.join(others)} it is not its turn"
     elif run.stopped_for:
         own = life_of(container, run).grace
-        left = left if own is None else own
+        is_all = pod.spec.restart_policy == "Never" and pod.spec.containers == (container,)
+        left = left if own is None or is_all else own
     else:
         yield f"{name} is told to stop, and nobody wants it to"
         return
     left = max(0, left)
-    hook = min(hook_takes(container, "preStop", run), left)
+    hook = min(hook, left)
     takes, lasts = run.behaviour.stops_in, run.ends_at - now
     if takes is not None and hook + takes <= left:
         if lasts != hook + takes or run.ends_with:

@@ -25,7 +25,7 @@ def stay_well(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     All of them where nothing is said of their images, and they need nothing.
     """
     config = plane.config
-    if not is_let_in(plane, spec, namespace):
+    if not is_let_in(plane, spec, namespace) or gates_to_open(spec, config.granted):
         return False
     if any(each.image in config.bad_images for each in spec.containers):
         return False
@@ -40,6 +40,12 @@ def stay_well(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
         f"{kind} {namespace}/{name}" in config.granted or has_key(plane, kind, namespace, name, key)
         for kind, name, key in needs_of(spec)
     )
+
+
+def gates_to_open(spec: PodSpec, granted: tuple[str, ...]) -> set[str]:
+    """The conditions that somebody has to make true before such a pod is ready."""
+    gates = (each["conditionType"] for each in spec.rest.get("readinessGates") or ())
+    return {each for each in gates if f"ReadinessGate {each}" not in granted}
 
 
 def _stays_well(config: KubeConfig, container: Container) -> bool:
@@ -100,7 +106,15 @@ def _may_have_a_volume(plane: ControlPlane, namespace: str, volume: Mapping[str,
 
 def needs_of(spec: PodSpec) -> Iterator[tuple[str, str, str]]:
     """(kind, name, key or "") of the ConfigMaps and Secrets without which its pods do not start."""
-    for volume in _volumes(spec):
+    yield from needs_of_volumes(spec)
+    yield from needs_of_environments(*spec.init_containers, *spec.containers)
+
+
+def needs_of_volumes(spec: PodSpec) -> Iterator[tuple[str, str, str]]:
+    """The same for the volumes that some container mounts."""
+    both = (*spec.init_containers, *spec.containers)
+    mounted = {mount.get("name") for each in both for mount in each.rest.get("volumeMounts") or ()}
+    for volume in (each for each in _volumes(spec) if each.get("name") in mounted):
         for source in (volume, *((volume.get("projected") or {}).get("sources") or ())):
             for kind, field in (("ConfigMap", "configMap"), ("Secret", "secret")):
                 said = source.get(field) or {}
@@ -108,7 +122,11 @@ def needs_of(spec: PodSpec) -> Iterator[tuple[str, str, str]]:
                 if name and not said.get("optional") and name != GIVEN_BY_ALL:
                     yield kind, name, ""
                     yield from ((kind, name, each["key"]) for each in said.get("items") or ())
-    for container in (*spec.init_containers, *spec.containers):
+
+
+def needs_of_environments(*containers: Container) -> Iterator[tuple[str, str, str]]:
+    """The same for the environment of these containers."""
+    for container in containers:
         if not container.rest:
             continue
         for source in container.rest.get("envFrom") or ():

@@ -186,7 +186,7 @@ def _changes(
 
 def _with_readiness(sandbox: Sandbox, ready: bool, now: int) -> Sandbox:
     containers = tuple(
-        evolve(run, ready=ready)
+        evolve(run, ready=ready, starting="")
         if run.state == "running" and run.stage != "init" and run.behaviour is None
         else run
         for run in sandbox.containers

@@ -142,5 +142,5 @@ def sandbox_of(machine: Machine, pod: Pod, now: Moment) -> Sandbox:
         pod_requests(pod).discard("pods"),
         healthy=ready,
         ready=ready,
-        containers=tuple(evolve(run, ready=ready) for run in runs),
+        containers=tuple(evolve(run, ready=ready, starting="") for run in runs),
     )

@@ -8,9 +8,8 @@ container's behaviour does. Hooks never fail.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
 
-from wavetank.model.api.pod import Container, Pod
+from wavetank.model.api.pod import Container
 from wavetank.model.machines.behaviour import Behaviour
 
 PRE_STOP, POST_START = "preStop", "postStart"
@@ -20,18 +19,12 @@ _SLEEP = re.compile(r"\bsleep\s+(\d{1,6})s?\b")
 
 def hook_seconds(container: Container, hook: str, behaviour: Behaviour | None = None) -> int:
     """For how many seconds the container's hook runs, 0 when it has none."""
-    said = (container.rest.get("lifecycle") or {}).get(hook) if container.rest else None
+    said = (container.rest.get("lifecycle") or {}).get(hook)
     if not said:
         return 0
     if said.get("sleep"):
-        return int(said["sleep"].get("seconds", 0))
-    found = _SLEEP.search(" ".join(map(str, (said.get("exec") or {}).get("command") or ())))
+        return int(said["sleep"]["seconds"])
+    found = _SLEEP.search(" ".join(map(str, (said.get("exec") or {}).get("command", ()))))
     if found is not None:
         return int(found[1])
-    return 0 if behaviour is None else behaviour.hook_takes
-
-
-def longest_pre_stop(pod: Pod) -> int:
-    """Seconds until the last preStop hook of its containers has come to its end."""
-    both: Iterable[Container] = (*pod.spec.init_containers, *pod.spec.containers)
-    return max((hook_seconds(each, PRE_STOP) for each in both if each.rest), default=0)
+    return (behaviour or Behaviour()).hook_takes

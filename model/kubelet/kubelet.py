@@ -13,7 +13,7 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.coordination import NODE_LEASES, Lease, LeaseSpec
-from wavetank.model.api.meta import ObjectMeta, key_of, with_condition
+from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of, with_condition
 from wavetank.model.api.node import READY as NODE_READY
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
@@ -22,23 +22,33 @@ from wavetank.model.client.asks import Ask, Enqueue, Reconciled, Reconciling, Te
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.admission import admit_all, refusal, refused_again
-from wavetank.model.kubelet.containers import Memory
+from wavetank.model.kubelet.admission import admit_all, known_node, refusal, refused_again
+from wavetank.model.kubelet.containers import Memory, to_start
 from wavetank.model.kubelet.mounting import still_in_use
 from wavetank.model.kubelet.pressure import (
-    EVICTED,
-    failed,
     is_turned_away,
     relieve,
     with_shortages,
 )
-from wavetank.model.kubelet.probing import look_again, probe
-from wavetank.model.kubelet.references import follows, read_again
-from wavetank.model.kubelet.reporting import remove, report
-from wavetank.model.kubelet.starting import may_be_held_up, start_containers, taken_on
+from wavetank.model.kubelet.probing import probe, until_probes_turn
+from wavetank.model.kubelet.references import SYNC_SECONDS, follows, has_references, read_again
+from wavetank.model.kubelet.reporting import has_a_shut_gate, report
+from wavetank.model.kubelet.starting import has_begun, start_containers, taken_on
 from wavetank.model.kubelet.static_pods import mirrored, static_pod_of
-from wavetank.model.kubelet.status import reported_status
-from wavetank.model.kubelet.stopping import terminate
+from wavetank.model.kubelet.status import (
+    EVICTED,
+    failed,
+    has_done_its_work,
+    last_status,
+    still_runs,
+)
+from wavetank.model.kubelet.stopping import (
+    removal,
+    seconds_left,
+    terminate,
+    wind_down,
+    with_its_end,
+)
 from wavetank.model.machines.commands import Inspect, KillPod, Note, StartPod
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.machines.observed import PodRejected
@@ -94,7 +104,7 @@ def heartbeat(view: View) -> Program[Ask, Any, Reconciled]:
         elif view.get(Pod, key_of(static)) is None:  # once it is there, its own key tells the rest
             yield from mirrored(view, machine, static)
     for sandbox in machine.pods.values():
-        if machine.static and static_pod_of(machine, sandbox.key) is not None:
+        if static_pod_of(machine, sandbox.key) is not None:
             continue
         pod = view.get(Pod, sandbox.key)
         if pod is None or pod.metadata.uid != sandbox.uid:  # it went while no kubelet was looking
@@ -126,7 +136,7 @@ def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
     pod = view.get(Pod, key)
     yield from admit_all(view)
     machine: Machine = yield Inspect()
-    static = static_pod_of(machine, key) if machine.static else None
+    static = static_pod_of(machine, key)
     if static is not None:
         return (yield from run_pod(view, (yield from mirrored(view, machine, static))))
     for sandbox in machine.pods.values():
@@ -137,67 +147,88 @@ def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
     uid = pod.metadata.uid
     if is_terminal(pod):
         yield KillPod(uid, "its pod is at its end")
-        yield from remove(pod, machine.pods.get(uid), view.now)
+        if is_deleting(pod):
+            yield removal(pod)
         return None
     if pod.metadata.deletion_timestamp is not None:
-        return (yield from terminate(view, pod))
+        return (yield from terminate(view, pod, pod.metadata.deletion_timestamp))
     refused = yield from refused_again(view, pod)
     if refused is not None:
-        yield KillPod(uid, f"it is refused: {refused}")
-        yield from reject(machine, pod, refused)
+        yield from reject(pod, refused, view.now)
         return None
     return (yield from run_pod(view, pod))
 
 
 def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
-    """Take the pod on if the node has room for it; start, ask and tell what there is to."""
+    """Take the pod on if the node has room for it; ask its containers, and see if it has to end."""
+    uid, now = pod.metadata.uid, view.now
     machine: Machine = yield Inspect()
-    running = machine.pods.get(pod.metadata.uid)
-    if running is None:
+    sandbox = machine.pods.get(uid)
+    if sandbox is None:
         reason = yield from refusal(view, pod)
-        machine = yield Inspect()
-        if machine.behaviours and is_turned_away(view.get(Node, machine.name), pod):
+        if is_turned_away(known_node(view, machine), pod):
             reason = EVICTED
         if reason is not None:
-            yield from reject(machine, pod, reason)
+            yield from reject(pod, reason, now)
             return None
-        running = taken_on(machine, pod, view.now)
-        yield StartPod(running)
-        if not (running.is_known or may_be_held_up(machine, pod)):
-            yield from report(pod, running)
+        sandbox = taken_on(machine, pod, now)
+        yield StartPod(sandbox)
+    if sandbox.evicted:
+        if sandbox.state == "stopped" or still_runs(sandbox):  # it was told, or it is too early
             return None
-    if running.evicted:
-        if any(run.state == "running" for run in running.containers):
-            return Reconciled(1)
-        if running.state == "stopped":  # it was told so, and the cache does not know yet
-            return None
-        # The cache may not know yet what was last written: the machine knows how often they ran.
-        pod = evolve(pod, status=reported_status(pod, running))
-        answer: Response = yield UpdateStatus(failed(pod, EVICTED, running.evicted))
+        answer: Response = yield UpdateStatus(evolve(pod, status=last_status(pod, sandbox, now)))
         if answer.ok:  # until it is told, only the machine knows; the key is tried again
-            yield KillPod(running.uid, "it is evicted")
-            yield Note(evolve(running, state="stopped"))
+            yield KillPod(uid, "it is evicted")
+            yield Note(evolve(sandbox, state="stopped"))
         return None
-    if running.is_known:
-        running = yield from probe(pod, running, view.now)
-    if _has_begun(running) and follows(pod):
-        running = yield from read_again(pod, running)
-    pod = yield from report(pod, running)
-    done = yield from start_containers(pod)
-    if not (machine.behaviours or follows(pod)):
-        return done
-    return (yield from look_again(pod, done, view.now))
+    if sandbox.stops_since is None:
+        asked = yield from probe(pod, sandbox, now)
+        sandbox = with_its_end(pod, asked, now)
+        if has_a_shut_gate(pod, machine.granted) != sandbox.gated:
+            sandbox = evolve(sandbox, gated=not sandbox.gated, ready_since=now)
+        if sandbox is not asked:
+            yield Note(sandbox)
+    if sandbox.stops_since is not None:
+        return (yield from wind_down(pod, sandbox, sandbox.stops_since, now))
+    at_once = uid not in machine.pods and not has_references(pod)
+    return (yield from keep_running(pod, sandbox, now, at_once=at_once))
 
 
-def _has_begun(sandbox: Sandbox) -> bool:
-    """Whether its volumes are there: a container was started."""
-    return any(run.started_at is not None for run in sandbox.containers)
+def keep_running(
+    pod: Pod, sandbox: Sandbox, now: int, *, at_once: bool
+) -> Program[Ask, Any, Reconciled | None]:
+    """Tell what there is, start what is missing, and say when to look again.
+
+    ``at_once``: the pod is new and needs nothing, so it is first told when it has been started.
+    """
+    waits = [seconds_left(pod, sandbox, now)]
+    if follows(pod):
+        waits.append(SYNC_SECONDS)
+        sandbox = (yield from read_again(pod, sandbox)) if has_begun(sandbox) else sandbox
+    is_over = has_done_its_work(pod, sandbox)
+    if is_over or not at_once:
+        pod = yield from report(pod, sandbox)
+    if is_over:
+        return None
+    if any(to_start(pod, sandbox.containers)):
+        waits.append((yield from start_containers(pod, sandbox)))
+        sandbox = (yield Inspect()).pods.get(sandbox.uid, sandbox)
+    due = [*filter(None, waits), *until_probes_turn(pod, sandbox, now)]
+    return Reconciled(min(due)) if due else None
 
 
-def reject(machine: Machine, pod: Pod, reason: str) -> Program[Ask, Any, None]:
-    """The pod is not started, and fails. That it has is noted until the cache shows it."""
+def reject(pod: Pod, reason: str, now: int) -> Program[Ask, Any, None]:
+    """The pod fails, and what runs of it is killed. That is noted until the cache shows it."""
     key, uid = key_of(pod), pod.metadata.uid
-    yield Tell(PodRejected(machine.node.metadata.name, key, uid, reason))
-    answer: Response = yield UpdateStatus(failed(pod, reason))
+    machine: Machine = yield Inspect()
+    sandbox, status = machine.pods.get(uid), evolve(pod.status, start_time=now)
+    if sandbox is not None and not sandbox.containers:  # it was told so
+        return
+    if sandbox is not None or pod.status.start_time is not None:
+        status = last_status(pod, sandbox or taken_on(machine, pod, now), now)
+    yield KillPod(uid, f"it is refused: {reason}")
+    yield Tell(PodRejected(machine.name, key, uid, reason))
+    status = failed(status, reason, f"Pod was rejected: {reason}")
+    answer: Response = yield UpdateStatus(evolve(pod, status=status))
     if answer.ok:
         yield Note(Sandbox(key, uid, state="stopped", evicted=reason))

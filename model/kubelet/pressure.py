@@ -14,10 +14,11 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.model.api.defaults import qos_class
 from wavetank.model.api.meta import condition, with_condition
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, is_terminal, with_ready
-from wavetank.model.api.wire import Rest
+from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.selectors import Taint, tolerates
 from wavetank.model.client.asks import Ask, Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -32,14 +33,13 @@ MEMORY, DISK = "MemoryPressure", "DiskPressure"
 
 RESOURCE = {MEMORY: "memory", DISK: "ephemeral-storage"}
 
-EVICTED = "Evicted"
-"""Why a pod has failed that had to go."""
+SHORT_OF_MEMORY = Taint("node.kubernetes.io/memory-pressure", effect="NoSchedule")
 
 LEAST_MEMORY = 100 * 1024**2
 """Bytes of memory that are to be free (``memory.available``)."""
 
-LEAST_DISK = 10
-"""Per cent of the disk that are to be free (``nodefs.available``)."""
+LEAST_DISK = 15
+"""Per cent of the disk that are to be free (``imagefs.available``: images are on the same)."""
 
 TRANSITION_SECONDS = 300
 """For so long a node still counts as short after it was (``evictionPressureTransitionPeriod``)."""
@@ -121,15 +121,6 @@ def _is_short(last: BackOff | None, now: int) -> bool:
     return last is not None and now < last.since + last.seconds
 
 
-def failed(pod: Pod, reason: str, message: str = "") -> Pod:
-    """The pod as it is told when its kubelet has ended it, or never begins with it."""
-    unready = with_ready(pod.status, False, pod.status.ready_since)
-    status = evolve(unready, phase="Failed", reason=reason)
-    if message:
-        status = evolve(status, rest=Rest({**status.rest, "message": message}))
-    return evolve(pod, status=status)
-
-
 def with_shortages(node: Node, short: Iterable[str], now: int) -> Node:
     """The node as its conditions say what is short; the same one when they do already."""
     conditions = node.status.conditions
@@ -143,16 +134,17 @@ def with_shortages(node: Node, short: Iterable[str], now: int) -> Node:
     return evolve(node, status=evolve(node.status, conditions=conditions))
 
 
-def is_turned_away(node: Node | None, pod: Pod) -> bool:
+def is_turned_away(node: Node, pod: Pod) -> bool:
     """Whether a node that runs short takes no such pod (``eviction_manager.go: Admit``).
 
-    Short of memory, it takes those that request some; short of disk, none but critical ones.
+    Short of memory, it takes those that ask for cpu or memory, or tolerate it; short of disk, none
+    but critical ones.
     """
-    if node is None or len(node.status.conditions) < 2 or pod.spec.priority >= CRITICAL:
+    if pod.spec.priority >= CRITICAL:
         return False
     true = {each.type for each in node.status.conditions if each.status == "True"}
-    return DISK in true or (MEMORY in true and _is_best_effort(pod))
-
-
-def _is_best_effort(pod: Pod) -> bool:
-    return not any(c.requests or c.limits for c in pod.spec.containers)
+    return DISK in true or (
+        MEMORY in true
+        and qos_class(pod.spec) == "BestEffort"
+        and not any(tolerates(each, SHORT_OF_MEMORY) for each in pod.spec.tolerations)
+    )

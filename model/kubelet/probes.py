@@ -10,13 +10,16 @@ What is left out: retries of one probe, what an HTTP answer says, a kubelet that
 from __future__ import annotations
 
 from collections.abc import Iterator
+from math import ceil
 
 from attrs import frozen
 
+from wavetank.model.api.codec import decode
 from wavetank.model.api.pod import Container, Probe
-from wavetank.model.api.wire import NOTHING, Rest
+from wavetank.model.api.wire import NOTHING, Rest, thaw
 from wavetank.model.kubelet.hooks import POST_START, hook_seconds
-from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.machines.container import IN_ITS_HOOK, UNPROBED, ContainerRun
 from wavetank.model.sorts import Moment
 
 STARTUP, LIVENESS = "startup", "liveness"
@@ -27,68 +30,50 @@ class Verdict:
     """What the probes of a container have led to by now.
 
     ``ready``: it may be sent requests. ``failed``: the probe for which it has to be started again,
-    startup or liveness, "" for none. ``next_change``: when either is another, None: never.
+    startup or liveness, "" for none. ``next_change``: when any is another, None: never.
+    ``starting``: as of a :class:`ContainerRun`.
     """
 
     ready: bool
     failed: str = ""
     next_change: Moment | None = None
+    starting: str = ""
 
 
 def verdict(container: Container, run: ContainerRun, now: int) -> Verdict:
     """What is known at this time of a container that runs, and when that changes."""
     began = (run.started_at or 0) + hook_seconds(container, POST_START, run.behaviour)
-    changes: list[int] = [began]
-    startup = startup_probe(container)
-    up: int | None = began
-    ends: list[tuple[int, str]] = []
+    now = max(now, run.started_at or 0)  # a clock may be set back
+    if now < began:
+        return Verdict(False, "", began, IN_ITS_HOOK)
+    up, startup = began, startup_probe(container)
     if startup is not None:
-        up = None
-        for when, good in _first_turn(startup, container, run, began, began):
-            if good:
-                up = when
-            else:
-                ends.append((when, STARTUP))
-    ready_turns: list[tuple[int, bool]] = []
-    if up is not None:
-        changes.append(up)
-        if container.liveness_probe is not None:
-            turns = turns_of(container.liveness_probe, container, run, began, up)
-            ends += [(when, LIVENESS) for when, good in turns if not good][:1]
-        if container.readiness_probe is None:
-            ready_turns = [(up, True)]
-        else:
-            ready_turns = list(turns_of(container.readiness_probe, container, run, up, up))
-    changes += [when for when, _ in (*ready_turns, *ends)]
-    past = [good for when, good in ready_turns if when <= now]
-    failed = next((name for when, name in ends if when <= now), "")
-    later = min((when for when in changes if when > now), default=None)
-    return Verdict(bool(past) and past[-1] and not failed, failed, later)
+        when, good = next(turns_of(startup, container, run, began, began), (None, None))
+        if when is None or now < when:
+            return Verdict(False, "", when, UNPROBED)
+        if not good:
+            return Verdict(False, STARTUP, None, UNPROBED)
+        up = when
+    ends, turns = [], [(up, True)]
+    if container.liveness_probe is not None:
+        lives = turns_of(container.liveness_probe, container, run, began, up)
+        ends = [when for when, good in lives if not good]
+    if container.readiness_probe is not None:
+        turns = [(up, False), *turns_of(container.readiness_probe, container, run, up, up)]
+    ready = [good for when, good in turns if when <= now][-1]
+    later = min((when for when in (*ends, *dict(turns)) if when > now), default=None)
+    return Verdict(ready, LIVENESS if any(when <= now for when in ends) else "", later)
 
 
 def startup_probe(container: Container) -> Probe | None:
     """The probe that holds back the others, None when it has none."""
-    said = container.rest.get("startupProbe") if container.rest else None
-    if not said:
-        return None
-    return Probe(
-        said.get("initialDelaySeconds", 0),
-        said.get("periodSeconds", 10),
-        said.get("successThreshold", 1),
-        said.get("failureThreshold", 3),
-        rest=said,
-    )
+    said = container.rest.get("startupProbe")
+    return decode(Probe, thaw(said)) if said else None
 
 
 def probe_named(container: Container, name: str) -> Probe | None:
     """The container's startup or liveness probe."""
     return startup_probe(container) if name == STARTUP else container.liveness_probe
-
-
-def _first_turn(
-    probe: Probe, container: Container, run: ContainerRun, base: int, since: int
-) -> Iterator[tuple[int, bool]]:
-    yield from list(turns_of(probe, container, run, base, since))[:1]
 
 
 def turns_of(
@@ -101,30 +86,22 @@ def turns_of(
     """
     if port_of(probe.rest.get("tcpSocket") or probe.rest.get("httpGet") or NOTHING, container) == 0:
         return
-    period = max(1, probe.period_seconds)
+    period = probe.period_seconds or Probe().period_seconds
     first = max(since, (run.started_at or 0) + probe.initial_delay_seconds)
-    asked = base + _periods(first - base, period) * period
-    said, in_a_row, known = False, 0, None
+    asked = base + ceil((first - base) / period) * period
+    said = known = None
     answers = run.answers if is_answered(probe, container, run) else ()
     for good, until in _stretches(answers):
-        times = None if until is None else max(0, _periods(until - asked, period))
-        if times == 0:
+        if until is not None and until <= asked:
             continue
-        in_a_row = in_a_row if good == said else 0
-        said = good
-        needed = (probe.success_threshold if good else probe.failure_threshold) - in_a_row
-        if good != known and needed >= 1 and (times is None or needed <= times):
+        if good != said:
+            needed = probe.success_threshold if good else probe.failure_threshold
+            said, enough_at = good, asked + (needed - 1) * period
+        if good != known and (until is None or enough_at < until):
             known = good
-            yield asked + (needed - 1) * period, good
-        if times is None:
-            return
-        in_a_row += times
-        asked += times * period
-
-
-def _periods(seconds: int, period: int) -> int:
-    """In how many periods so many seconds are over."""
-    return max(0, -(-seconds // period))
+            yield enough_at, good
+        if until is not None:
+            asked += ceil((until - asked) / period) * period
 
 
 def _stretches(answers: tuple[int, ...]) -> Iterator[tuple[bool, int | None]]:
@@ -138,19 +115,13 @@ def _stretches(answers: tuple[int, ...]) -> Iterator[tuple[bool, int | None]]:
 
 def is_answered(probe: Probe, container: Container, run: ContainerRun) -> bool:
     """Whether the container, while it answers at all, answers this probe well and in time."""
-    behaviour = run.behaviour
-    if behaviour is None:
-        return True
+    behaviour = run.behaviour or Behaviour()
     connects = probe.rest.get("tcpSocket")
     asks: Rest = connects or probe.rest.get("httpGet") or probe.rest.get("grpc") or NOTHING
-    if not connects and behaviour.answers_in >= _timeout(probe):
+    if not connects and behaviour.answers_in >= (probe.rest.get("timeoutSeconds") or 1):
         return False
     port = port_of(asks, container)
     return port is None or not behaviour.ports or port in behaviour.ports
-
-
-def _timeout(probe: Probe) -> int:
-    return int(probe.rest.get("timeoutSeconds") or 1)
 
 
 def port_of(asks: Rest, container: Container) -> int | None:

@@ -39,13 +39,14 @@ class Reference:
     """An object whose values a pod is given.
 
     ``kind``: ConfigMap or Secret; ``key``: of the object. ``entries``: keys that its data must
-    have. ``optional``: the pod does without.
+    have. ``optional``: the pod does without. ``as_files``: they may be binary.
     """
 
     kind: str
     key: str
     entries: tuple[str, ...] = ()
     optional: bool = False
+    as_files: bool = False
 
     @property
     def name(self) -> str:
@@ -62,25 +63,27 @@ class Found:
 
 
 def has_references(pod: Pod) -> bool:
-    """Whether the pod may need anything; those that do not are not looked at further."""
-    if pod.spec.rest and pod.spec.rest.get("volumes"):
-        return True
+    """Whether something has to be read before the pod's containers can start."""
     both = (*pod.spec.init_containers, *pod.spec.containers)
-    return any(each.rest and (each.rest.get("env") or each.rest.get("envFrom")) for each in both)
+    return "volumes" in pod.spec.rest or any(any(in_environment(pod, each)) for each in both)
 
 
 def follows(pod: Pod) -> bool:
     """Whether the pod has volumes that change with the objects that they are filled from."""
-    return bool(pod.spec.rest and pod.spec.rest.get("volumes")) and any(
-        True for _ in in_volumes(pod, that_follow=True)
-    )
+    return any(in_volumes(pod, that_follow=True))
 
 
 def in_volumes(pod: Pod, *, that_follow: bool = False) -> Iterator[Reference]:
-    """What its volumes are filled from; ``that_follow``: only of those that change with it."""
-    fixed = _only_by_sub_path(pod) if that_follow else frozenset()
+    """What the volumes that it mounts are filled from.
+
+    ``that_follow``: not those of which containers see only single files, which never change.
+    """
     for volume in pod.spec.rest.get("volumes") or ():
-        if volume.get("name") in fixed:
+        if not any(
+            mount.get("name") == volume.get("name") and not (that_follow and mount.get("subPath"))
+            for container in (*pod.spec.init_containers, *pod.spec.containers)
+            for mount in container.rest.get("volumeMounts") or ()
+        ):
             continue
         projected = (volume.get("projected") or {}).get("sources") or ()
         for source in (volume, *projected):
@@ -88,17 +91,6 @@ def in_volumes(pod: Pod, *, that_follow: bool = False) -> Iterator[Reference]:
             secret = source.get("secret")
             name = "secretName" if source is volume else "name"
             yield from _one(pod, Secret.kind, secret, name)
-
-
-def _only_by_sub_path(pod: Pod) -> frozenset[str]:
-    """The names of the volumes of which containers see single files, as those were at first."""
-    mounts = [
-        mount
-        for container in (*pod.spec.init_containers, *pod.spec.containers)
-        for mount in container.rest.get("volumeMounts") or ()
-    ]
-    whole = {each.get("name") for each in mounts if not each.get("subPath")}
-    return frozenset(each.get("name") for each in mounts) - whole
 
 
 def in_environment(pod: Pod, container: Container) -> Iterator[Reference]:
@@ -118,7 +110,11 @@ def _one(pod: Pod, kind: str, said: Any, name: str) -> Iterator[Reference]:
     entries = (said["key"],) if said.get("key") else ()
     entries += tuple(item.get("key", "") for item in said.get("items") or ())
     yield Reference(
-        kind, f"{pod.metadata.namespace}/{said[name]}", entries, bool(said.get("optional"))
+        kind,
+        f"{pod.metadata.namespace}/{said[name]}",
+        entries,
+        bool(said.get("optional")),
+        "items" in said,
     )
 
 
@@ -130,7 +126,7 @@ def read(references: Iterable[Reference], granted: tuple[str, ...]) -> Program[A
             continue
         answer: Response = yield Get(each.kind, each.key)
         if answer.ok:
-            lacking = [entry for entry in each.entries if entry not in _entries(answer.obj)]
+            lacking = [key for key in each.entries if key not in _entries(answer.obj, each)]
             if lacking and not each.optional:
                 return Found(versions, f"couldn't find key {lacking[0]} in {each.name}")
             versions = versions.set(each.name, answer.resource_version)
@@ -147,13 +143,13 @@ def read_again(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Sandbox]:
     machine: Machine = yield Inspect()
     found: Found = yield from read(in_volumes(pod, that_follow=True), machine.granted)
     meanwhile: Machine = yield Inspect()
-    sandbox = meanwhile.pods.get(pod.metadata.uid, sandbox)
-    mounted = sandbox.mounted.update(found.versions)
-    if mounted != sandbox.mounted:
-        sandbox = evolve(sandbox, mounted=mounted)
+    if sandbox.uid in meanwhile.pods:
+        sandbox = meanwhile.pods[sandbox.uid]
+        sandbox = evolve(sandbox, mounted=sandbox.mounted.update(found.versions))
         yield Note(sandbox)
     return sandbox
 
 
-def _entries(obj: Any) -> set[str]:
-    return {*obj.data, *(obj.rest.get("binaryData") or ()), *(obj.rest.get("stringData") or ())}
+def _entries(obj: Any, reference: Reference) -> set[str]:
+    others = ("stringData", "binaryData") if reference.as_files else ("stringData",)
+    return set(obj.data).union(*(obj.rest.get(each) or () for each in others))

@@ -12,7 +12,7 @@ from typing import Any
 
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, PodStatus, is_terminal
+from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import Toleration
 from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.client.asks import Ask
@@ -54,23 +54,23 @@ def mirrored(view: View, machine: Machine, pod: Pod) -> Program[Ask, Any, Pod]:
     """See to the mirror pod. Gives the static pod with the status that the API knows of it."""
     key, uid = key_of(pod), pod.metadata.uid
     mirror = view.get(Pod, key)
-    there = mirror is not None and mirror.metadata.annotations.get(MIRROR) == uid
-    if mirror is not None and there and not is_deleting(mirror) and not is_terminal(mirror):
-        return evolve(mirror, metadata=evolve(mirror.metadata, uid=uid))
     if mirror is not None:
+        is_old = is_deleting(mirror) or (is_terminal(mirror) and uid not in machine.pods)
+        if mirror.metadata.annotations.get(MIRROR) == uid and not is_old:
+            return evolve(mirror, metadata=evolve(mirror.metadata, uid=uid))
         yield Delete(Pod.kind, key, uid=mirror.metadata.uid, grace_period_seconds=0)
     node = view.get(Node, machine.name)
     owners: tuple[OwnerReference, ...] = ()
     if node is not None:
         owners = (OwnerReference(Node.kind, machine.name, node.metadata.uid, api_version="v1"),)
     metadata = evolve(pod.metadata, uid=Uid(""), owner_references=owners)
-    yield Create(evolve(pod, metadata=metadata, status=PodStatus()))
+    yield Create(evolve(pod, metadata=metadata))
     return pod
 
 
 def told(pod: Pod) -> Pod:
     """The pod as its status is written: the API knows a mirror pod by another uid."""
     metadata: ObjectMeta = pod.metadata
-    if metadata.annotations and metadata.annotations.get(MIRROR) == metadata.uid:
+    if metadata.annotations.get(MIRROR) == metadata.uid:
         return evolve(pod, metadata=evolve(metadata, uid=Uid("")))
     return pod

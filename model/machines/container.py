@@ -21,6 +21,8 @@ stands for all later runs. :data:`HANGS` for one that never comes to its end."""
 
 HANGS = "never"
 
+IN_ITS_HOOK, UNPROBED = "postStart", "startupProbe"
+
 
 @frozen
 class ContainerRun:
@@ -38,6 +40,9 @@ class ContainerRun:
     choose; ``ends_for``: why then, OOMKilled say. ``stopped_for``: the probe for whose sake the
     kubelet stops it, "" for none. ``held_up_by``: why it is not started, as its status tells it.
     ``given``: the versions of the objects whose values are in its environment, by kind and key.
+    ``starting``: what it runs for and does not count as started yet, :data:`IN_ITS_HOOK` or
+    :data:`UNPROBED`, "" for neither. ``ended_for``: why it has ended last, where more is known than
+    the code.
     """
 
     name: str
@@ -56,6 +61,8 @@ class ContainerRun:
     stopped_for: str = ""
     held_up_by: str = ""
     given: FrozenMap[str, Revision] = FrozenMap()
+    starting: str = ""
+    ended_for: str = ""
 
 
 def stage_of(container: Container, *, is_init: bool) -> str:
@@ -92,7 +99,7 @@ def started(
     )
 
 
-def ended(run: ContainerRun, code: int, now: int) -> ContainerRun:
-    """The container after it has ended with this exit code."""
+def ended(run: ContainerRun, code: int, now: int, why: str = "") -> ContainerRun:
+    """The container after it has ended with this exit code; ``why``: OOMKilled, say."""
     over = evolve(run, state="ended", ready=False, exit_code=code, finished_at=now, ends_with=None)
-    return over if run.ends_at is None else evolve(over, answers=(), ends_at=None)
+    return evolve(over, answers=(), ends_at=None, starting="", ended_for=why)

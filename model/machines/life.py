@@ -114,4 +114,4 @@ def lived_until(machine: Machine, now: int) -> tuple[Machine, tuple[Sandbox, ...
 def _ended_by(run: ContainerRun, now: int) -> ContainerRun:
     if run.ends_at is None or run.ends_at > now or run.state != "running":
         return run
-    return ended(run, run.ends_with or 0, run.ends_at)
+    return ended(run, run.ends_with or 0, run.ends_at, run.ends_for)

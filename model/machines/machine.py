@@ -17,7 +17,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.forwarding import NO_RULES, Forwarding
-from wavetank.model.sorts import Mark, ObjectKey, Revision, Since, Uid
+from wavetank.model.sorts import Mark, Moment, ObjectKey, Revision, Since, Uid
 
 PODS = "pods"
 
@@ -32,7 +32,9 @@ class Sandbox:
     thousandths. ``start_time``: seconds on the node's clock when it was started. ``containers``:
     those that initialise it first. ``mounted``: the versions of the objects whose values are in
     its volumes, by kind and key; ``volumes``: those of its claims, by name. ``evicted``:
-    why it has to go, as its status will tell it, "" while it need not.
+    why it has to go, as its status will tell it, "" while it need not. ``stops_since``: when its
+    kubelet began to stop it of its own accord; ``overdue``: for its ``activeDeadlineSeconds``.
+    ``gated``: one of its readiness gates is shut.
     """
 
     key: ObjectKey
@@ -47,6 +49,9 @@ class Sandbox:
     mounted: FrozenMap[str, Revision] = FrozenMap()
     volumes: tuple[str, ...] = ()
     evicted: str = ""
+    stops_since: Moment | None = None
+    overdue: bool = False
+    gated: bool = False
 
     @property
     def is_known(self) -> bool:
@@ -68,7 +73,8 @@ class Machine:
     ``node``: the Node object that its kubelet registers. ``bad_images``: images whose containers
     never become ready. ``pods``: by uid. ``behaviours``: what containers do, by image, where that
     is known; ``missing_images``: those that cannot be pulled.
-    ``granted``: objects that pods find although the API has none, ``ConfigMap default/web``.
+    ``granted``: objects that pods find although the API has none, ``ConfigMap default/web``;
+    and readiness gates that count as open, ``ReadinessGate example.com/a``.
     ``static``: the pods that its own files say. ``attaches``: the volumes of claims have to be
     attached to it before a pod starts. ``forwarding``: where connections to Services end, as its
     proxy has written it. ``gone``: it was taken away, and never comes back.

@@ -82,11 +82,6 @@ def ready_at_once(*given: Any) -> Any:
     return evolve(_verdict(*given), ready=True, next_change=None)
 
 
-def nobody_asks_again(_: Any, done: Any, __: Any) -> Iterator[Any]:
-    yield from ()
-    return done
-
-
 def all_run(*_: Any) -> str:
     return "Running"
 
@@ -96,11 +91,11 @@ def says_it_again(pod: Any, sandbox: Any) -> Iterator[Any]:
     return pod
 
 
-def nobody_stops_it(view: Any, pod: Any) -> Iterator[Any]:
+def nobody_stops_it(view: Any, pod: Any, until: int) -> Iterator[Any]:
     yield from ()
 
 
-def killed_at_once(view: Any, pod: Any) -> Iterator[Any]:
+def killed_at_once(view: Any, pod: Any, until: int) -> Iterator[Any]:
     yield KillPod(pod.metadata.uid)
 
 
@@ -120,14 +115,14 @@ _verdict = probes.verdict
     ("broken", "world", "original", "mistake"),
     [
         ("probes_are_heeded", "lives", probes.verdict, ready_at_once),
-        ("no_turn_of_a_probe_is_slept_through", "lives", probing.look_again, nobody_asks_again),
+        ("no_turn_of_a_probe_is_slept_through", "lives", probing.until_probes_turn, lambda *_: []),
         ("what_should_run_is_started", "lives", containers.should_run_again, never),
         ("containers_are_started_in_their_turn", "lives", containers.should_run_again, always_true),
         ("containers_are_started_in_their_turn", "lives", containers.seconds_to_wait, no_seconds),
         ("containers_are_given_their_time_to_stop", "lives", hooks.hook_seconds, no_seconds),
         ("a_pods_status_is_what_there_is", "lives", status.phase_of, all_run),
         ("kubelets_write_what_has_changed", "lives", reporting.report, says_it_again),
-        ("hooks_end_before_the_pod_is_told_to_stop", "needs", hooks.longest_pre_stop, no_seconds),
+        ("hooks_end_before_the_pod_is_told_to_stop", "needs", stopping.longest_pre_stop, no_seconds),
         ("deleted_pods_stop_in_time", "needs", stopping.terminate, nobody_stops_it),
         ("nothing_is_killed_before_its_time", "needs", stopping.terminate, killed_at_once),
         ("containers_start_with_what_they_need", "needs", references.read, nothing_missing),

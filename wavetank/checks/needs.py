@@ -25,6 +25,7 @@ from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.runtime_class import RuntimeClass
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
+from wavetank.model.kubelet.reporting import gates_of
 
 NOT_THERE = "a pod needs what is not there"
 NO_KEY = "a pod needs a key that is not there"
@@ -34,12 +35,14 @@ CLASSES = {"priorityClassName": PriorityClass.kind, "runtimeClassName": RuntimeC
 
 
 def granted(objects: Sequence[Any]) -> tuple[str, ...]:
-    """ConfigMaps and Secrets that pods need and that are not among the objects.
+    """ConfigMaps and Secrets that pods need and that are not among the objects; and readiness
+    gates, which a controller of their cluster opens.
 
     As ``KubeConfig.granted`` has them: in a run pods find them.
     """
-    pods = (pod for pod in map(pod_of, objects) if pod is not None)
+    pods = [pod for pod in map(pod_of, objects) if pod is not None]
     needed = {each.name for pod in pods for each in configuration_of(pod)}
+    needed |= {f"ReadinessGate {each}" for pod in pods for each in gates_of(pod)}
     return tuple(sorted(needed - set(map(about, objects))))
 
 

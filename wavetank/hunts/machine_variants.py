@@ -128,7 +128,10 @@ def needs() -> KubeConfig:
     shows = {
         "name": "show",
         "image": "web:1",
-        "volumeMounts": [{"name": "site", "mountPath": "/site"}],
+        "volumeMounts": [
+            {"name": "site", "mountPath": "/site"},
+            {"name": "ca", "mountPath": "/ca"},
+        ],
     }
     flushes = {"preStop": {"sleep": {"seconds": 15}}}
     size = {"requests": {"storage": "1Gi"}}

@@ -6,6 +6,7 @@ writes; its ranges are the model's. Who starts it stops it, and nothing is left 
 
 from __future__ import annotations
 
+import json
 import re
 import secrets
 import shutil
@@ -48,6 +49,20 @@ class RealApiServer:
         context = ssl.create_default_context(cafile=self.certificate)
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # it has made the certificate itself
         return HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S, context=context)
+
+    def kubeconfig(self) -> Path:
+        """A file by which other programs find it, for as long as it runs."""
+        address = f"https://127.0.0.1:{self.port}"
+        cluster = {"server": address, "certificate-authority": self.certificate}
+        config = {
+            "current-context": "it",
+            "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}],
+            "clusters": [{"name": "it", "cluster": cluster}],
+            "users": [{"name": "it", "user": {"token": self.token}}],
+        }
+        path = Path(self.certificate).with_name("kubeconfig")
+        path.write_text(json.dumps(config))
+        return path
 
     @property
     def headers(self) -> dict[str, str]:

@@ -1,0 +1,1 @@
+"""The model's kubelet beside a real one, whose containers are played."""

@@ -1,0 +1,206 @@
+"""A recorded story, lived through by the model's kubelet while its invariants look on."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64decode
+from collections.abc import Iterator
+from functools import cache
+from typing import Any
+
+from wavetank.conform.kubelet import stories
+from wavetank.conform.kubelet.courses import differences
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.model.api.codec import decode
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.node import NodeStatus
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.storage import StorageClass
+from wavetank.model.api.times import format_time
+from wavetank.model.api.wire import thaw
+from wavetank.model.apiserver.kubelets_part import complete
+from wavetank.model.cluster import containers
+from wavetank.model.cluster.clients import Call, Responded
+from wavetank.model.cluster.clock import PassTime, due_in
+from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.config import KubeConfig, example_node
+from wavetank.model.cluster.failures import Crash, CrashNode
+from wavetank.model.cluster.work import CatchUp, Restart
+from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.probing import is_before_its_probes
+from wavetank.model.kubelet.starting import container_named
+from wavetank.model.machines.machine import Sandbox
+from wavetank.model.world import Action, Layer
+from wavetank.model.worlds.served import served_layer
+
+LOOKING_ON = "back_offs kubelet_work kubelets needs node_pressure pod_statuses terminations"
+"""The files of the invariants that are about kubelets alone."""
+
+TURNS = 20
+"""A kubelet that has not come to rest after so many turns within a second never does."""
+
+
+@cache
+def _layer() -> Layer[ControlPlane]:
+    return served_layer(stock=())
+
+
+@cache
+def _checker() -> Checker[ControlPlane]:
+    files = [f"wavetank.invariants.kube.{name}" for name in LOOKING_ON.split()]
+    own = [each for each in invariants_for(_layer()) if each.check.__module__ in files]
+    return Checker.of(_layer(), own)
+
+
+def _config(story: Any, driven: bool) -> KubeConfig:
+    node = example_node(story["node"], "zone-a")
+    has = {"cpu": stories.CPU, "memory": stories.MEMORY, "ephemeral-storage": stories.DISK}
+    capacity = FrozenMap(has | {"pods": story.get("pods", 1000)})
+    allocatable = capacity.set("memory", stories.MEMORY - (100 << 20))
+    status = NodeStatus(allocatable, node.status.conditions, capacity=capacity)
+    disks = StorageClass(ObjectMeta("unused", ""), "example.com/disks")
+    return KubeConfig(
+        nodes=(evolve(node, status=status),),
+        objects=(disks,) if "persistentVolumeClaim" in str(story["moves"]) else (),
+        controllers=(CLIENTS,),
+        watch_window=10_000,
+        faults=FrozenMap(dict.fromkeys(("crash process", "crash node", "unwell pod"), 1000)),
+        begins=format_time(story["begins"]),
+        behaviours=FrozenMap({} if driven else stories.behaviours_in(story)),
+        missing_images=(stories.MISSING,) if stories.MISSING in str(story["moves"]) else (),
+        static_pods=tuple(decode(Pod, each) for each in story["static"]),
+    )
+
+
+class Life:
+    """A story in the model. ``driven``: the model is not told what containers do; they are moved
+    from here, by the actions that the drivers of a hunt choose from.
+
+    ``seen``: as of a recording; ``broken``: what invariants have said.
+    """
+
+    def __init__(self, story: Any, driven: bool) -> None:
+        self.story, self.driven, self.kubelet = story, driven, kubelet_of(story["node"])
+        self.plane = _layer().start(_config(story, driven))
+        self.seen: list[Any] = []
+        self.broken: list[str] = []
+        self.second, self._uid = 0, ""
+        self._readings = _checker().start(self.plane)[0]
+        self._does = stories.behaviours_in(story)
+        self._shown: dict[str, Any] = {}
+        self._values: dict[int, list[str]] = {}
+        self._told_to_stop: dict[str, int] = {}
+
+    def live(self) -> None:
+        """From its first second to its last."""
+        moves, end = self.story["moves"], self.story["seconds"]
+        for move in (["POST", "Namespace", self.story["name"], {}], *stories.PRIORITIES):
+            self._ask(move)
+        self.work()
+        while self.second < end:
+            for move in (move for second, *move in moves if second == self.second):
+                self._move(move)
+            self.work()
+            while self.driven and any(map(self.take, self._what_containers_do())):
+                self.work()
+            later = [each[0] - self.second for each in moves if each[0] > self.second]
+            passing = 1 if self.driven else min((end - self.second, *later, *due_in(self.plane)))
+            self.second += passing
+            self.take(PassTime(passing))
+
+    def take(self, action: Action) -> bool:
+        """Whether it was possible."""
+        if _layer().why_not(self.plane, action) is not None:
+            return False
+        for small, step in _layer().transitions(self.plane, action):
+            self._readings, found = _checker().read(self._readings, self.plane, small, step)
+            self.broken += [f"{each.invariant.name}: {each.evidence[0]}" for each in found]
+            self.plane = step.world
+            self._look()
+        return True
+
+    def work(self) -> None:
+        """The kubelet does all that there is to do."""
+        if all(self.take(CatchUp(self.kubelet)) for _ in range(TURNS)):
+            self.broken.append(f"{self.kubelet} does not come to rest")
+
+    def _move(self, move: list[Any]) -> None:
+        if len(move) == 1:
+            actions = Crash(self.kubelet), Restart(self.kubelet), CrashNode(self.story["node"])
+            self.take(actions[stories.OF_THE_NODE.index(move[0])])
+            return
+        answer = self._ask(move)
+        self._uid = answer["metadata"].get("uid", "")
+        values = [*answer.get("data", {}).values()] if move[1] == "ConfigMap" else []
+        coded = answer.get("binaryData" if move[1] == "ConfigMap" else "data", {})
+        values += [b64decode(each).decode() for each in coded.values()]
+        self._values.setdefault(self.plane.store.revision, values)
+        self._look()
+
+    def _ask(self, move: list[Any]) -> Any:
+        method, path, body, type = stories.request_of(self.story, move, uid=self._uid)
+        call = Call("story", method, path, content_type=type, body=json.dumps(body))
+        step = _layer().step(self.plane, call)
+        self.plane = step.world
+        return thaw(next(e.response.body for e in step.observed if isinstance(e, Responded)))
+
+    @property
+    def _sandboxes(self) -> Iterator[Sandbox]:
+        there = self.plane.machines[self.story["node"]].pods.values()
+        return (each for each in there if each.state != "stopped")
+
+    def _look(self) -> None:
+        kinds = ("Pod",) if self.story["node"] == stories.SHARED else ("Pod", "Node")
+        now = {f"{kind} {o.metadata.name}": o for kind in kinds for o in self.plane.objects(kind)}
+        for sandbox in self._sandboxes:
+            for run in (each for each in sandbox.containers if each.state == "running"):
+                now[f"Container {sandbox.key.partition('/')[2]}/{run.name}"] = {
+                    key: sorted({value for each in read.values() for value in self._values[each]})
+                    for key, read in (("env", run.given), ("files", sandbox.mounted))
+                }
+        for what in self._shown | now:
+            obj, before = now.get(what), self._shown.get(what)
+            if obj is not before and obj != before:
+                if obj is not None and not isinstance(obj, dict):
+                    complete(obj := encode_object(obj))
+                self.seen.append((self.second, what, obj))
+        self._shown = now
+
+    def _what_containers_do(self) -> Iterator[Action]:
+        now = self.plane.clock
+        for sandbox in self._sandboxes:
+            key, pod = sandbox.key, self.plane.object("Pod", sandbox.key)
+            if pod is None or pod.metadata.uid != sandbox.uid:
+                continue
+            runs = [
+                (now - (run.started_at or 0), self._does[container_named(pod, run.name).image])
+                for run in sandbox.containers
+                if run.state == "running"
+            ]
+            if sandbox.state == "stopping":
+                waited = now - self._told_to_stop.setdefault(sandbox.uid, now)
+                if all(does.stops_in is not None and does.stops_in <= waited for _, does in runs):
+                    yield containers.StopContainer(key)
+            for age, does in runs:
+                if does.ends_after is not None and age >= does.ends_after:
+                    badly, well = containers.ContainerCrashes, containers.FinishContainer
+                    yield badly(key) if does.exit_code else well(key)
+            is_open = all(age >= does.opens_after for age, does in runs)
+            if is_open and not is_before_its_probes(pod, sandbox, now):
+                yield containers.BecomeReady(key)
+
+
+def ways_of(story: Any) -> tuple[bool, ...]:
+    """Whether it is ``driven``, for each time that the model lives through it."""
+    return (False, True) if story.get("driven") else (False,)
+
+
+def what_differs(story: Any, driven: bool) -> list[str]:
+    """The fields that take another course in the model, and the invariants that break there."""
+    life = Life(story, driven)
+    life.live()
+    return [*differences(story, life.seen), *life.broken[:1]]

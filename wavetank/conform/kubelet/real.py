@@ -1,0 +1,187 @@
+"""Stories lived through by real kubelets, many side by side.
+
+Rules of this file: there is an API server and no controller. Stories that say nothing of their node
+share one. All is run by a child process that is confined (``real_node.py``), which reads the
+stories from its input and prints each when it is over.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, suppress
+from http.client import HTTPException
+from itertools import pairwise
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+from wavetank.bad_input import BadInput
+from wavetank.conform.kubelet.cri import services_of, serving
+from wavetank.conform.kubelet.real_node import CONFINED, COVER, RealNode
+from wavetank.conform.kubelet.stories import PRIORITIES, SHARED, VOLUME, request_of
+from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, running
+from wavetank.conform.kubernetes.record.tape import Tape
+
+APART = 1.5
+"""Seconds between the beginnings of two stories."""
+
+STALL, ATTEMPTS = 1.5, 3
+"""Where a busy machine has held the recorder up for more seconds, a story is told anew."""
+
+TICK = 0.25
+"""Seconds between two looks at the containers."""
+
+
+def recorded(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
+    """The stories with what was ``seen``, as they come to their ends. Raises ``BadInput``."""
+    for name in ("kube-apiserver", "kubelet"):
+        if not (folder / name).is_file():
+            raise BadInput(f"--record {folder}: expected a folder with the program {name}")
+    services_of(folder / "kubelet")
+    if not all(map(shutil.which, ("unshare", "ip"))) or not Path("/sys/fs/cgroup/memory").is_dir():
+        raise BadInput("--record needs Linux with cgroups v1, and the programs unshare and ip")
+    for attempt in range(1, ATTEMPTS + 1):
+        disturbed = set()
+        for story in _in_a_child(folder, stories) if stories else ():
+            if story["stalled"] > max(STALL, story["seconds"] / 60) and attempt < ATTEMPTS:
+                disturbed.add(story["name"])
+            else:
+                yield story
+        stories = [each for each in stories if each["name"] in disturbed]
+
+
+def _in_a_child(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
+    inside = [sys.executable, "-m", __name__, str(folder.resolve())]
+    command = [*CONFINED, "sh", "-ec", COVER, "sh", "env", "TMPDIR=/run", *inside]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as child:
+        assert child.stdin is not None and child.stdout is not None
+        try:
+            with suppress(BrokenPipeError), child.stdin:
+                child.stdin.write(json.dumps(stories).encode())
+            yield from map(json.loads, child.stdout)
+            if child.wait():
+                raise BadInput("the real kubelets could not be run, for the reason above")
+        finally:
+            child.kill()
+
+
+class _Recorder:
+    """Stories in one cluster. ``command``: starts a kubelet of it."""
+
+    def __init__(self, server: RealApiServer, stories: Sequence[Any], command: list[str]) -> None:
+        self._server, self._send = server, Tape(server, "start", managed=False).unrecorded
+        self._stories = sorted(stories, key=lambda each: -each["seconds"])
+        self._seen: dict[str, list[Any]] = {each["name"]: [] for each in stories}
+        self._last: dict[tuple[str, str], Any] = {}
+        self._looks: list[float] = []
+        self._ready: set[str] = set()
+        self._busy: dict[str, RealNode] = {}
+        self.nodes = {
+            name: RealNode(name, [each for each in stories if each["node"] == name], command)
+            for name in {each["node"] for each in stories}
+        }
+
+    def lived(self) -> Iterator[Any]:
+        for kind in ("Pod", "Node"):
+            Thread(target=self._watch, args=(kind,), daemon=True).start()
+        for move in PRIORITIES:
+            self._send(*request_of(self._stories[0], move))
+        lives = [self._life(each, place * APART) for place, each in enumerate(self._stories)]
+        while lives:
+            self._look()
+            for life in tuple(lives):
+                if story := next(life):
+                    lives.remove(life)
+                    yield story
+            time.sleep(TICK)
+
+    def _life(self, story: Any, later: float) -> Iterator[Any]:
+        """None for each tick, in the end the story."""
+        name, node = story["name"], self.nodes[story["node"]]
+        yield from _until(time.time() + later)
+        self._send("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
+        if node.name not in self._busy:
+            self._busy[node.name] = node
+            node.start()
+        patience = time.time() + PATIENCE_S
+        while node.name not in self._ready:
+            if time.time() > patience:
+                raise BadInput(f"no kubelet: {(node.folder / 'log').read_text()[-2000:]}")
+            yield None
+        begins, uid = int(time.time()) + 2, ""
+        for second, *move in story["moves"]:
+            yield from _until(begins + second)
+            if len(move) == 1:
+                getattr(node, move[0])()
+                continue
+            code, answer = self._send(*request_of(story, move, VOLUME, uid))
+            uid = answer["metadata"].get("uid", "")
+            if code in (400, 403, 422):
+                raise BadInput(f"{name}: {answer['message']}")
+        yield from _until(begins + story["seconds"])
+        seen = [[round(when - begins, 1), *what] for when, *what in self._seen.pop(name)]
+        if node.name != SHARED:
+            self._busy.pop(node.name).lose_power()
+        self._send("DELETE", f"/api/v1/namespaces/{name}/pods", {"gracePeriodSeconds": 0})
+        stalled = max(after - before for before, after in pairwise(self._looks) if after > begins)
+        about = {"release": self._server.release, "begins": begins, "stalled": round(stalled, 1)}
+        yield story | about | {"seen": seen}
+
+    def _look(self) -> None:
+        self._looks.append(time.time())
+        now = {key: None for key in list(self._last) if key[1].startswith("Container")}
+        for node in self._busy.values():
+            node.live()
+            now |= {(story, f"Container {name}"): has for story, name, has in node.running()}
+        for (story, what), has in now.items():
+            self._note(story, what, has)
+
+    def _watch(self, kind: str) -> None:
+        connection = self._server.connect()
+        connection.timeout = None
+        connection.request("GET", f"/api/v1/{kind.lower()}s?watch=1", None, self._server.headers)
+        with suppress(OSError, HTTPException):
+            for event in map(json.loads, connection.getresponse()):
+                about, status = event["object"]["metadata"], event["object"]["status"]
+                if kind == "Node":
+                    status = {key: status.get(key, []) for key in ("conditions", "volumesInUse")}
+                    if any(each.get("reason") == "KubeletReady" for each in status["conditions"]):
+                        self._ready.add(about["name"])
+                about.pop("managedFields", None)
+                obj = None if event["type"] == "DELETED" else {"metadata": about, "status": status}
+                self._note(about.get("namespace", about["name"]), f"{kind} {about['name']}", obj)
+
+    def _note(self, story: str, what: str, now: Any) -> None:
+        if self._last.get((story, what)) != now:
+            self._last[story, what] = now
+            self._seen.get(story, []).append((time.time(), what, now))
+
+
+def _until(when: float) -> Iterator[None]:
+    while time.time() < when:
+        yield None
+
+
+def _confined(folder: Path) -> None:
+    stories = json.load(sys.stdin)
+    with running(str(folder / "kube-apiserver")) as server, ExitStack() as started:
+        command = [str(folder / "kubelet"), f"--kubeconfig={server.kubeconfig()}"]
+        recorder = _Recorder(server, stories, command)
+        for node in recorder.nodes.values():
+            started.enter_context(serving(node.runtime, folder / "kubelet", node.folder / "cri"))
+            started.callback(node.lose_power)
+        for story in recorder.lived():
+            sys.stdout.write(f"{json.dumps(story)}\n")
+            sys.stdout.flush()
+
+
+if __name__ == "__main__":
+    try:
+        _confined(Path(sys.argv[1]))
+    except (BadInput, KeyboardInterrupt) as error:
+        sys.exit(str(error))

@@ -1,0 +1,153 @@
+"""A real kubelet on a machine that is played, where it can change nothing of the real one.
+
+Rules of this file: it runs in namespaces of its own (user, mount, network, processes). What a
+kubelet writes to (``/proc/sys``, cgroups, ``/var``, ``/run``) is covered with folders in memory,
+and so is what it reads its memory and its disk from.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from wavetank.conform.kubelet.runtime import Runtime
+from wavetank.conform.kubelet.stories import CPU, DISK, MEMORY, behaviours_in
+
+CONFINED = ("unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child")
+"""What a command begins with that runs in namespaces of its own."""
+
+COVER = """
+ip link set lo up; ip address add 192.0.2.2/32 dev lo
+for each in /run /var/lib /var/log /proc/sys; do mount -t tmpfs none $each; done
+for each in $(findmnt -ln -t cgroup,cgroup2 -o TARGET); do mount -o remount,bind,ro $each; done
+mount --bind /dev/null /dev/kmsg
+cd /proc/sys; mkdir -p vm kernel/keys kernel/random
+echo 4194304 | tee kernel/pid_max kernel/random/boot_id > kernel/threads-max
+echo 0 | tee vm/overcommit_memory vm/panic_on_oom kernel/panic > kernel/panic_on_oops
+echo 0 | tee kernel/keys/root_maxkeys > kernel/keys/root_maxbytes
+cd - > /dev/null
+exec "$@"
+"""
+"""A script for inside of them, which then runs its arguments."""
+
+_OF_ONE = """
+mount -t tmpfs none /var/lib
+mount --bind meminfo /proc/meminfo
+mount --bind used /sys/fs/cgroup/memory/memory.usage_in_bytes
+mount --bind /dev/null /sys/fs/cgroup/memory/memory.stat
+exec "$@"
+"""
+
+_DRIVER = """#!/bin/sh
+case $1 in
+  init) echo '{"status": "Success", "capabilities": {"attach": true}}' ;;
+  getvolumename) echo '{"status": "Not supported"}' ;;
+  *) echo '{"status": "Success", "device": "/dev/null"}' ;;
+esac
+"""
+"""Of volumes that have to be attached (FlexVolume)."""
+
+
+class RealNode:
+    """The node ``name``, on which these ``stories`` play; ``command``: starts a kubelet."""
+
+    def __init__(self, name: str, stories: list[Any], command: list[str]) -> None:
+        self.name, self.folder = name, Path("/run", name)
+        self._command = [*command, f"--hostname-override={name}", "--config=config.json"]
+        self._command += [f"--root-dir={self.folder}/disk", f"--cert-dir={self.folder}"]
+        self._command += ["--node-ip=192.0.2.2", "--housekeeping-interval=1s"]
+        self._process: subprocess.Popen[bytes] | None = None
+        images = {image: does for each in stories for image, does in behaviours_in(each).items()}
+        self.runtime = Runtime(images, self.folder / "disk")
+        for each in ("disk", "static", "drivers/played~disk"):
+            (self.folder / each).mkdir(parents=True)
+        disk = ["mount", "-t", "tmpfs", "-o", f"size={DISK}", "none", f"{self.folder}/disk"]
+        subprocess.run(disk, check=True)
+        files = {
+            "config.json": json.dumps(self._config(stories[0].get("pods", 1000))),
+            "meminfo": f"MemTotal: {MEMORY >> 10} kB\nSwapTotal: 0 kB\n",
+            "used": "0",
+            "drivers/played~disk/disk": _DRIVER,
+        }
+        for number, pod in enumerate(stories[0]["static"]):
+            files[f"static/{number}.json"] = json.dumps(pod)
+        for file, text in files.items():
+            (self.folder / file).write_text(text)
+        (self.folder / "drivers/played~disk/disk").chmod(0o755)
+
+    def _config(self, pods: int) -> Any:
+        return {
+            "apiVersion": "kubelet.config.k8s.io/v1beta1",
+            "kind": "KubeletConfiguration",
+            "containerRuntimeEndpoint": f"unix://{self.folder}/cri",
+            "staticPodPath": f"{self.folder}/static",
+            "podLogsDir": f"{self.folder}/logs",
+            "volumePluginDir": f"{self.folder}/drivers",
+            "maxPods": pods,
+            "systemReserved": {"cpu": f"{1000 * (os.cpu_count() or 1) - CPU}m"},
+            "featureGates": {"KubeletInUserNamespace": True},
+            "cgroupsPerQOS": False,
+            "enforceNodeAllocatable": [],
+            "makeIPTablesUtilChains": False,
+            "failSwapOn": False,
+            "enableServer": False,
+            "healthzPort": 0,
+            "oomScoreAdj": 0,
+            "resolvConf": "",
+            "eventRecordQPS": 1,
+            "eventBurst": 1,
+        }
+
+    def start(self) -> None:
+        """Its kubelet starts."""
+        command = ["unshare", "--mount", "sh", "-ec", _OF_ONE, "sh", *self._command]
+        with (self.folder / "log").open("ab") as log:
+            self._process = subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log)
+
+    def crash(self) -> None:
+        """Its kubelet is killed; containers run on."""
+        if self._process is not None:
+            self._process.kill()
+            self._process.wait()
+
+    def lose_power(self) -> None:
+        """Nothing runs any more."""
+        self.crash()
+        self.runtime.lose_power()
+
+    def live(self) -> None:
+        """Its containers do what is due, and use memory and disk."""
+        containers = list(self.runtime.containers.values())
+        for each in containers:
+            each.live()
+        with (self.folder / "used").open("r+") as used:
+            used.write(f"{sum(each.memory for each in containers):020}")
+        with (self.folder / "disk/written").open("ab") as written, suppress(OSError):
+            size = sum(each.disk for each in containers)
+            if size != written.tell():
+                written.truncate(size)
+                os.posix_fallocate(written.fileno(), 0, size)
+
+    def running(self) -> Iterator[tuple[str, str, Any]]:
+        """(story, pod/container, the values in its environment and files) of all that run."""
+        for each in list(self.runtime.containers.values()):
+            if each.runs and self._process is not None:
+                story, pod, name = (
+                    each.status["labels"][f"io.kubernetes.{label}"]
+                    for label in ("pod.namespace", "pod.name", "container.name")
+                )
+                values = [said.get("value", "") for said in each.config.get("envs", ())]
+                files = []
+                for mount in each.config.get("mounts", ()):
+                    if mount["container_path"].startswith("/data"):
+                        path = Path(f"/proc/{self._process.pid}/root{mount['host_path']}")
+                        with suppress(OSError):
+                            inside = [path] if path.is_file() else path.glob("[!.]*")
+                            files += [file.read_text() for file in inside]
+                given = sorted({value for value in values if value.startswith("v-")})
+                yield story, f"{pod}/{name}", {"env": given, "files": sorted(set(files))}
