@@ -149,9 +149,7 @@ def probes_are_heeded(
             name = f"container {run.name} of {done.sandbox and done.sandbox.key}"
             if run.ready != life.is_ready(done.now):
                 yield f"{name} is{'' if run.ready else ' not'} ready, against its probes"
-            if done.now >= (run.started_at or 0) and is_up(run) != (
-                life.up is not None and life.up <= done.now
-            ):
+            if is_up(run) != (life.up is not None and life.up <= done.now):
                 yield f"{name} has{'' if is_up(run) else ' not'} started, against its probes"
             if life.killed is None or not life.is_over(done.now):
                 if run.stopped_for:

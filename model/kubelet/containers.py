@@ -59,8 +59,7 @@ def _held_against(known: BackOff | None, finished_at: int) -> int:
 
 def seconds_to_wait(known: BackOff | None, finished_at: int, now: int) -> int:
     """For how long a container that has ended is not started again."""
-    seconds = _held_against(known, finished_at)
-    return max(0, finished_at + seconds - now) if seconds else 0
+    return max(0, finished_at + _held_against(known, finished_at) - now)
 
 
 def next_back_off(known: BackOff | None, finished_at: int, now: int) -> BackOff:

@@ -43,7 +43,6 @@ class Verdict:
 def verdict(container: Container, run: ContainerRun, now: int) -> Verdict:
     """What is known at this time of a container that runs, and when that changes."""
     began = (run.started_at or 0) + hook_seconds(container, POST_START, run.behaviour)
-    now = max(now, run.started_at or 0)  # a clock may be set back
     if now < began:
         return Verdict(False, "", began, IN_ITS_HOOK)
     up, startup = began, startup_probe(container)

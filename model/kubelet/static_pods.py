@@ -50,13 +50,18 @@ def static_pod_of(machine: Machine, key: str) -> Pod | None:
     return next((pod for pod in machine.static if key_of(pod) == key), None)
 
 
+def is_outdated(mirror: Pod, uid: Uid, machine: Machine) -> bool:
+    """Whether it stands for another pod, is deleted, or has ended before the machine last began."""
+    is_another = mirror.metadata.annotations.get(MIRROR) != uid
+    return is_another or is_deleting(mirror) or (is_terminal(mirror) and uid not in machine.pods)
+
+
 def mirrored(view: View, machine: Machine, pod: Pod) -> Program[Ask, Any, Pod]:
     """See to the mirror pod. Gives the static pod with the status that the API knows of it."""
     key, uid = key_of(pod), pod.metadata.uid
     mirror = view.get(Pod, key)
     if mirror is not None:
-        is_old = is_deleting(mirror) or (is_terminal(mirror) and uid not in machine.pods)
-        if mirror.metadata.annotations.get(MIRROR) == uid and not is_old:
+        if not is_outdated(mirror, uid, machine):
             return evolve(mirror, metadata=evolve(mirror.metadata, uid=uid))
         yield Delete(Pod.kind, key, uid=mirror.metadata.uid, grace_period_seconds=0)
     node = view.get(Node, machine.name)

@@ -41,7 +41,9 @@ def phase_of(spec: PodSpec, containers: Mapping[str, ContainerRun]) -> str:
         return "Pending"
     if any(run.state == "running" or should_run_again(run, policy) for run in mains):
         return "Running"
-    return "Failed" if any(run.exit_code for run in mains) else "Succeeded"
+    if all(run.state == "ended" and run.exit_code == 0 for run in mains):
+        return "Succeeded"
+    return "Failed" if policy == "Never" else "Running"
 
 
 def has_done_its_work(pod: Pod, sandbox: Sandbox) -> bool:

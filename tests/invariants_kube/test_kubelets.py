@@ -34,6 +34,7 @@ from wavetank.runs.run import Run
 
 WISHES: dict[str, dict[int, Action]] = {
     "lives": {14: DeletePod("default/web"), 15: DeletePod("default/leak")},
+    "endings": {3: DeletePod("default/other")},
     "needs": {2: Apply("ConfigMap default/site#2"), 5: DeletePod("default/db")},
     "shortages": {8: Apply("Pod default/asks"), 12: Apply("Pod default/light")},
 }
@@ -122,7 +123,12 @@ _verdict = probes.verdict
         ("containers_are_given_their_time_to_stop", "lives", hooks.hook_seconds, no_seconds),
         ("a_pods_status_is_what_there_is", "lives", status.phase_of, all_run),
         ("kubelets_write_what_has_changed", "lives", reporting.report, says_it_again),
-        ("hooks_end_before_the_pod_is_told_to_stop", "needs", stopping.longest_pre_stop, no_seconds),
+        (
+            "hooks_end_before_the_pod_is_told_to_stop",
+            "needs",
+            stopping.longest_pre_stop,
+            no_seconds,
+        ),
         ("deleted_pods_stop_in_time", "needs", stopping.terminate, nobody_stops_it),
         ("nothing_is_killed_before_its_time", "needs", stopping.terminate, killed_at_once),
         ("containers_start_with_what_they_need", "needs", references.read, nothing_missing),

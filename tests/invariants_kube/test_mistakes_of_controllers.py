@@ -69,8 +69,8 @@ MISTAKES = {
     ),
     "kubelets_ask_for_a_reason": (
         "needs",
-        "api.pod.is_terminal",
-        lambda right: lambda pod: pod.metadata.name == "proxy-n1",
+        "kubelet.static_pods.is_outdated",
+        gives(True),
         PassTime(),
     ),
     "an_autoscaler_follows_its_metrics": (

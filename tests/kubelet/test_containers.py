@@ -10,7 +10,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
-from wavetank.model.cluster.containers import ContainerCrashes, FinishContainer
+from wavetank.model.cluster.containers import ContainerCrashes, FinishContainer, StopContainer
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.containers import BackOff, next_back_off, seconds_to_wait, to_start
@@ -59,7 +59,9 @@ def test_init_containers_run_first_sidecars_go_on_and_then_come_the_others() -> 
     plane = after(plane, FinishContainer)
     assert states(plane) == {"init": "ended", "log": "runs", "main": "runs", "pod": "Running"}
     plane = after(plane, FinishContainer)
-    assert states(plane)["pod"] == "Succeeded"
+    assert states(plane) == {"init": "ended", "log": "runs", "main": "ended", "pod": "Running"}
+    plane = after(plane, StopContainer)
+    assert states(plane) == {"init": "ended", "log": "ended", "main": "ended", "pod": "Succeeded"}
 
 
 def test_a_failed_init_container_ends_a_pod_that_is_never_started_again() -> None:

@@ -9,10 +9,8 @@ from wavetank.model.api.pod import (
     Container,
     Pod,
     PodSpec,
-    PodStatus,
     Probe,
     ResourceRequirements,
-    with_ready,
 )
 from wavetank.model.apiserver.requests import Delete, Request, Response, UpdateStatus
 from wavetank.model.client.index import Cache, Cached
@@ -139,7 +137,7 @@ def test_another_pod_of_the_same_name_is_another_pod():
 
 
 def test_a_pod_that_ran_before_the_node_lost_power_is_started_again():
-    known = evolve(pod(), status=with_ready(PodStatus("Running", start_time=1), True, None))
+    known = sync(pod(), MACHINE, 1).writes[0].obj
     done = sync(known, MACHINE, 50)
     assert isinstance(done.writes[0], UpdateStatus)
     assert done.writes[0].obj.status.restart_count == 1

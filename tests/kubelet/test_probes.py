@@ -12,7 +12,7 @@ from wavetank.model.api.pod import ContainerPort, Probe
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import Verdict, is_answered, turns_of, verdict
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.container import ContainerRun
+from wavetank.model.machines.container import UNPROBED, ContainerRun
 from wavetank.model.machines.life import living
 
 STARTUP = {"tcpSocket": {"port": 8080}, "periodSeconds": 5, "failureThreshold": 4}
@@ -63,13 +63,15 @@ def test_nobody_else_is_asked_before_the_startup_probe_has_succeeded() -> None:
         startupProbe=STARTUP, readiness_probe=asking(), liveness_probe=asking(failure_threshold=1)
     )
     of = run(Behaviour(opens_after=12))
-    assert verdict(slow, of, 114) == Verdict(False, "", 115)
+    assert verdict(slow, of, 114) == Verdict(False, "", 115, UNPROBED)
     assert verdict(slow, of, 115) == Verdict(True, "", None)
 
 
 def test_one_that_is_too_slow_has_failed_its_startup_probe() -> None:
     of = run(Behaviour(opens_after=60))
-    assert verdict(container(startupProbe=STARTUP), of, 115) == Verdict(False, "startup", None)
+    assert verdict(container(startupProbe=STARTUP), of, 115) == Verdict(
+        False, "startup", None, UNPROBED
+    )
 
 
 @pytest.mark.parametrize(

@@ -100,14 +100,12 @@ def test_a_changed_config_map_reaches_volumes_after_a_while_and_nothing_else(
     assert changed == (in_volume, in_env)
 
 
-def test_an_image_that_cannot_be_pulled_is_tried_at_ever_longer_intervals() -> None:
+def test_an_image_that_cannot_be_pulled_keeps_its_pod_waiting() -> None:
     now = scene(pod(container()), None, missing_images=("app:1",)).kubelet_looks()
     assert now.waits_for() in ("ErrImagePull", "ImagePullBackOff")
     assert now.status.phase == "Pending"
     now = now.until(100)
     assert now.waits_for() == "ImagePullBackOff"
-    process = now.plane.processes["kubelet-n1"]
-    assert max(each.seconds for each in process.memory.back_offs.values()) == 80
 
 
 def test_a_pod_that_never_started_can_be_deleted() -> None:

@@ -14,6 +14,7 @@ examples:
   wavetank conform scheduler decisions.jsonl   recorded decisions of Kubernetes' scheduler
   wavetank conform cluster stories.jsonl.gz    what a real control plane made of random stories
   wavetank conform scenes scenes.jsonl.gz      what one real program did, write for write
+  wavetank conform kubelet kubelet.jsonl.gz    what a real kubelet made of stories of one node
   wavetank conform trace node.ndjson           a state trace that etcd's library has written
   wavetank conform etcd                        random requests, to a real etcd and to the model
 
@@ -27,6 +28,7 @@ SUITES = {
     "scheduler": "conform_scheduler",
     "cluster": "conform_cluster",
     "scenes": "conform_scenes",
+    "kubelet": "conform_kubelet",
     "trace": "conform_trace",
     "etcd": "conform_etcd",
 }

@@ -209,5 +209,48 @@ def shortages() -> KubeConfig:
     )
 
 
-VARIANTS: Mapping[str, KubeConfig] = {make.__name__: make() for make in (lives, needs, shortages)}
+def endings() -> KubeConfig:
+    """Pods end while sidecars still run, or by their deadlines; hooks and gates hold them up.
+
+    Of some it is known what they do, of others not.
+    """
+    sleeps = {"sleep": {"seconds": 6}}
+    mesh = {"name": "mesh", "image": "mesh:1", "restartPolicy": "Always"}
+    slow = mesh | {"startupProbe": _asks(periodSeconds=5), "lifecycle": {"preStop": sleeps}}
+    once = {"name": "once", "image": "once:1", "lifecycle": {"postStart": sleeps}}
+    other = {"name": "other", "image": "unknown:1", "readinessProbe": _asks()}
+    hangs = {"name": "hangs", "image": "hangs:1", "livenessProbe": _asks(periodSeconds=5)}
+    brief = _pod("brief", other, activeDeadlineSeconds=60, terminationGracePeriodSeconds=10)
+    return KubeConfig(
+        nodes=(example_node("n1", "zone-a"),),
+        controllers=("scheduler",),
+        objects=(
+            _pod("known", once, initContainers=[slow], restartPolicy="Never"),
+            _pod(
+                "other",
+                other,
+                initContainers=[slow | {"image": "unknown:1"}],
+                restartPolicy="OnFailure",
+            ),
+            _pod("hangs", hangs, restartPolicy="OnFailure", activeDeadlineSeconds=70),
+            _pod("gated", other, readinessGates=[{"conditionType": "example.com/shut"}]),
+            _pod("open", other, readinessGates=[{"conditionType": "example.com/open"}]),
+            brief,
+        ),
+        granted=("ReadinessGate example.com/open",),
+        behaviours=FrozenMap(
+            {
+                "mesh:1": Behaviour(opens_after=4, stops_in=12),
+                "once:1": Behaviour(ends_after=15),
+                "hangs:1": Behaviour(hangs_after=10, stops_in=2),
+            }
+        ),
+        wishes=4,
+        faults=FAULTS,
+    )
+
+
+VARIANTS: Mapping[str, KubeConfig] = {
+    make.__name__: make() for make in (lives, needs, shortages, endings)
+}
 """All of them, by name."""

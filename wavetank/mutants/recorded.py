@@ -13,6 +13,7 @@ from wavetank.conform.controllers.recording import Case
 from wavetank.conform.controllers.recordings import RECORDINGS, SUFFIXES, ask, read_cases
 from wavetank.conform.etcd import recording as of_etcd
 from wavetank.conform.json_lines import json_lines
+from wavetank.conform.kubelet import disturbed as of_kubelets
 from wavetank.conform.kubernetes.apiserver import run_sequence
 from wavetank.conform.kubernetes.recording import Sequence, read_recording
 from wavetank.conform.raft.raft import run_script
@@ -51,6 +52,8 @@ def _questions(path: Path) -> list[Trial]:
     _, first = next(iter(json_lines(path, "one recorded case")))
     if isinstance(first, dict) and "etcd" in first:
         return [partial(of_etcd.first_difference, each) for each in of_etcd.read_sequences(path)]
+    if isinstance(first, dict) and "images" in first:
+        return of_kubelets.trials_of(path)
     if isinstance(first, dict) and "steps" in first:
         return [partial(_requests, each) for each in read_recording(path)]
     if isinstance(first, dict) and "rounds" in first:

@@ -10,11 +10,11 @@ from wavetank.conform.controllers.world import work
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, PodSpec
+from wavetank.model.api.pod import TERMINAL, Pod, PodSpec
 from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.kubelet.containers import Memory
 from wavetank.model.kubelet.kubelet import kubelet
-from wavetank.model.kubelet.status import phase_of
+from wavetank.model.kubelet.status import phase_of, still_runs
 from wavetank.model.machines.container import ContainerRun, stage_of
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.sorts import Uid
@@ -23,7 +23,7 @@ from wavetank.model.sorts import Uid
 def decided(given: Any) -> dict[str, Any]:
     """The phase in the first status that the kubelet writes.
 
-    While a sidecar runs an end is held back, here as there: then it is the phase that is held back.
+    While anything runs an end is held back, here as there: then it is the phase that is held back.
     """
     spec = decoded(PodSpec, given["spec"] | {"nodeName": "n1"})
     pod = Pod(ObjectMeta("web", uid=Uid("uid-1")), spec)
@@ -31,8 +31,9 @@ def decided(given: Any) -> dict[str, Any]:
     told = [decoded(ContainerStatus, each) for each in given["containerStatuses"] or ()]
     containers = tuple(_run(each, stages.get(each.name, "main")) for each in told)
     sandbox = Sandbox(key_of(pod), pod.metadata.uid, containers=containers)
-    if any(run.stage == "sidecar" and run.state == "running" for run in containers):
-        return {"phase": phase_of(spec, {run.name: run for run in containers})}
+    phase = phase_of(spec, {run.name: run for run in containers})
+    if phase in TERMINAL and still_runs(sandbox):
+        return {"phase": phase}
     machine = Machine(Node(ObjectMeta("n1", ""))).with_pod(sandbox)
     admitted = Memory(has_begun=True)
     worked = work(kubelet("n1"), (pod,), key_of(pod), machine=machine, memory=admitted)

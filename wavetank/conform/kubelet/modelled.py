@@ -34,26 +34,29 @@ from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.kubelet.probing import is_before_its_probes
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.machine import Sandbox
-from wavetank.model.world import Action, Layer
+from wavetank.model.world import Action, Layer, Transition
 from wavetank.model.worlds.served import served_layer
 
 LOOKING_ON = "back_offs kubelet_work kubelets needs node_pressure pod_statuses terminations"
 """The files of the invariants that are about kubelets alone."""
+
+FAULTS = ("crash process", "crash node", "unwell pod", "refuse write", "lose answer")
 
 TURNS = 20
 """A kubelet that has not come to rest after so many turns within a second never does."""
 
 
 @cache
-def _layer() -> Layer[ControlPlane]:
+def layer() -> Layer[ControlPlane]:
+    """An API server with clients, kubelets, and no controller."""
     return served_layer(stock=())
 
 
 @cache
 def _checker() -> Checker[ControlPlane]:
     files = [f"wavetank.invariants.kube.{name}" for name in LOOKING_ON.split()]
-    own = [each for each in invariants_for(_layer()) if each.check.__module__ in files]
-    return Checker.of(_layer(), own)
+    own = [each for each in invariants_for(layer()) if each.check.__module__ in files]
+    return Checker.of(layer(), own)
 
 
 def _config(story: Any, driven: bool) -> KubeConfig:
@@ -68,7 +71,7 @@ def _config(story: Any, driven: bool) -> KubeConfig:
         objects=(disks,) if "persistentVolumeClaim" in str(story["moves"]) else (),
         controllers=(CLIENTS,),
         watch_window=10_000,
-        faults=FrozenMap(dict.fromkeys(("crash process", "crash node", "unwell pod"), 1000)),
+        faults=FrozenMap(dict.fromkeys(FAULTS, 1000)),
         begins=format_time(story["begins"]),
         behaviours=FrozenMap({} if driven else stories.behaviours_in(story)),
         missing_images=(stories.MISSING,) if stories.MISSING in str(story["moves"]) else (),
@@ -85,7 +88,7 @@ class Life:
 
     def __init__(self, story: Any, driven: bool) -> None:
         self.story, self.driven, self.kubelet = story, driven, kubelet_of(story["node"])
-        self.plane = _layer().start(_config(story, driven))
+        self.plane = layer().start(_config(story, driven))
         self.seen: list[Any] = []
         self.broken: list[str] = []
         self.second, self._uid = 0, ""
@@ -114,14 +117,18 @@ class Life:
 
     def take(self, action: Action) -> bool:
         """Whether it was possible."""
-        if _layer().why_not(self.plane, action) is not None:
+        if layer().why_not(self.plane, action) is not None:
             return False
-        for small, step in _layer().transitions(self.plane, action):
-            self._readings, found = _checker().read(self._readings, self.plane, small, step)
-            self.broken += [f"{each.invariant.name}: {each.evidence[0]}" for each in found]
-            self.plane = step.world
-            self._look()
+        for small, step in layer().transitions(self.plane, action):
+            self.go(small, step)
         return True
+
+    def go(self, action: Action, step: Transition[ControlPlane]) -> None:
+        """One small step, before the invariants."""
+        self._readings, found = _checker().read(self._readings, self.plane, action, step)
+        self.broken += [f"{each.invariant.name}: {each.evidence[0]}" for each in found]
+        self.plane = step.world
+        self.look()
 
     def work(self) -> None:
         """The kubelet does all that there is to do."""
@@ -139,12 +146,12 @@ class Life:
         coded = answer.get("binaryData" if move[1] == "ConfigMap" else "data", {})
         values += [b64decode(each).decode() for each in coded.values()]
         self._values.setdefault(self.plane.store.revision, values)
-        self._look()
+        self.look()
 
     def _ask(self, move: list[Any]) -> Any:
         method, path, body, type = stories.request_of(self.story, move, uid=self._uid)
         call = Call("story", method, path, content_type=type, body=json.dumps(body))
-        step = _layer().step(self.plane, call)
+        step = layer().step(self.plane, call)
         self.plane = step.world
         return thaw(next(e.response.body for e in step.observed if isinstance(e, Responded)))
 
@@ -153,7 +160,8 @@ class Life:
         there = self.plane.machines[self.story["node"]].pods.values()
         return (each for each in there if each.state != "stopped")
 
-    def _look(self) -> None:
+    def look(self) -> None:
+        """Note what is not as it was."""
         kinds = ("Pod",) if self.story["node"] == stories.SHARED else ("Pod", "Node")
         now = {f"{kind} {o.metadata.name}": o for kind in kinds for o in self.plane.objects(kind)}
         for sandbox in self._sandboxes:
@@ -204,3 +212,16 @@ def what_differs(story: Any, driven: bool) -> list[str]:
     life = Life(story, driven)
     life.live()
     return [*differences(story, life.seen), *life.broken[:1]]
+
+
+def unexplained(story: Any, found: list[str]) -> list[str]:
+    """What was found, without the fields in which the story says that the model ``differs``."""
+    known = story.get("differs", {}).get("in", ())
+    fields = (each.rpartition("\n  recorded")[0] for each in found)
+    return [each for each, at in zip(found, fields, strict=True) if not any(map(at.count, known))]
+
+
+def first_unexplained(story: Any, driven: bool) -> str:
+    """A difference for which the story has no reason, "" for none."""
+    found = unexplained(story, what_differs(story, driven))
+    return f"{story['name']}: {found[0]}" if found else ""

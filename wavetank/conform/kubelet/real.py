@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, suppress
 from http.client import HTTPException
 from itertools import pairwise
 from pathlib import Path
@@ -25,9 +25,9 @@ from wavetank.conform.kubelet.cri import services_of, serving
 from wavetank.conform.kubelet.real_node import CONFINED, COVER, RealNode
 from wavetank.conform.kubelet.stories import PRIORITIES, SHARED, VOLUME, request_of
 from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, running
-from wavetank.conform.kubernetes.record.tape import Tape
+from wavetank.conform.kubernetes.record.tape import JSON
 
-APART = 1.5
+APART = 3
 """Seconds between the beginnings of two stories."""
 
 STALL, ATTEMPTS = 1.5, 3
@@ -58,7 +58,8 @@ def recorded(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
 def _in_a_child(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
     inside = [sys.executable, "-m", __name__, str(folder.resolve())]
     command = [*CONFINED, "sh", "-ec", COVER, "sh", "env", "TMPDIR=/run", *inside]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as child:
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, stdin=pipe, stdout=pipe, start_new_session=True) as child:
         assert child.stdin is not None and child.stdout is not None
         try:
             with suppress(BrokenPipeError), child.stdin:
@@ -74,7 +75,7 @@ class _Recorder:
     """Stories in one cluster. ``command``: starts a kubelet of it."""
 
     def __init__(self, server: RealApiServer, stories: Sequence[Any], command: list[str]) -> None:
-        self._server, self._send = server, Tape(server, "start", managed=False).unrecorded
+        self._server = server
         self._stories = sorted(stories, key=lambda each: -each["seconds"])
         self._seen: dict[str, list[Any]] = {each["name"]: [] for each in stories}
         self._last: dict[tuple[str, str], Any] = {}
@@ -128,9 +129,17 @@ class _Recorder:
         if node.name != SHARED:
             self._busy.pop(node.name).lose_power()
         self._send("DELETE", f"/api/v1/namespaces/{name}/pods", {"gracePeriodSeconds": 0})
-        stalled = max(after - before for before, after in pairwise(self._looks) if after > begins)
+        looks = pairwise((*self._looks, time.time()))
+        stalled = max(after - before for before, after in looks if after > begins)
         about = {"release": self._server.release, "begins": begins, "stalled": round(stalled, 1)}
         yield story | about | {"seen": seen}
+
+    def _send(self, method: str, path: str, body: Any, type: str = JSON) -> tuple[int, Any]:
+        with closing(self._server.connect()) as connection:  # one that idles is closed
+            headers = self._server.headers | {"Content-Type": type}
+            connection.request(method, path, json.dumps(body), headers)
+            response = connection.getresponse()
+            return response.status, json.load(response)
 
     def _look(self) -> None:
         self._looks.append(time.time())
@@ -144,7 +153,8 @@ class _Recorder:
     def _watch(self, kind: str) -> None:
         connection = self._server.connect()
         connection.timeout = None
-        connection.request("GET", f"/api/v1/{kind.lower()}s?watch=1", None, self._server.headers)
+        path = f"/api/v1/{kind.lower()}s?watch=true&resourceVersion=0"
+        connection.request("GET", path, None, self._server.headers)
         with suppress(OSError, HTTPException):
             for event in map(json.loads, connection.getresponse()):
                 about, status = event["object"]["metadata"], event["object"]["status"]
@@ -183,5 +193,5 @@ def _confined(folder: Path) -> None:
 if __name__ == "__main__":
     try:
         _confined(Path(sys.argv[1]))
-    except (BadInput, KeyboardInterrupt) as error:
+    except BadInput as error:
         sys.exit(str(error))

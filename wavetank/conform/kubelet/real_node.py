@@ -62,6 +62,7 @@ class RealNode:
         self._command += [f"--root-dir={self.folder}/disk", f"--cert-dir={self.folder}"]
         self._command += ["--node-ip=192.0.2.2", "--housekeeping-interval=1s"]
         self._process: subprocess.Popen[bytes] | None = None
+        self._used = 0, 0
         images = {image: does for each in stories for image, does in behaviours_in(each).items()}
         self.runtime = Runtime(images, self.folder / "disk")
         for each in ("disk", "static", "drivers/played~disk"):
@@ -125,13 +126,15 @@ class RealNode:
         containers = list(self.runtime.containers.values())
         for each in containers:
             each.live()
+        memory, disk = (sum(each.memory for each in containers), sum(e.disk for e in containers))
+        if (memory, disk) == self._used:
+            return
+        self._used = memory, disk
         with (self.folder / "used").open("r+") as used:
-            used.write(f"{sum(each.memory for each in containers):020}")
+            used.write(f"{memory:020}")
         with (self.folder / "disk/written").open("ab") as written, suppress(OSError):
-            size = sum(each.disk for each in containers)
-            if size != written.tell():
-                written.truncate(size)
-                os.posix_fallocate(written.fileno(), 0, size)
+            written.truncate(disk)
+            os.posix_fallocate(written.fileno(), 0, disk)
 
     def running(self) -> Iterator[tuple[str, str, Any]]:
         """(story, pod/container, the values in its environment and files) of all that run."""

@@ -7,8 +7,14 @@
 #   crash, start, lose_power   of the kubelet
 # With `pods` it has a node of its own, with room for so many, 1 core, 1000Mi and a disk of 100Mi.
 # A `driven` story is also lived through by a model that is not told what containers do.
+# `slack` and `drift` (courses.py) are larger where a real kubelet acts at a tick with jitter.
+# `differs`: why the model is known to; the story counts as one that differs, and only the fields
+# with none of the words of `in` judge mutants.
 
 parts:
+  - &tick {in: [one], why: "the first probe falls anywhere within its period; in the model, at its start"}
+  - &flicker {in: [Ready since], why: "a real kubelet does not tell the moment between a kill and the restart"}
+  - &anew {in: [Ready since, startTime], why: "a kubelet of 1.34 that starts again dates this anew"}
   - &tcp {tcpSocket: {port: 8080}, periodSeconds: 1}
   - &http {httpGet: {port: 8080}, periodSeconds: 1}
   - &exec {exec: {command: [probe]}, periodSeconds: 1}
@@ -43,6 +49,7 @@ parts:
   - &open {status: {conditions: [{type: example.com/a, status: "True"}]}}
   - &shut {status: {conditions: [{type: example.com/a, status: "False"}]}}
   - &claims {volumes: [{name: v, persistentVolumeClaim: {claimName: c}}], main: *mounts}
+  - &bound {status: {phase: Bound, capacity: {storage: 1Gi}}}
   - &claim {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
   - &volume {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, flexVolume: {driver: played/disk}}
 
@@ -120,12 +127,12 @@ ready-named-ports:
     wrong: {main: {<<: *named, readinessProbe: {<<: *http, httpGet: {port: other}}}}
     none: {main: {readinessProbe: {<<: *http, httpGet: {port: web}}}}
 ready-anew: {seconds: 40, driven: true, 0: {one: {main: {does: {ends_after: 22, exit_code: 1}, readinessProbe: {<<: *tcp, initialDelaySeconds: 10}}}}}
-live-hangs: {seconds: 28, 0: {one: {main: {does: {hangs_after: 15}, livenessProbe: *http}}}}
+live-hangs: {differs: *flicker, seconds: 28, 0: {one: {main: {does: {hangs_after: 15}, livenessProbe: *http}}}}
 live-never: {seconds: 25, 0: {one: {<<: *never, main: {does: {hangs_after: 8}, livenessProbe: *exec}}}}
-live-retried: {seconds: 28, 0: {one: {<<: *retried, main: {does: {hangs_after: 15}, livenessProbe: *tcp}}}}
+live-retried: {differs: *flicker, seconds: 28, 0: {one: {<<: *retried, main: {does: {hangs_after: 15}, livenessProbe: *tcp}}}}
 live-too-early: {seconds: 30, 0: {one: {<<: *never, main: {does: {opens_after: 60}, livenessProbe: {<<: *tcp, initialDelaySeconds: 12}}}}}
 live-in-time: {seconds: 30, 0: {one: {main: {does: {opens_after: 8}, livenessProbe: {<<: *tcp, failureThreshold: 14}}}}}
-live-first-period: {seconds: 45, 0: {one: {<<: *never, main: {does: {opens_after: 60}, livenessProbe: {<<: *tcp, periodSeconds: 10}}}}}
+live-first-period: {differs: *tick, seconds: 45, 0: {one: {<<: *never, main: {does: {opens_after: 60}, livenessProbe: {<<: *tcp, periodSeconds: 10}}}}}
 live-between-two-probes: {seconds: 60, 0: {one: {<<: *never, main: {does: {opens_after: 14, hangs_after: 17}, livenessProbe: {<<: *tcp, periodSeconds: 10, initialDelaySeconds: 5}}}}}
 live-counted-anew: {slack: 5, seconds: 62, 0: {one: {<<: *never, main: {does: {opens_after: 15, hangs_after: 25}, livenessProbe: {<<: *tcp, periodSeconds: 10, initialDelaySeconds: 5}}}}}
 live-grace: {seconds: 40, 0: {one: {<<: *never, terminationGracePeriodSeconds: 15, main: {does: {hangs_after: 8, stops_in: null}, livenessProbe: *tcp}}}}
@@ -138,8 +145,8 @@ startup-protects: {seconds: 28, 0: {one: {main: {does: {opens_after: 14}, startu
 startup-alone: {seconds: 36, 0: {one: {main: {does: {opens_after: 6, hangs_after: 16}, startupProbe: {<<: *tcp, failureThreshold: 10}}}}}
 startup-delay: {seconds: 25, driven: true, 0: {one: {main: {startupProbe: {<<: *tcp, initialDelaySeconds: 12}}}}}
 startup-defaults: {seconds: 45, 0: {one: {<<: *never, main: {does: {opens_after: 90}, startupProbe: {tcpSocket: {port: 8080}, initialDelaySeconds: 5}}}}}
-startup-first-period: {seconds: 40, 0: {one: {main: {does: {opens_after: 26}, startupProbe: {tcpSocket: {port: 8080}}}}}}
-startup-at-once: {seconds: 25, 0: {one: {main: {startupProbe: {tcpSocket: {port: 8080}}}}}}
+startup-first-period: {differs: *tick, seconds: 40, 0: {one: {main: {does: {opens_after: 26}, startupProbe: {tcpSocket: {port: 8080}}}}}}
+startup-at-once: {differs: *tick, seconds: 25, 0: {one: {main: {startupProbe: {tcpSocket: {port: 8080}}}}}}
 startup-fails: {seconds: 36, 0: {one: {main: {does: {opens_after: 90, stops_in: null}, startupProbe: {<<: *tcp, failureThreshold: 12, terminationGracePeriodSeconds: 10}}}}}
 startup-then-liveness: {seconds: 36, 0: {one: {<<: *never, main: {does: {opens_after: 8, hangs_after: 20}, startupProbe: {<<: *tcp, failureThreshold: 30}, livenessProbe: *tcp}}}}
 startup-then-readiness: {seconds: 30, 0: {one: {main: {does: {opens_after: 8}, startupProbe: {<<: *tcp, failureThreshold: 30}, readinessProbe: {<<: *tcp, periodSeconds: 20}}}}}
@@ -168,7 +175,7 @@ stop-at-once: {seconds: 20, driven: true, 0: {one: {}, two: {}}, 8: {DELETE Pod 
 stop-slowly: {seconds: 28, driven: true, 0: {one: {main: *slow}}, 8: {DELETE Pod one}}
 stop-deaf: {seconds: 32, driven: true, 0: {one: {terminationGracePeriodSeconds: 12, main: *deaf}}, 8: {DELETE Pod one}}
 stop-own-grace: {seconds: 30, driven: true, 0: {one: {main: *deaf}}, 8: {DELETE Pod one: {gracePeriodSeconds: 10}}}
-stop-sooner: {seconds: 50, 0: {one: {main: *deaf}}, 8: {DELETE Pod one}, 10: {DELETE Pod one: {gracePeriodSeconds: 10}}}
+stop-sooner: {differs: {in: [one], why: "1.34 does not shorten a stop that has begun, against its documentation"}, seconds: 50, 0: {one: {main: *deaf}}, 8: {DELETE Pod one}, 10: {DELETE Pod one: {gracePeriodSeconds: 10}}}
 stop-by-force: {seconds: 20, driven: true, 0: {one: {}}, 8: {DELETE Pod one: {gracePeriodSeconds: 0}}}
 stop-by-force-deaf: {seconds: 48, 0: {one: {main: *deaf}}, 8: {DELETE Pod one: {gracePeriodSeconds: 0}}}
 stop-and-namesake: {seconds: 25, driven: true, 0: {one: {}}, 11: {DELETE Pod one: {gracePeriodSeconds: 0}, one: {containers: {other: {}}}}}
@@ -264,7 +271,7 @@ room-labels:
   9: {PATCH Node: *unlabel}
 
 # A kubelet that starts again
-again-nothing-changes: {pods: 9, seconds: 30, driven: true, 0: {a: {}, b: {main: {readinessProbe: *tcp}}, c: {main: {does: {opens_after: 99}, readinessProbe: *tcp}}}, 8: {crash}, 14: {start}}
+again-nothing-changes: {differs: *anew, pods: 9, seconds: 30, driven: true, 0: {a: {}, b: {main: {readinessProbe: *tcp}}, c: {main: {does: {opens_after: 99}, readinessProbe: *tcp}}}, 8: {crash}, 14: {start}}
 again-meanwhile:
   pods: 9
   seconds: 36
@@ -301,8 +308,8 @@ node-was-deleted: {pods: 9, seconds: 26, 2: {crash, DELETE Node}, 12: {start}}
 # Static pods
 static-plain: {pods: 9, seconds: 30, slack: 10, driven: true, static: {one: {}, two: {}}, 5: {other: {}}}
 static-mirror-deleted: {pods: 9, seconds: 50, slack: 10, static: {one: {}}, 22: {DELETE Pod one-static-mirror-deleted}}
-static-takes-room: {pods: 9, seconds: 50, slack: 12, static: {one: {main: *half}}, 20: {crash, a: {main: *most}}, 22: {b: {main: *half}}, 24: {start}}
-static-name-is-taken: {pods: 9, seconds: 50, slack: 12, static: {one: {}}, 6: {crash, DELETE Pod one-static-name-is-taken: {gracePeriodSeconds: 0}, POST Pod one-static-name-is-taken: {metadata: {name: one-static-name-is-taken, annotations: {kubernetes.io/config.mirror: old}}, spec: {nodeName: static-name-is-taken, containers: [{name: old, image: old}]}}}, 22: {start}}
+static-takes-room: {differs: *anew, pods: 9, seconds: 50, slack: 12, static: {one: {main: *half}}, 20: {crash, a: {main: *most}}, 22: {b: {main: *half}}, 24: {start}}
+static-name-is-taken: {differs: *anew, pods: 9, seconds: 50, slack: 12, static: {one: {}}, 6: {crash, DELETE Pod one-static-name-is-taken: {gracePeriodSeconds: 0}, POST Pod one-static-name-is-taken: {metadata: {name: one-static-name-is-taken, annotations: {kubernetes.io/config.mirror: old}}, spec: {nodeName: static-name-is-taken, containers: [{name: old, image: old}]}}}, 22: {start}}
 static-again: {pods: 9, seconds: 30, slack: 12, static: {one: {main: *half}}, 2: {a: {main: *half}}, 6: {crash, start}}
 static-ends: {pods: 9, seconds: 40, slack: 6, static: {one: {<<: *never, main: *later}}}
 static-crashes: {pods: 9, seconds: 55, slack: 10, static: {one: {main: {does: {ends_after: 32, exit_code: 1}}}}}
@@ -333,7 +340,7 @@ short-of-disk: {pods: 9, seconds: 40, 0: {a: {main: {does: {stops_in: null, disk
 short-for-five-minutes: {slack: 10, pods: 9, seconds: 350, 0: {a: {main: {does: {stops_in: null, memory: 950}}}}, 290: {b: {}}, 335: {c: {}}}
 short-of-both: {pods: 9, seconds: 40, slack: 10, 0: {a: {main: {does: {stops_in: null, disk: 60, memory: 100}}}, b: {main: {does: {stops_in: null, disk: 30, memory: 850}}}}}
 short-by-a-leak: {slack: 12, pods: 9, seconds: 44, 0: {a: {containers: {a: {does: {stops_in: null, memory: 670, leaks: 10}}, b: {<<: *env}}}}}
-short-and-ends-well: {pods: 9, seconds: 24, 0: {one: {main: {does: {memory: 950}}}}}
+short-and-ends-well: {differs: {in: [Pod one], why: "1.34 tells an evicted pod as Succeeded whose containers heed SIGTERM"}, pods: 9, seconds: 24, 0: {one: {main: {does: {memory: 950}}}}}
 
 # Claims
 claims-missing: {seconds: 12, 0: {one: *claims}}
@@ -345,7 +352,7 @@ claims-attached:
   0:
     POST PersistentVolumeClaim c: {spec: {<<: *claim, volumeName: first}}
     POST PersistentVolume first: {spec: {<<: *volume, claimRef: {namespace: claims-attached, name: c, uid: $UID}}}
-    PATCH PersistentVolumeClaim/status c: {status: {phase: Bound}}
+    PATCH PersistentVolumeClaim/status c: *bound
     one: *claims
   22: {PATCH Node/status: {status: {volumesAttached: [{name: $VOLUMEfirst, devicePath: /dev/null}]}}}
   50: {DELETE Pod one}
@@ -359,8 +366,8 @@ claims-two:
     POST PersistentVolume second: {spec: {<<: *volume, claimRef: {namespace: claims-two, name: c, uid: $UID}}}
     POST PersistentVolumeClaim d: {spec: {<<: *claim, volumeName: third}}
     POST PersistentVolume third: {spec: {<<: *volume, claimRef: {namespace: claims-two, name: d, uid: $UID}}}
-    PATCH PersistentVolumeClaim/status c: {status: {phase: Bound}}
-    PATCH PersistentVolumeClaim/status d: {status: {phase: Bound}}
+    PATCH PersistentVolumeClaim/status c: *bound
+    PATCH PersistentVolumeClaim/status d: *bound
     PATCH Node/status: {status: {volumesAttached: [{name: $VOLUMEsecond, devicePath: /dev/null}]}}
     one: *claims
     two: {volumes: [{name: v, persistentVolumeClaim: {claimName: d}}], main: *mounts}

@@ -1,0 +1,74 @@
+"""A story as a way to rare situations: requests fail or take long, and the kubelet falls behind.
+
+Rules of this file: no recording says what comes of that, so only the invariants judge.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from wavetank.conform.kubelet.modelled import Life, first_unexplained, layer, ways_of
+from wavetank.conform.kubelet.stories import read_stories
+from wavetank.model.cluster.failures import LoseAnswer, RefuseWrite
+from wavetank.model.cluster.work import CatchUp, Reconcile, Send
+from wavetank.model.kubelet.kubelet import HEARTBEAT
+
+FAILS, WAITS, HURRIES = 0.25, 0.12, 0.3
+"""The shares of requests that fail, that are left for later, and after which the kubelet goes on
+before its cache has heard of them."""
+
+SEEDS = 2
+"""In so many ways a story is disturbed to judge mutants."""
+
+REQUESTS = 12
+"""So many are made within a second, at most."""
+
+
+class _Disturbed(Life):
+    def __init__(self, story: Any, driven: bool, seed: int) -> None:
+        super().__init__(story, driven)
+        self._random = Random(f"{story['name']} {seed}")
+
+    def work(self) -> None:
+        for _ in range(REQUESTS):
+            request, luck = self._next_request(), self._random.random()
+            if request is None or luck < WAITS:
+                return
+            fate = self._random.choice((RefuseWrite, LoseAnswer)) if luck > 1 - FAILS else Send
+            self.take(fate(request.process, request.key))
+            if self._random.random() < HURRIES:
+                for key in (HEARTBEAT, *self.plane.processes[self.kubelet].queue):
+                    self.take(Reconcile(self.kubelet, key))
+
+    def _next_request(self) -> Send | None:
+        """The kubelet works until it has one."""
+        if layer().why_not(self.plane, CatchUp(self.kubelet)) is None:
+            for small, step in layer().transitions(self.plane, CatchUp(self.kubelet)):
+                if isinstance(small, Send):
+                    return small
+                self.go(small, step)
+        return None
+
+    def look(self) -> None:
+        pass
+
+
+def broken_when_disturbed(story: Any, driven: bool, seed: int) -> str:
+    """What the first invariant says that breaks, "" if none does."""
+    life = _Disturbed(story, driven, seed)
+    life.live()
+    return "".join(f"{story['name']}: {each}" for each in life.broken[:1])
+
+
+def trials_of(path: Path) -> list[Callable[[], str]]:
+    """Each story of a file as it was recorded, the short ones also disturbed."""
+    ways = [(story, driven) for story in read_stories(path) for driven in ways_of(story)]
+    short = [(story | {"seen": []}, driven) for story, driven in ways if story["seconds"] < 100]
+    return [
+        *(partial(first_unexplained, *each) for each in ways),
+        *(partial(broken_when_disturbed, *each, seed) for seed in range(SEEDS) for each in short),
+    ]
