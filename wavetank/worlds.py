@@ -125,6 +125,8 @@ OF_KUBE = (
     "wavetank.invariants.kube.manners",
     "wavetank.invariants.kube.job_statuses",
     "wavetank.invariants.kube.housekeeping",
+    "wavetank.invariants.kube.sweeps",
+    "wavetank.invariants.kube.waking",
     "wavetank.invariants.kube.beliefs_of_workloads",
     "wavetank.invariants.kube.beliefs_of_clusters",
     "wavetank.invariants.kube.restarts",

@@ -26,7 +26,6 @@ from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.work import ReceiveAnswer
 from wavetank.model.evolve import evolve
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
@@ -36,8 +35,8 @@ AWAITED_SECONDS = 120
 """For so long an evicted pod counts as gone, though it is still there."""
 
 
-Scales = FrozenMap[str, int]
-"""By uid, the replicas of the workloads that the controller has read in this sync."""
+Scales = tuple[tuple[str, int, str, int | None], ...]
+"""What the controller has read in this sync: kind and key, the code, the uid and the replicas."""
 
 
 def guarded(budget: PodDisruptionBudget, pods: Iterable[Pod]) -> list[Pod]:
@@ -113,7 +112,7 @@ def a_budget_tells_what_can_be_spared(nothing: None, seen: Asked) -> Generator[s
     for pod in pods:
         name = pod.metadata.name
         at = cached.status.disrupted_pods.get(name)
-        is_awaited = at is not None and view.now - at <= AWAITED_SECONDS and not is_deleting(pod)
+        is_awaited = at is not None and view.now - at < AWAITED_SECONDS and not is_deleting(pod)
         if is_awaited and name not in budget.status.disrupted_pods:
             yield f"{seen.sentence()}, and forgets {name}, which is still to go"
     if budget.status == evolve(cached.status, disruptions_allowed=0):
@@ -166,7 +165,7 @@ def evictions_are_not_forgotten(
         now = seen.at + (0 if writer is None else writer.skew)
         for name, at in seen.before.status.disrupted_pods.items():
             pod = after.object(Pod.kind, f"{seen.obj.metadata.namespace}/{name}")
-            if name in kept or pod is None or is_deleting(pod) or now - at > AWAITED_SECONDS:
+            if name in kept or pod is None or is_deleting(pod) or now - at >= AWAITED_SECONDS:
                 continue
             is_its = selects(seen.obj.spec.selector, pod.metadata.labels)
             if is_its and pod.metadata.creation_timestamp <= at:
@@ -253,7 +252,7 @@ def _is_on(pod: Pod, node: str) -> bool:
 @history(
     "kube",
     source="disruption.go: getExpectedScale [PDB-2]",
-    start=Scales(),
+    start=(),
     sees=(
         ReconcileBegan,
         Asked,
@@ -266,11 +265,15 @@ def a_budget_expects_what_workloads_ask_for(
 ) -> Generator[str, None, Scales]:
     """A budget expects as many pods as a Deployment wants, whatever it has just now."""
     if isinstance(seen, ReconcileBegan):
-        return Scales()
+        return ()
     if isinstance(seen, Answered):
-        obj = seen.response.obj if isinstance(seen.request, Get) and seen.response.ok else None
-        has_size = obj is not None and hasattr(obj.spec, "replicas")
-        return read.set(obj.metadata.uid, obj.spec.replicas) if obj and has_size else read
+        request, response = seen.request, seen.response
+        if not isinstance(request, Get):
+            return read
+        found = response.obj if response.ok else None
+        size = getattr(getattr(found, "spec", None), "replicas", None)
+        uid = "" if found is None else found.metadata.uid
+        return (*read, (f"{request.kind} {request.key}", response.code, uid, size))
     budget, view = getattr(seen.request, "obj", None), seen.view
     if not isinstance(budget, PodDisruptionBudget) or isinstance(budget.spec.min_available, int):
         return read
@@ -282,7 +285,15 @@ def a_budget_expects_what_workloads_ask_for(
         if rs is not None and (above is None or above.kind != "Deployment"):
             sizes[owner.uid] = rs.spec.replicas
         elif above is not None:
-            sizes[above.uid] = read.get(above.uid)
+            name = f"{above.kind} {budget.metadata.namespace}/{above.name}"
+            answers = {each[1:] for each in read if each[0] == name}
+            if len(answers) > 1:
+                return read  # it was told one thing for one pod, and another for the next
+            code, uid, size = answers.pop() if answers else (0, "", None)
+            if rs is not None and code in (200, 404) and uid != above.uid:
+                sizes[owner.uid] = rs.spec.replicas
+            else:
+                sizes[above.uid] = size if uid == above.uid else None
     wanted, status = sum(size or 0 for size in sizes.values()), budget.status
     if None in sizes.values():
         if status.disruptions_allowed:

@@ -90,6 +90,17 @@ def _is_owned(pod: Pod, owner: DaemonSet) -> bool:
     return manager is not None and manager.uid == owner.metadata.uid
 
 
+def may_have_missed_a_node(plane: ControlPlane, owner: DaemonSet) -> bool:
+    """A node that goes or closes wakes no DaemonSet, unless a pod on it has to go: its counts stay
+    as they were, and so does a pod that still waits for that node (``syncNodeUpdate``)."""
+    open = {node.metadata.name for node in plane.objects(Node.kind) if wants(owner, node)[0]}
+    pods = [pod for pod in plane.objects(Pod.kind) if _is_owned(pod, owner)]
+    status = owner.status
+    if status.desired_number_scheduled != len(open) or status.number_misscheduled:
+        return True
+    return any(node_of(pod) not in open for pod in pods)
+
+
 def _judged(owners: Iterable[DaemonSet]) -> Iterator[DaemonSet]:
     for owner in owners:
         if not is_deleting(owner) and owner.spec.template.spec.affinity is None:
@@ -107,11 +118,14 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
         # A new pod for which its node has no room is never ready either.
         is_bad = is_bad or any(not pod.spec.node_name and not nodes_for(plane, pod) for pod in pods)
         rolls = strategy.type == "RollingUpdate" and not is_bad
+        rolls = rolls and not may_have_missed_a_node(plane, owner)
         surges = strategy.rolling_update is not None and strategy.rolling_update.max_surge
         for node in plane.objects(Node.kind):
             name = node.metadata.name
             here = [pod for pod in pods if node_of(pod) == name and pod.status.phase not in _ENDED]
             fewest, most = wants(owner, node)
+            if not most:  # nothing wakes it for a pod that has not come there
+                here = [pod for pod in here if pod.spec.node_name]
             if any(node_of(pod) == name and pod.status.phase == "Failed" for pod in pods):
                 fewest = 0 if plane.processes[ProcessName(CONTROLLER)].later else fewest
             if not is_let_in(plane, owner.spec.template.spec, owner.metadata.namespace):

@@ -164,3 +164,51 @@ def an_operator_holds_its_resource_first(nothing: None, seen: Asked) -> Iterator
     it = seen.view.get(DATABASE, str(seen.key))
     if isinstance(seen.request, Create) and not it.metadata.finalizers:
         yield f"{seen.sentence()}: if {seen.key} is deleted now, nobody clears that away"
+
+
+def _is_its(obj: Any, it: Any) -> bool:
+    return any(each.uid == it.metadata.uid for each in obj.metadata.owner_references)
+
+
+@history(
+    "kube", source="Sieve, OSDI 2022: unobserved states [HOT-1]", sees=(Asked,), by=(OPERATOR,)
+)
+def an_operator_asks_for_what_is_needed(nothing: None, seen: Asked) -> Iterator[str]:
+    """It makes what is missing, as large as is said, and deletes what no member needs: a pod once,
+    a claim after its pod."""
+    request, view = seen.request, seen.view
+    it = view.get(DATABASE, str(seen.key))
+    if isinstance(request, Create):
+        obj: Any = request.obj
+        there = view.get(obj.kind, key_of(obj))
+        if there is not None and there.metadata.labels == obj.metadata.labels:
+            yield f"{seen.sentence()}, which is there"
+        size = it.spec["gigabytes"] * GIB
+        if (
+            isinstance(obj, PersistentVolumeClaim)
+            and obj.spec.resources.requests["storage"] != size
+        ):
+            yield f"{seen.sentence()}, of another size than {seen.key} says"
+    elif isinstance(request, Delete):
+        name, _, nth = request.key.rpartition("-")
+        obj, pod = view.get(request.kind, request.key), view.get("Pod", request.key)
+        if name != seen.key or (obj is pod and is_deleting(pod)):
+            yield f"{seen.sentence()}, which is another's, or on its way out"
+        elif not is_deleting(it) and int(nth) < it.spec["members"]:
+            yield f"{seen.sentence()}, which a member needs"
+        elif not is_deleting(it) and pod is not None and obj is not pod and pod.metadata.labels:
+            yield f"{seen.sentence()}, whose pod is still there"
+
+
+@eventually("kube", source="Kubernetes documentation: Operator pattern", within=rounds_to_rest)
+def a_database_has_its_pods(plane: ControlPlane) -> Iterator[str]:
+    """In the end a database has a pod for each member and tells its size, or has gone."""
+    for it in plane.objects(DATABASE) if has_operator(plane) else ():
+        pods = [pod for pod in plane.objects("Pod") if _is_its(pod, it)]
+        if not all(pod.metadata.labels for pod in pods):
+            continue  # a user has taken one out of its sight
+        if is_deleting(it):
+            if "example.com/volumes" in it.metadata.finalizers:
+                yield f"database {key_of(it)} is not let go"
+        elif len(pods) != it.spec["members"] or it.status.get("gigabytes") != it.spec["gigabytes"]:
+            yield f"database {key_of(it)} has {len(pods)} pods, and tells {dict(it.status)}"

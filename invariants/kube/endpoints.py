@@ -146,7 +146,8 @@ def _wrong_ways(service: Service, each: EndpointSlice, pods: Iterable[Pod]) -> I
     """Where a slice leads elsewhere than to the ports, node and name that its pods have."""
     told = {endpoint.pod: endpoint for endpoint in each.endpoints}
     for pod in (pod for pod in pods if pod.metadata.name in told):
-        listed = [port for one in reversed(pod.spec.containers) for port in one.ports]
+        sidecars = [one for one in pod.spec.init_containers if one.restart_policy]
+        listed = [port for one in reversed((*pod.spec.containers, *sidecars)) for port in one.ports]
         numbers = {(port.name, port.protocol): port.container_port for port in listed}
         ports = {
             port.name: to if isinstance(to, int) else numbers[to, port.protocol]

@@ -14,9 +14,9 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.kube.daemon_sets import may_have_missed_a_node
 from wavetank.invariants.kube.scheduling import nodes_for, wants_a_node
 from wavetank.invariants.own.alone import started_anew
-from wavetank.model.api.kinds import store_key
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
@@ -58,16 +58,10 @@ def _is_missed_by_real_ones(plane: ControlPlane, name: str, first: ApiEvent) -> 
     StatefulSets is not woken by claims (anomaly C10), nor by revisions that are orphaned."""
     if name == "disruption-controller":
         return not isinstance(first.obj.spec.min_available, int)
-    if name == "daemonset-controller" and first.kind == "DaemonSet":
-        # A node that goes, and was none for it, wakes nobody; the end of the pod there will.
-        places = {pod.spec.node_name for pod in plane.objects("Pod")} - {""}
-        is_fewer = first.obj.status.number_misscheduled < first.before.status.number_misscheduled
-        return bool(is_fewer) and any(plane.object("Node", each) is None for each in places)
-    if name == "daemonset-controller" and first.kind == "Pod" and first.verb != "created":
-        # Nor does one that registers again, under its pod, as none for it (``addNode``).
-        node = plane.store.get(store_key("Node", first.obj.spec.node_name))
-        pod = plane.store.get(store_key("Pod", first.key))
-        return node is not None and pod is not None and node.create_revision > pod.create_revision
+    if name == "daemonset-controller":
+        return any(may_have_missed_a_node(plane, each) for each in plane.objects("DaemonSet"))
+    if name == "endpointslice-controller":  # a node that goes or moves does not wake it
+        return name in plane.informers.get("Node", ())
     if name != "statefulset-controller":
         return False
     if first.kind == "StatefulSet" and first.obj.metadata.deletion_timestamp is not None:

@@ -18,6 +18,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 
 CONTROLLERS = (
+    "address-repair",
     "attachdetach-controller",
     "batch-garbage-collector",
     "cronjob-controller",

@@ -13,6 +13,7 @@ from collections.abc import Generator, Iterator
 from functools import lru_cache
 
 from wavetank.invariants.invariant import eventually, history
+from wavetank.invariants.kube.cron_jobs import seconds_between
 from wavetank.invariants.kube.jobs import told
 from wavetank.invariants.kube.letting_in import bounds
 from wavetank.invariants.kube.patience import rounds_to_rest
@@ -93,7 +94,7 @@ def comes_round(schedule: str, zone: str | None, at: int) -> bool | None:
     month, day, hour, minute = (int(date[n : n + 2]) for n in (5, 8, 11, 14))
     of_month = _names(fields[2], day, 1, ())
     of_week = _names(fields[4], _weekday(wall), 0, DAYS)
-    both = fields[2][0] in "*?" or fields[4][0] in "*?"
+    both = any(part.removesuffix("/1") in "*?" for n in (2, 4) for part in fields[n].split(","))
     return (
         _names(fields[0], minute, 0, ())
         and _names(fields[1], hour, 0, ())
@@ -131,7 +132,7 @@ def a_job_starts_when_its_schedule_says(nothing: None, seen: Asked) -> Generator
     when, made = format_time(at), cron.metadata.creation_timestamp
     if at > now or at <= min(made, cron.status.last_schedule_time or made):  # clients may say so
         yield f"{said} for {when}: it is {format_time(now)}, and the CronJob younger or not due"
-    if deadline is not None and at + deadline < now:
+    if deadline is not None and at + deadline <= now:
         yield f"{said} for {when}: it is {format_time(now)}, {deadline} s are the most"
     if spec.suspend or is_deleting(cron):
         yield f"{said}, though the CronJob is suspended or being deleted"
@@ -215,7 +216,7 @@ def jobs_that_run_are_kept(nothing: None, seen: Asked) -> Generator[str, None, N
     for type in ("Complete", "Failed"):
         if told(job.status, type):
             jobs = seen.view.managed_by(Job, cron.metadata.uid)
-            alike = [each for each in jobs if told(each.status, type) and not is_deleting(each)]
+            alike = [each for each in jobs if told(each.status, type)]
             younger = [each for each in alike if _started(each) >= _started(job)]
             if len(younger) <= _kept(cron, type):
                 yield f"{seen.sentence()}: {len(younger)} are {type}, {_kept(cron, type)} are kept"
@@ -256,8 +257,17 @@ def no_time_of_a_schedule_is_missed(plane: ControlPlane) -> Iterator[str]:
             continue
         since = status.last_schedule_time or cron.metadata.creation_timestamp
         due = latest(spec.schedule, spec.time_zone, since, now - SOON)
-        if due is not None:
+        if due is not None and not _may_be_overlooked(cron, since, due):
             yield f"CronJob {key_of(cron)} has started nothing for {format_time(due)}"
+
+
+def _may_be_overlooked(cron: CronJob, since: int, due: int) -> bool:
+    """Of several missed times of an uneven schedule the controller may find none."""
+    spec = cron.spec
+    if seconds_between(spec.schedule) is not None:
+        return False
+    is_long_ago = due - since > 60 * LOOKED_BACK
+    return is_long_ago or latest(spec.schedule, spec.time_zone, since, due - 1) is not None
 
 
 def _is_of(job: Job, cron: CronJob) -> bool:

@@ -24,7 +24,7 @@ Holders = FrozenMap[str, str]
 """By address, and by port of the nodes, the Service that has it."""
 
 
-def _taken(service: Service) -> Iterator[str]:
+def taken_by(service: Service) -> Iterator[str]:
     """What no other Service can have."""
     spec = service.spec
     if spec.cluster_ip not in ("", "None"):
@@ -48,8 +48,8 @@ def each_service_has_an_address_of_its_own(
     """No two Services have one address or one port, unless one was made too slowly."""
     if seen.kind != Service.kind:
         return holders
-    had = set() if seen.before is None else set(_taken(seen.before))
-    has = set() if seen.verb == "deleted" else set(_taken(seen.obj))
+    had = set() if seen.before is None else set(taken_by(seen.before))
+    has = set() if seen.verb == "deleted" else set(taken_by(seen.obj))
     for each in sorted(had - has):
         if holders.get(each) == seen.key:
             holders = holders.discard(each)

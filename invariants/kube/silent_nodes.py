@@ -138,7 +138,11 @@ def _begun(book: Book, view: View) -> Book:
     cut_off = bool(nodes) and len(lost) == len(nodes)
     if book.is_cut_off and not cut_off:  # who is still silent is given its grace anew
         news = {name: (renewed, now) for name, (renewed, _) in news.items()}
-    book = Book(FrozenMap(news), book.emptied, FrozenMap(leaving), silent, cut_off)
+    emptied = book.emptied
+    for zone in dict.fromkeys(map(_zone, nodes)) if lost else ():
+        if cut_off or _pause(view, [each for each in nodes if _zone(each) == zone], lost) is None:
+            emptied = emptied.set(zone, now)  # the pause begins when evictions may go on
+    book = Book(FrozenMap(news), emptied, FrozenMap(leaving), silent, cut_off)
     return evolve(book, due=FrozenMap(_due(book, view, nodes, lost)))
 
 
@@ -155,7 +159,7 @@ def _due(
         keys = {taint.key for taint in node.spec.taints}
         if keys & set(OURS.values()) != ({OURS[said]} if said in OURS else set()):
             yield f"Node {name}", f"its taints are not those of a node whose Ready is {said}"
-        for pod in view.on_node(Pod, name) if said in OURS else ():
+        for pod in view.on_node(Pod, name) if said == "Unknown" else ():
             if is_ready(pod):
                 yield f"status of Pod {key_of(pod)}", f"it is ready, on {name}, which is not"
     for key, each in book.leaving.items():

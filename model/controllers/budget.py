@@ -12,7 +12,6 @@ from collections.abc import Mapping, Sequence
 from attrs import frozen
 
 from wavetank.model.controllers.scaling import resolve_int_or_percent
-from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Uid
 
 DELETION_TIMEOUT = 120
@@ -55,10 +54,10 @@ class BudgetStatus:
     least 0.
     """
 
-    expected_pods: int = 0
-    desired_healthy: int = 0
-    current_healthy: int = 0
-    disruptions_allowed: int = 0
+    expected_pods: int
+    desired_healthy: int
+    current_healthy: int
+    disruptions_allowed: int
     disrupted: tuple[str, ...] = ()
 
 
@@ -80,20 +79,9 @@ def budget_status(
         return None
     expected, desired = counted
     disrupted = disrupted_still_expected(pods, evicted_ago)
-    healthy = sum(
-        1
-        for pod in pods
-        if pod.ready
-        and not pod.terminating
-        and not (pod.name in evicted_ago and evicted_ago[pod.name] < DELETION_TIMEOUT)
-    )
+    healthy = sum(pod.ready and not pod.terminating and pod.name not in disrupted for pod in pods)
     allowed = disruptions_allowed(expected, healthy, desired)
     return BudgetStatus(expected, desired, healthy, allowed, disrupted)
-
-
-def fail_safe(before: BudgetStatus) -> BudgetStatus:
-    """The status when the scale cannot be known: as it was, but nothing may be disrupted."""
-    return evolve(before, disruptions_allowed=0)
 
 
 def disruptions_allowed(expected: int, healthy: int, desired: int) -> int:
@@ -105,19 +93,17 @@ def _expected(
     budget: Budget, pods: Sequence[Guarded], scales: Mapping[Uid, int]
 ) -> tuple[int, int] | None:
     """(expected pods, desired healthy), or None without the scale that it takes."""
-    least, most_lost = budget.min_available, budget.max_unavailable
-    if most_lost is None and least is None:
+    said = budget.min_available if budget.max_unavailable is None else budget.max_unavailable
+    if said is None:
         return 0, 0
-    if most_lost is None and isinstance(least, int):
-        return len(pods), least
+    if isinstance(budget.min_available, int):
+        return len(pods), budget.min_available
     controllers = sorted({pod.controller for pod in pods})
     if any(controller not in scales for controller in controllers):
         return None
     expected = sum(scales[controller] for controller in controllers)
-    if most_lost is not None:
-        lost = resolve_int_or_percent(most_lost, expected, round_up=True)
-        return expected, max(0, expected - lost)
-    return expected, resolve_int_or_percent(least or 0, expected, round_up=True)
+    count = resolve_int_or_percent(said, expected, round_up=True)
+    return expected, count if budget.max_unavailable is None else max(0, expected - count)
 
 
 def disrupted_still_expected(
@@ -129,5 +115,5 @@ def disrupted_still_expected(
         for pod in sorted(pods, key=lambda pod: pod.name)
         if not pod.terminating
         and pod.name in evicted_ago
-        and evicted_ago[pod.name] <= DELETION_TIMEOUT
+        and evicted_ago[pod.name] < DELETION_TIMEOUT
     )

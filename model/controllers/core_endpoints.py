@@ -8,19 +8,21 @@ a thousand addresses, and the mirroring into slices of Endpoints that users writ
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from itertools import product
 from typing import Any
 
 from wavetank.model.api.codec import encode
 from wavetank.model.api.endpoints import Endpoints
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.service import Service
+from wavetank.model.api.service import Endpoint, EndpointPort, Service
 from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.asks import Reconciling
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
-from wavetank.model.controllers.endpoints import ENDPOINTS, HEADLESS_LABEL, endpoints_of
+from wavetank.model.controllers.endpoints import ENDPOINTS, endpoints_of, labels_of
+from wavetank.model.controllers.slicing import Ports
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName
@@ -37,9 +39,7 @@ def reconcile(view: View, key: str) -> Reconciling:
             yield view.delete(there)
     elif service.spec.selector and service.spec.type != "ExternalName":
         meta = service.metadata
-        labels = meta.labels.set(MANAGED_BY_LABEL, MANAGER)
-        if service.spec.cluster_ip == "None":
-            labels = labels.set(HEADLESS_LABEL, "")
+        labels = labels_of(service).set(MANAGED_BY_LABEL, MANAGER)
         subsets = freeze([*_subsets(service, view.list(Pod, meta.namespace))])
         was = there or Endpoints(ObjectMeta(meta.name, meta.namespace))
         rest = was.rest.set("subsets", subsets) if subsets else was.rest.discard("subsets")
@@ -50,19 +50,24 @@ def reconcile(view: View, key: str) -> Reconciling:
 
 
 def _subsets(service: Service, pods: Iterable[Pod]) -> Iterator[dict[str, Any]]:
+    """One for all ports that lead to the same addresses (``RepackSubsets``)."""
+    by_port: dict[Ports, list[Endpoint]] = {}
     for ports, endpoints in endpoints_of(service, pods).items():
-        subset: dict[str, Any] = {}
-        for each in sorted(endpoints, key=lambda each: each.addresses):
+        alone: list[Ports] = [(port,) for port in ports] if service.spec.ports else [()]
+        for port, each in product(alone, endpoints):
             if each.conditions.ready or not each.conditions.terminating:
-                key = "addresses" if each.conditions.ready else "notReadyAddresses"
-                address = _said(each, "hostname", "nodeName", "targetRef")
-                subset.setdefault(key, []).append(address | {"ip": each.addresses[0]})
-        if subset and ports:
-            yield subset | {
-                "ports": [_said(each, "name", "port", "protocol", "appProtocol") for each in ports]
-            }
-        elif subset and not service.spec.ports:
-            yield subset
+                by_port.setdefault(port, []).append(each)
+    packed: dict[tuple[Endpoint, ...], list[EndpointPort]] = {}
+    for port, behind in by_port.items():
+        packed.setdefault(tuple(sorted(behind, key=lambda each: each.addresses)), []).extend(port)
+    for endpoints, leading in packed.items():
+        subset: dict[str, Any] = {}
+        for each in endpoints:
+            key = "addresses" if each.conditions.ready else "notReadyAddresses"
+            address = _said(each, "hostname", "nodeName", "targetRef")
+            subset.setdefault(key, []).append(address | {"ip": each.addresses[0]})
+        told = [_said(each, "name", "port", "protocol", "appProtocol") for each in leading]
+        yield subset | {"ports": told} if told else subset
 
 
 def _said(value: Any, *keys: str) -> dict[str, Any]:

@@ -66,6 +66,11 @@ def _labelled(view: View, kind: Any, it: CustomResource) -> dict[str, Any]:
     }
 
 
+def _is_of(obj: Any, it: CustomResource) -> bool:
+    owner = controller_of(obj)
+    return owner is not None and owner.uid == it.metadata.uid
+
+
 def _metadata(it: CustomResource, name: str) -> ObjectMeta:
     labels = FrozenMap({LABEL: it.metadata.name})
     return ObjectMeta(name, it.metadata.namespace, labels=labels, owner_references=(owner_of(it),))
@@ -125,11 +130,11 @@ def reconcile(view: View, key: str) -> Reconciling:
     if is_deleting(it):
         return (yield from _let_go(view, it))
     if VOLUMES not in it.metadata.finalizers:
-        answer: Response = yield from hold(view, it)
-        return None if answer.ok else try_again(answer.reason)
+        yield from hold(view, it)
+        return None
     for request in steps(view, it):
-        answer = yield request
-        if not answer.ok and answer.reason not in ("AlreadyExists", "NotFound"):
+        answer: Response = yield request
+        if has_failed(answer) and answer.reason != "AlreadyExists":
             return again_after(answer)
     return None
 
@@ -165,17 +170,15 @@ def _let_go(view: View, it: CustomResource) -> Reconciling:
         *_labelled(view, PersistentVolumeClaim, it).values(),
     )
     for obj in there:
-        owner = controller_of(obj)
-        if owner is not None and owner.uid == it.metadata.uid and not is_deleting(obj):
+        if _is_of(obj, it) and not is_deleting(obj):
             answer: Response = yield deletion_of(view, obj)
-            if not answer.ok and answer.code not in (404, 409):
+            if has_failed(answer):
                 return again_after(answer)
     for kind in (Pod.kind, PersistentVolumeClaim.kind):
         left: Response = yield List(kind, f"{it.metadata.namespace}/")
         if not left.ok:
             return try_again(left.reason)
-        uids = [controller_of(kv.value) for kv in left.obj]
-        if any(owner is not None and owner.uid == it.metadata.uid for owner in uids):
+        if any(_is_of(kv.value, it) for kv in left.obj):
             return Reconciled(LOOK_AGAIN, "something of it is left")
     finalizers = tuple(each for each in it.metadata.finalizers if each != VOLUMES)
     answer = yield view.update(evolve(it, metadata=evolve(it.metadata, finalizers=finalizers)))

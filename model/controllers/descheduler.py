@@ -37,8 +37,8 @@ def reconcile(view: View, key: str) -> Reconciling:
             if spread.topology_key in node.metadata.labels:
                 there = domains.setdefault(node.metadata.labels[spread.topology_key], [])
                 there += [pod for pod in its if pod.spec.node_name == node.metadata.name]
-        ranked = sorted(domains.values(), key=len) or [[]]
-        managed = [pod for pod in ranked[-1] if controller_of(pod) is not None]
+        ranked = sorted(domains.values(), key=len)
+        managed = [pod for fullest in ranked[-1:] for pod in fullest if controller_of(pod)]
         if managed and len(ranked[-1]) - len(ranked[0]) > spread.max_skew:
             yield Evict(key_of(managed[-1]))
             break

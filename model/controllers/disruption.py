@@ -25,16 +25,15 @@ from wavetank.model.client.asks import (
     Reconciled,
     Reconciling,
     again_after,
+    has_failed,
 )
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
-from wavetank.model.controllers.budget import Budget, Guarded, budget_status
+from wavetank.model.controllers.budget import DELETION_TIMEOUT, Budget, Guarded, budget_status
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
 from wavetank.model.sorts import ProcessName, Uid
-
-RECHECK_SECONDS = 60
 
 NOBODY = Uid("")
 """The controller of pods that have none."""
@@ -71,7 +70,7 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
     wanted = Budget(pdb.spec.min_available, pdb.spec.max_unavailable)
     counted = budget_status(wanted, [_guarded(pod, managers) for pod in pods], scales, evicted)
     if counted is None:
-        status = evolve(pdb.status, disruptions_allowed=0)
+        status, again = evolve(pdb.status, disruptions_allowed=0), None
     else:
         kept = {name: pdb.status.disrupted_pods[name] for name in counted.disrupted}
         status = evolve(
@@ -83,7 +82,7 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
             disruptions_allowed=counted.disruptions_allowed,
             disrupted_pods=FrozenMap(kept),
         )
-    again = RECHECK_SECONDS if status.disrupted_pods else None
+        again = min((DELETION_TIMEOUT - evicted[name] for name in kept), default=None)
     if counted is None or status != pdb.status:  # what cannot be counted is always said
         answer = yield from write(view, pdb, status)
         if not answer.ok:
@@ -108,20 +107,22 @@ def _scale_of(
 ) -> Program[Ask, Any, tuple[Uid, int] | None]:
     """(who decides, how many pods there should be) for the pods of this owner, None if unknown.
 
-    Of a Deployment's ReplicaSets the Deployment decides, so a surge counts for nothing.
+    Of a Deployment's ReplicaSets the Deployment decides, so a surge counts for nothing; where
+    that is gone, each for itself.
     """
+    alone = None
     if owner.kind == ReplicaSet.kind:
         rs = view.get(ReplicaSet, f"{namespace}/{owner.name}")
         if rs is None or rs.metadata.uid != owner.uid:
             return None
-        above = controller_of(rs)
+        alone, above = (owner.uid, rs.spec.replicas), controller_of(rs)
         if above is None or above.kind != Deployment.kind:
-            return owner.uid, rs.spec.replicas
+            return alone
         owner = above
     found: Response = yield Get(owner.kind, f"{namespace}/{owner.name}")
     if not found.ok or found.obj.metadata.uid != owner.uid:
-        return None
-    replicas = getattr(found.obj.spec, "replicas", None)
+        return None if has_failed(found) else alone
+    replicas = getattr(getattr(found.obj, "spec", None), "replicas", None)
     return None if replicas is None else (owner.uid, replicas)
 
 
@@ -140,12 +141,12 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         return (event.key,)
     obj, old, namespace = event.obj, event.old, event.obj.metadata.namespace
     if event.kind == "ReplicaSet":
-        if event.type == "MODIFIED" and (old.metadata, old.spec) == (obj.metadata, obj.spec):
-            return ()  # no budget reads its status
+        if event.type != "ADDED":  # where a real one asks the API server, this waits for its cache
+            return ()
         return tuple(map(key_of, view.list(PodDisruptionBudget, namespace)))
     budgets, labels = view.list(PodDisruptionBudget, namespace), obj.metadata.labels
-    found = _selecting(budgets, labels) if budgets else []
-    if budgets and old is not None and old.metadata.labels != labels:
+    found = _selecting(budgets, labels)
+    if old is not None and old.metadata.labels != labels:
         found = sorted({*found, *_selecting(budgets, old.metadata.labels)})
     return tuple(found)
 

@@ -82,11 +82,13 @@ def port_of(port: ServicePort, pod: Pod) -> int | None:
 
     A pod may have another number under the same name than its neighbours.
     """
-    if isinstance(port.target_port, int) or not port.target_port:
-        return int(port.target_port or port.port)
-    for container in pod.spec.containers:
+    target = port.target_port or port.port
+    if isinstance(target, int):
+        return target
+    sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
+    for container in (*pod.spec.containers, *sidecars):
         for each in container.ports:
-            if each.name == port.target_port and each.protocol == port.protocol:
+            if each.name == target and each.protocol == port.protocol:
                 return each.container_port
     return None
 
@@ -118,8 +120,7 @@ def endpoints_of(
         endpoint = endpoint_of(service, pod) if selected(service, pod) else None
         if endpoint is not None:
             ports = ports_of(service, pod)
-            if nodes:
-                endpoint = with_hints(endpoint, service, nodes)
+            endpoint = with_hints(endpoint, service, nodes)
             found[ports] = (*found.get(ports, ()), endpoint)
     return found
 
@@ -132,13 +133,14 @@ def reconcile(view: View, key: str) -> Reconciling:
         return None
     namespace = service.metadata.namespace
     there = [each for each in view.list(EndpointSlice, namespace) if key_of_service(each) == key]
-    ours = [each for each in there if is_owned(each, service) and not is_deleting(each)]
+    there = [each for each in there if not is_deleting(each)]
+    ours = [each for each in there if is_owned(each, service)]
     nodes = view.list(Node) if Node.kind in view.kinds else ()
     by_name = {each.metadata.name: each for each in nodes}
     wanted = endpoints_of(service, view.list(Pod, namespace), by_name)
     plan = sliced(ours, wanted, empty_slice(service), view.flag("max-endpoints-per-slice"))
     creates = () if is_deleting(service) else plan.creates
-    foreign = [each for each in there if not is_owned(each, service) and not is_deleting(each)]
+    foreign = [each for each in there if not is_owned(each, service)]
     writes: list[Request] = [Create(each) for each in creates]
     writes.extend(view.update(each) for each in plan.updates)
     writes.extend(view.delete(each) for each in (*plan.deletes, *foreign))
@@ -162,12 +164,16 @@ def key_of_service(each: EndpointSlice) -> str:
     return f"{each.metadata.namespace}/{name}" if name else ""
 
 
+def labels_of(service: Service) -> FrozenMap[str, str]:
+    """Those that a Service hands down, and whether it is headless."""
+    labels = service.metadata.labels.discard(HEADLESS_LABEL)
+    return labels.set(HEADLESS_LABEL, "") if service.spec.cluster_ip == "None" else labels
+
+
 def empty_slice(service: Service) -> EndpointSlice:
     """A slice of the Service with nothing in it, named by the API server."""
     meta = service.metadata
-    labels = meta.labels.set(SERVICE_NAME_LABEL, meta.name).set(MANAGED_BY_LABEL, MANAGER)
-    if service.spec.cluster_ip == "None":
-        labels = labels.set(HEADLESS_LABEL, "")
+    labels = labels_of(service).set(SERVICE_NAME_LABEL, meta.name).set(MANAGED_BY_LABEL, MANAGER)
     return EndpointSlice(
         ObjectMeta(
             namespace=meta.namespace,
@@ -184,23 +190,14 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == EndpointSlice.kind:
         key = key_of_service(event.obj)
         return (key,) if key else ()
-    if event.kind == Node.kind:
-        return _moved(view, event)
+    if event.kind == Node.kind:  # a real sync is repeated until the nodes of its pods are there
+        return tuple(map(key_of, view.list(Service))) if event.type == "ADDED" else ()
     pod, old = event.obj, event.old or event.obj
-    is_relabelled = old.metadata.labels != pod.metadata.labels
     return tuple(
         key_of(service)
         for service in view.list(Service, pod.metadata.namespace)
-        if selected(service, pod) or (is_relabelled and selected(service, old))
+        if selected(service, pod) or selected(service, old)
     )
-
-
-def _moved(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """All Services with a selector, when a node has come, gone, or got other labels."""
-    before, now = event.old, event.obj
-    if event.type == "MODIFIED" and before.metadata.labels == now.metadata.labels:
-        return ()
-    return tuple(key_of(service) for service in view.list(Service) if service.spec.selector)
 
 
 ENDPOINTS = Controller(

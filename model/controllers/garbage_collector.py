@@ -89,30 +89,28 @@ def kind_of(view: View, owner: OwnerReference) -> Kind | None:
     return None
 
 
-def place_of(view: View, obj: KubeObject, owner: OwnerReference) -> tuple[str, str] | None:
-    """(kind, key) of an owner, which is in the object's namespace or in none.
+def places_of(view: View, obj: KubeObject, owner: OwnerReference) -> Iterator[tuple[str, str]]:
+    """(kind, key) under which an owner may be: in the object's namespace, or in none.
 
-    None when it cannot be looked up: nobody watches its kind, or that is in namespaces and the
+    Nothing when it cannot be looked up: nobody watches its kind, or that is in namespaces and the
     object not.
     """
-    row = kind_of(view, owner)
-    namespace = obj.metadata.namespace
-    if (
-        row is not None
-        and _may_be_of_the_cluster(view, row.name)
-        and (not namespace or cached(view, row.name, owner.name))
-    ):
-        return row.name, owner.name
-    if row is None or (row.namespaced and not namespace):
-        return None
-    return row.name, f"{namespace}/{owner.name}" if row.namespaced else owner.name
+    row, namespace = kind_of(view, owner), obj.metadata.namespace
+    if row is None:
+        return
+    for is_namespaced in _scopes(view, row):
+        if not is_namespaced:
+            yield row.name, owner.name
+        elif namespace:
+            yield row.name, f"{namespace}/{owner.name}"
 
 
-def _may_be_of_the_cluster(view: View, kind: str) -> bool:
-    """Who watches no definitions knows the scope of a custom kind only by objects of it."""
-    if kind in KINDS or EVERYTHING in view.kinds:
-        return False
-    return "/" not in next(iter(view.cache(kind).objects), "")
+def _scopes(view: View, row: Kind) -> tuple[bool, ...]:
+    """Whether a kind is in namespaces. Who watches no definitions knows that of a custom kind only
+    by an object of it, and has to reckon with both while there is none."""
+    if row.name in KINDS or EVERYTHING in view.kinds:
+        return (row.namespaced,)
+    return next((("/" in key,) for key in view.cache(row.name).objects), (True, False))
 
 
 def waits_for_dependents(obj: KubeObject) -> bool:
@@ -122,7 +120,7 @@ def waits_for_dependents(obj: KubeObject) -> bool:
 
 def _as_shown(view: View, obj: KubeObject, owner: OwnerReference) -> str | None:
     """What the cache says of an owner, None where the API server has to be asked."""
-    place = place_of(view, obj, owner)
+    place = next(places_of(view, obj, owner), None)
     if place is None:
         return HOLDS
     shown = cached(view, *place)
@@ -135,7 +133,7 @@ def _as_shown(view: View, obj: KubeObject, owner: OwnerReference) -> str | None:
 
 
 def is_owner_gone(answer: Response, uid: str) -> bool:
-    """Whether the API server's answer shows that the owner with this uid is no more."""
+    """Whether the API server's answer shows that the object with this uid is no more."""
     if answer.code == 404:
         return True
     return answer.ok and answer.obj.metadata.uid != uid
@@ -145,17 +143,15 @@ def looked_up(
     view: View, obj: KubeObject, owner: OwnerReference
 ) -> Program[Ask, Any, str | Response]:
     """What an owner is to the object, or the answer from which it cannot be told."""
-    shown, place = _as_shown(view, obj, owner), place_of(view, obj, owner)
-    if shown is not None or place is None:
-        return shown or HOLDS
-    live: Response = yield Get(*place)
-    if live.code == 404 and place[1] != owner.name and _may_be_of_the_cluster(view, place[0]):
-        live = yield Get(place[0], owner.name)
-    if is_owner_gone(live, owner.uid):
-        return GONE
-    if not live.ok:
-        return live
-    return WAITS if waits_for_dependents(live.obj) else UNSEEN
+    if shown := _as_shown(view, obj, owner):
+        return shown
+    for place in places_of(view, obj, owner):
+        live: Response = yield Get(*place)
+        if not is_owner_gone(live, owner.uid):
+            if not live.ok:
+                return live
+            return WAITS if waits_for_dependents(live.obj) else UNSEEN
+    return GONE
 
 
 @program
@@ -168,20 +164,19 @@ def reconcile(view: View, item: Dependent) -> Reconciling:
         return (yield from _on_its_way_out(view, found))
     obj, owners = found.obj, found.obj.metadata.owner_references
     states: list[str] = []
+    held: tuple[OwnerReference, ...] = ()
     for owner in owners:
         state = yield from looked_up(view, obj, owner)
         if isinstance(state, Response):
             return again_after(state)
         states.append(state)
-    if HOLDS in states or UNSEEN in states:
-        held = tuple(o for o, s in zip(owners, states, strict=True) if s in (HOLDS, UNSEEN))
-        if held != owners:
-            return (yield from _with_owners(found, held))
-        if UNSEEN in states:
-            return Reconciled(UNSEEN_SECONDS, "its owner is there, the cache is behind")
-        return None
-    if not states:
-        return None
+        if state in (HOLDS, UNSEEN):
+            held = (*held, owner)
+    if held == owners:
+        is_behind = Reconciled(UNSEEN_SECONDS, "its owner is there, the cache is behind")
+        return is_behind if UNSEEN in states else None
+    if held:
+        return (yield from _with_owners(found, held))
     dependents = dependents_of(view, obj.metadata.uid)
     policy = _policy_of(obj)
     if WAITS in states and dependents:
@@ -200,8 +195,10 @@ def _delete(found: Cached, policy: str) -> Reconciling:
     gone: Response = yield Delete(kind, key, uid, version, propagation=policy)
     if gone.code == 409:
         live: Response = yield Get(kind, key)
-        if not live.ok or live.obj.metadata.uid != uid:
-            return again_after(live) if live.code not in (200, 404) else None
+        if is_owner_gone(live, uid):
+            return None
+        if not live.ok:
+            return again_after(live)
         if live.obj.metadata.owner_references == obj.metadata.owner_references:
             gone = yield Delete(kind, key, uid, live.resource_version, propagation=policy)
     if has_failed(gone):
@@ -266,7 +263,6 @@ def _keys(view: View, event: WatchEvent) -> tuple[Dependent, ...]:
     metadata, old = event.obj.metadata, event.old
     if (
         event.type == "MODIFIED"
-        and old is not None
         and metadata.owner_references == old.metadata.owner_references
         and metadata.uid == old.metadata.uid
         and metadata.deletion_timestamp is None
@@ -278,10 +274,10 @@ def _keys(view: View, event: WatchEvent) -> tuple[Dependent, ...]:
 def _concerned(view: View, event: WatchEvent) -> Iterator[Dependent]:
     """The object; what it owns, when it is gone or goes after that; owners that wait for it."""
     obj, old = event.obj, event.old
-    is_gone = event.type == "DELETED"
-    if not is_gone and _has_work(view, obj):
+    is_deleted = event.type == "DELETED"
+    if not is_deleted and _has_work(view, obj):
         yield Dependent(event.kind, event.key)
-    uids = [obj.metadata.uid] if is_gone or waits_for_dependents(obj) else []
+    uids = [obj.metadata.uid] if is_deleted or waits_for_dependents(obj) else []
     if old is not None and old.metadata.uid != obj.metadata.uid:
         uids.append(old.metadata.uid)
     for uid in uids:
@@ -290,7 +286,7 @@ def _concerned(view: View, event: WatchEvent) -> Iterator[Dependent]:
     for version in (obj, old):
         for owner in () if version is None else version.metadata.owner_references:
             if _as_shown(view, version, owner) == WAITS:
-                yield Dependent(*(place_of(view, version, owner) or ("", "")))
+                yield Dependent(*next(places_of(view, version, owner)))
 
 
 def _has_work(view: View, obj: KubeObject) -> bool:

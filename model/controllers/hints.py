@@ -28,13 +28,15 @@ def with_hints(endpoint: Endpoint, service: Service, nodes: Mapping[str, Node]) 
     ``nodes``: by name, empty where nobody looks at them.
     """
     node = nodes.get(endpoint.node_name)
-    zone = "" if node is None else node.metadata.labels.get(ZONE, "")
-    if not zone:
+    if node is None:
         return endpoint
-    said: dict[str, Any] = {"zone": zone}
-    wanted = service.spec.rest.get("trafficDistribution")
-    if wanted in SAME_ZONE and endpoint.conditions.ready:
-        said["hints"] = {"forZones": [{"name": zone}]}
-        if wanted == SAME_NODE:
-            said["hints"]["forNodes"] = [{"name": str(endpoint.node_name)}]
+    zone, wanted = node.metadata.labels.get(ZONE), service.spec.rest.get("trafficDistribution")
+    hints = {}
+    if zone and wanted in SAME_ZONE:
+        hints["forZones"] = [{"name": zone}]
+    if wanted == SAME_NODE:
+        hints["forNodes"] = [{"name": str(endpoint.node_name)}]
+    said: dict[str, Any] = {"zone": zone} if zone else {}
+    if hints and endpoint.conditions.ready:
+        said["hints"] = hints
     return evolve(endpoint, rest=Rest({**endpoint.rest, **freeze(said)}))

@@ -10,12 +10,13 @@ again.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.custom import CustomResourceDefinition
 from wavetank.model.api.kinds import defined_kinds
-from wavetank.model.api.meta import Condition, condition, is_deleting, key_of
+from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.rows import ROWS
@@ -39,20 +40,30 @@ FINALIZER = "kubernetes"
 FINALIZER_SECONDS = 15
 """How long something is expected to take that waits for a finalizer."""
 
+ALL_IS_WELL = {
+    "NamespaceDeletionDiscoveryFailure": "ResourcesDiscovered",
+    "NamespaceDeletionGroupVersionParsingFailure": "ParsedGroupVersions",
+    "NamespaceDeletionContentFailure": "ContentDeleted",
+    "NamespaceContentRemaining": "ContentRemoved",
+    "NamespaceFinalizersRemaining": "ContentHasNoFinalizers",
+}
+"""The conditions of a namespace on its way out, each with its reason for being false."""
+
 
 def kinds_in_namespaces(view: View) -> Iterator[str]:
     """The kinds of everything that can be in a namespace, custom ones included."""
     yield from (row.name for row in ROWS if row.namespaced)
     for definition in view.list(CustomResourceDefinition):
-        rows = (row for _, row in defined_kinds(definition) if row.namespaced)
-        yield from dict.fromkeys(row.name for row in rows)
+        yield from (row.name for _, row in defined_kinds(definition) if row.namespaced)
 
 
 def empty(kind: str, namespace: str) -> Program[Ask, Any, tuple[Any, ...] | Response]:
     """Delete all objects of a kind; those that are left after it, or the answer that is none."""
     there: Response = yield List(kind, f"{namespace}/")
-    if not there.ok or not there.obj:
-        return there.obj if there.ok else there
+    if not there.ok:
+        return there
+    if not there.obj:
+        return ()
     for obj in (found.value for found in there.obj):
         if not is_deleting(obj):
             gone: Response = yield Delete(kind, key_of(obj), uid=obj.metadata.uid)
@@ -68,11 +79,10 @@ def reconcile(view: View, key: str) -> Reconciling:
     namespace = view.get(Namespace, key)
     if namespace is None or not is_deleting(namespace):
         return None
-    if FINALIZER not in namespace.spec.finalizers:
+    if not namespace.spec.finalizers:
         return None
     left: dict[str, tuple[Any, ...]] = {}
-    kinds = [kind for kind in kinds_in_namespaces(view) if kind != Pod.kind]
-    for kind in (Pod.kind, *kinds):
+    for kind in dict.fromkeys((Pod.kind, *kinds_in_namespaces(view))):
         found = yield from empty(kind, key)
         if isinstance(found, Response):
             return again_after(found)
@@ -80,11 +90,14 @@ def reconcile(view: View, key: str) -> Reconciling:
             left[kind] = found
         if Pod.kind in left:
             break
+    # While it waits for pods it has counted nothing, and says so as if nothing were left.
+    conditions = conditions_of(
+        {} if Pod.kind in left else left, namespace.status.conditions, view.now
+    )
+    if conditions != namespace.status.conditions:
+        status = evolve(namespace.status, conditions=conditions)
+        yield view.update_status(evolve(namespace, status=status))
     if left:
-        conditions = conditions_of(left, namespace.status.conditions, view.now)
-        if conditions != namespace.status.conditions:
-            status = evolve(namespace.status, conditions=conditions)
-            yield view.update_status(evolve(namespace, status=status))
         return Reconciled(seconds_for(left) // 2 + 1, f"{', '.join(left)} are left in it")
     finalizers = tuple(name for name in namespace.spec.finalizers if name != FINALIZER)
     answer: Response = yield Finalize(key, finalizers)
@@ -105,32 +118,24 @@ def seconds_for(left: Mapping[str, tuple[Any, ...]]) -> int:
 def conditions_of(
     left: Mapping[str, tuple[Any, ...]], had: tuple[Condition, ...], now: int
 ) -> tuple[Condition, ...]:
-    """What is told of a namespace in which something is left."""
+    """What is told of a namespace in which this is left."""
     counts = ", ".join(f"{kind} has {len(objects)}" for kind, objects in left.items())
-    held: dict[str, int] = {}
-    for objects in left.values():
-        for obj in objects:
-            for name in obj.metadata.finalizers:
-                held[name] = held.get(name, 0) + 1
+    held = Counter(
+        name for each in left.values() for obj in each for name in obj.metadata.finalizers
+    )
     names = ", ".join(f"{name} in {count}" for name, count in held.items())
-    told = [
-        ("NamespaceContentRemaining", "SomeResourcesRemain", f"objects are left: {counts}", True),
-        (
-            "NamespaceFinalizersRemaining",
-            "SomeFinalizersRemain" if held else "ContentHasNoFinalizers",
-            f"finalizers are left: {names}" if held else "no finalizer holds what is left",
-            bool(held),
-        ),
-    ]
-    conditions = []
-    for type, reason, message, is_so in told:
-        status = "True" if is_so else "False"
-        before = condition(had, type)
-        since = now
-        if before is not None and before.status == status:
-            since = before.last_transition_time or now
-        conditions.append(Condition(type, status, since, reason, message))
-    return tuple(conditions)
+    told = {type: Condition(type, "False", now, reason) for type, reason in ALL_IS_WELL.items()}
+    for type, reason, what in (
+        ("NamespaceContentRemaining", "SomeResourcesRemain", counts),
+        ("NamespaceFinalizersRemaining", "SomeFinalizersRemain", names),
+    ):
+        if what:
+            told[type] = Condition(type, "True", now, reason, f"left: {what}")
+    since = {(each.type, each.status): each.last_transition_time for each in had}
+    return tuple(
+        evolve(each, last_transition_time=since.get((each.type, each.status), now))
+        for each in told.values()
+    )
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:

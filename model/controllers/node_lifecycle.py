@@ -20,7 +20,7 @@ from wavetank.model.api.meta import condition, with_condition
 from wavetank.model.api.node import READY, Node
 from wavetank.model.api.pod import Pod, with_ready
 from wavetank.model.api.selectors import Taint
-from wavetank.model.apiserver.requests import Delete, Request, Response
+from wavetank.model.apiserver.requests import Delete, Request
 from wavetank.model.client.asks import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
@@ -28,6 +28,7 @@ from wavetank.model.controllers.taint_eviction import (
     NOT_READY,
     UNREACHABLE,
     Evictions,
+    as_target,
     evictions_of,
     overdue,
 )
@@ -54,8 +55,11 @@ PRESSURE_TAINTS = {
     "MemoryPressure": "node.kubernetes.io/memory-pressure",
     "DiskPressure": "node.kubernetes.io/disk-pressure",
     "PIDPressure": "node.kubernetes.io/pid-pressure",
+    "NetworkUnavailable": "node.kubernetes.io/network-unavailable",
 }
 """The key of the taint against new pods for each condition of a node that runs short."""
+
+_OURS = frozenset({*TAINT_OF.values(), *PRESSURE_TAINTS.values()})
 
 
 @frozen
@@ -75,8 +79,8 @@ class Memory:
     """What the controller remembers from one look to the next; times on its own clock.
 
     ``heard``: by node, when it was last heard of. ``cut_off``: whether every zone was silent.
-    ``emptied``: by zone, when a node of it was last tainted for eviction. ``evictions``: the pods
-    that have to leave, by key.
+    ``emptied``: by zone, when a node of it was last tainted for eviction, or none could be.
+    ``evictions``: the pods that have to leave, by key.
     """
 
     heard: FrozenMap[NodeName, Heard] = FrozenMap()
@@ -98,28 +102,27 @@ def reconcile(view: View, key: str) -> Reconciling:
     heard = listen(view, memory, nodes)
     grace = view.flag("node-monitor-grace-period")
     silent = {name for name, each in heard.items() if now - each.at > grace}
-    zones = _zones(nodes, silent)
+    zones = _zones(nodes)
     cut_off = is_full_disruption(_state(each, silent) for each in zones.values())
     if memory.cut_off and not cut_off:  # whoever is still silent is given its grace anew
         heard = FrozenMap({name: evolve(each, at=now) for name, each in heard.items()})
     writes: list[Request] = list(_health(view, nodes, silent))
-    emptied = memory.emptied
-    chosen: set[str] = set()
-    if not cut_off:
-        chosen, emptied = _next_to_empty(view, zones, silent, emptied)
+    chosen, emptied = _next_to_empty(view, zones, silent, memory.emptied, cut_off)
     for node in nodes:
         taints = taints_of(node, now, is_emptied=node.metadata.name in chosen, cut_off=cut_off)
         if taints != node.spec.taints:
             writes.append(view.update(evolve(node, spec=evolve(node.spec, taints=taints))))
     evictions = evictions_of(view, memory.evictions, nodes)
     yield Remember(Memory(heard, cut_off, emptied, evictions))
-    writes.extend(delete_of(each) for each in overdue(evictions, now))
-    refused = 0
-    for write in writes:
-        answer: Response = yield write
-        refused += not answer.ok
-    again = f"writes refused, left to the next round: {refused}" if refused else ""
-    return Reconciled(MONITOR_SECONDS, again)
+    for each in overdue(evictions, now):
+        pod = view.get(Pod.kind, each)
+        status = as_target(pod.status, "DeletionByTaintManager", now)
+        if status != pod.status:
+            writes.append(view.update_status(evolve(pod, status=status)))
+        writes.append(delete_of(each))
+    for write in writes:  # noqa: UP028, a list takes no answers
+        yield write
+    return Reconciled(MONITOR_SECONDS)
 
 
 def listen(view: View, memory: Memory, nodes: Sequence[Node]) -> FrozenMap[NodeName, Heard]:
@@ -129,9 +132,9 @@ def listen(view: View, memory: Memory, nodes: Sequence[Node]) -> FrozenMap[NodeN
         name = node.metadata.name
         lease = view.get(Lease, f"{NODE_LEASES}/{name}")
         renewed = -1 if lease is None else lease.spec.renew_time
-        before = memory.heard.get(name)
-        is_news = before is None or renewed > before.renew_time
-        heard[name] = Heard(renewed, view.now) if before is None or is_news else before
+        news = Heard(renewed, view.now)
+        before = memory.heard.get(name, news)
+        heard[name] = news if renewed > before.renew_time else before
     return FrozenMap(heard)
 
 
@@ -142,13 +145,16 @@ def ready_of(node: Node) -> str:
 
 
 def _health(view: View, nodes: Sequence[Node], silent: set[str]) -> Iterator[Request]:
-    """A silent node is Unknown; the pods of a node that is not ready are not ready either."""
+    """Of a silent node all is Unknown that its kubelet has told, and its pods are not ready."""
     for node in nodes:
         name, status, said = node.metadata.name, node.status, ready_of(node)
         if name in silent and said != "Unknown":
             told = with_condition(status.conditions, READY, "Unknown", view.now)
+            for each in told:
+                if each.type.endswith("Pressure"):
+                    told = with_condition(told, each.type, "Unknown", view.now)
             yield view.update_status(evolve(node, status=evolve(status, conditions=told)))
-        elif said not in TAINT_OF:
+        elif said != "Unknown":
             continue
         for pod in view.on_node(Pod, name):
             if pod.status.ready:
@@ -157,7 +163,7 @@ def _health(view: View, nodes: Sequence[Node], silent: set[str]) -> Iterator[Req
                 )
 
 
-def _zones(nodes: Sequence[Node], silent: set[str]) -> dict[str, list[Node]]:
+def _zones(nodes: Sequence[Node]) -> dict[str, list[Node]]:
     zones: dict[str, list[Node]] = {}
     for node in nodes:
         zones.setdefault(zone_of(node), []).append(node)
@@ -170,7 +176,11 @@ def _state(nodes: Sequence[Node], silent: set[str]) -> ZoneState:
 
 
 def _next_to_empty(
-    view: View, zones: dict[str, list[Node]], silent: set[str], emptied: FrozenMap[str, Moment]
+    view: View,
+    zones: dict[str, list[Node]],
+    silent: set[str],
+    emptied: FrozenMap[str, Moment],
+    cut_off: bool,
 ) -> tuple[set[str], FrozenMap[str, Moment]]:
     """The nodes that are tainted for eviction now, one of a zone at most, and when each was."""
     chosen = set()
@@ -179,7 +189,9 @@ def _next_to_empty(
         large = view.flag("large-cluster-size-threshold")
         wait = seconds_between(_state(nodes, silent), len(nodes), large)
         last = emptied.get(zone)
-        if waiting and wait is not None and (last is None or view.now - last >= wait):
+        if cut_off or wait is None:  # a limiter that is swapped in begins without a token
+            emptied = emptied.set(zone, view.now)
+        elif waiting and (last is None or view.now - last >= wait):
             chosen.add(min(waiting, key=_since).metadata.name)
             emptied = emptied.set(zone, view.now)
     return chosen, emptied
@@ -204,42 +216,23 @@ def taints_of(node: Node, now: int, *, is_emptied: bool, cut_off: bool) -> tuple
     ``is_emptied``: it gets the one that evicts its pods now; one that has it keeps it, unless the
     master is ``cut_off``.
     """
-    if len(node.status.conditions) > 1:
-        node = _tainted_for_pressure(node)
-    key = TAINT_OF.get(ready_of(node))
-    effects = {"NoSchedule"} if key else set()
-    if key and not cut_off and (is_emptied or _is_emptied(node)):
-        effects.add("NoExecute")
-    kept = tuple(
-        taint
-        for taint in node.spec.taints
-        if taint.key not in TAINT_OF.values() or (taint.key == key and taint.effect in effects)
-    )
-    there = {taint.effect for taint in kept if taint.key == key}
-    fresh = (
-        Taint(key or "", "", effect, now if effect == "NoExecute" else None)
-        for effect in sorted(effects - there)
-    )
-    return (*kept, *fresh)
-
-
-def _tainted_for_pressure(node: Node) -> Node:
-    """The node with a taint for each thing that it is short of, and no others of the sort."""
-    wanted = {
-        PRESSURE_TAINTS[each.type]
+    wanted = [
+        (PRESSURE_TAINTS[each.type], "NoSchedule")
         for each in node.status.conditions
         if each.type in PRESSURE_TAINTS and each.status == "True"
-    }
-    kept = tuple(
-        taint
+    ]
+    if key := TAINT_OF.get(ready_of(node)):
+        wanted.append((key, "NoSchedule"))
+        if not cut_off and (is_emptied or _is_emptied(node)):
+            wanted.append((key, "NoExecute"))
+    kept = {
+        (taint.key, taint.effect): taint
         for taint in node.spec.taints
-        if taint.key not in PRESSURE_TAINTS.values() or taint.key in wanted
-    )
-    fresh = sorted(wanted - {taint.key for taint in kept})
-    if not fresh and len(kept) == len(node.spec.taints):
-        return node
-    taints = (*kept, *(Taint(key, "", "NoSchedule") for key in fresh))
-    return evolve(node, spec=evolve(node.spec, taints=taints))
+        if taint.key not in _OURS or (taint.key, taint.effect) in wanted
+    }
+    for key, effect in wanted:
+        kept.setdefault((key, effect), Taint(key, "", effect, now))
+    return tuple(kept.values())
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:

@@ -11,12 +11,13 @@ from collections.abc import Iterator
 
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.pod import Pod, PodStatus, is_terminal
 from wavetank.model.apiserver.requests import Delete, Get, Response, UpdateStatus
 from wavetank.model.client.asks import Ask, Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.controllers.noticed import Noticed
+from wavetank.model.controllers.taint_eviction import as_target
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
@@ -57,10 +58,12 @@ def reconcile(view: View, key: str) -> Reconciling:
                 gone.add(name)
     left_over = [*surplus(pods, view.flag("terminated-pod-gc-threshold")), *_stuck(view, pods)]
     left_over.extend(pod for pod in pods if pod.spec.node_name in gone)
-    removed = 0
     for pod in dict.fromkeys(left_over):
-        removed += yield from remove(pod)
-    return Reconciled(SWEEP_SECONDS, f"removes pods: {removed}" if removed else "")
+        is_lost = pod.spec.node_name in gone
+        yield from remove(
+            pod, as_target(pod.status, "DeletionByPodGC", now) if is_lost else pod.status
+        )
+    return Reconciled(SWEEP_SECONDS)
 
 
 def surplus(pods: tuple[Pod, ...], most: int) -> list[Pod]:
@@ -82,21 +85,21 @@ def _stuck(view: View, pods: tuple[Pod, ...]) -> Iterator[Pod]:
     for pod in pods:
         if not is_deleting(pod):
             continue
-        node = view.get(Node, pod.spec.node_name) if pod.spec.node_name else None
+        node = view.get(Node, pod.spec.node_name)
         taints = () if node is None or node.status.ready == "True" else node.spec.taints
         if not pod.spec.node_name or any(taint.key == OUT_OF_SERVICE for taint in taints):
             yield pod
 
 
-def remove(pod: Pod) -> Program[Ask, Response, bool]:
-    """Tell that the pod has failed, unless it has ended, then delete it; whether that was done."""
+def remove(pod: Pod, status: PodStatus) -> Program[Ask, Response, None]:
+    """Tell that the pod has failed, with this status, unless it has ended; then delete it."""
     if not is_terminal(pod):
-        status = evolve(pod.status, phase="Failed")
-        told = yield UpdateStatus(evolve(pod, status=status))
+        if generation := pod.metadata.generation:
+            status = evolve(status, rest=status.rest.set("observedGeneration", generation))
+        told = yield UpdateStatus(evolve(pod, status=evolve(status, phase="Failed")))
         if not told.ok:
-            return False
-    deleted = yield Delete(Pod.kind, key_of(pod), grace_period_seconds=0)
-    return deleted.ok
+            return
+    yield Delete(Pod.kind, key_of(pod), grace_period_seconds=0)
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:

@@ -57,7 +57,7 @@ def sliced(
         creates = [empty]
     while creates and deletes:  # one write instead of two
         old, new = deletes.pop(0), creates.pop()
-        updates.append(evolve(old, endpoints=new.endpoints, ports=new.ports))
+        updates.append(evolve(new, metadata=evolve(old.metadata, labels=new.metadata.labels)))
     return Plan(tuple(creates), tuple(updates), tuple(deletes))
 
 
@@ -110,6 +110,4 @@ def _filled(
 ) -> tuple[EndpointSlice, list[Endpoint]]:
     """The slice with as many of these endpoints as it has room for, and the others."""
     room = max(0, most - len(each.endpoints))
-    if not room or not more:
-        return each, more
     return evolve(each, endpoints=(*each.endpoints, *more[:room])), more[room:]

@@ -12,16 +12,18 @@ from collections.abc import Iterable
 
 from attrs import frozen
 
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.api.selectors import Taint, tolerates
 from wavetank.model.client.view import View
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Moment, ObjectKey, Uid
 
 UNREACHABLE = "node.kubernetes.io/unreachable"
 NOT_READY = "node.kubernetes.io/not-ready"
+TARGET = "DisruptionTarget"
 
 TOLERATED_SECONDS = 300
 """How long pods that say nothing of it stay on a node that is lost."""
@@ -87,3 +89,12 @@ def evictions_of(view: View, known: Evictions, nodes: Iterable[Node]) -> Evictio
 def overdue(evictions: Evictions, now: int) -> tuple[ObjectKey, ...]:
     """The keys of the pods whose time on their node is over."""
     return tuple(key for key, each in evictions.items() if now - each.since >= each.after)
+
+
+def as_target(status: PodStatus, reason: str, now: int) -> PodStatus:
+    """The status of a pod that is deleted through no fault of its own, which a Job may ask for."""
+    conditions = {each.type: each for each in status.conditions}
+    before = conditions.get(TARGET)
+    since = before.last_transition_time if before and before.status == "True" else now
+    conditions[TARGET] = Condition(TARGET, "True", since, reason)
+    return evolve(status, conditions=tuple(conditions.values()))

@@ -11,7 +11,6 @@ from wavetank.model.controllers.budget import (
     BudgetStatus,
     Guarded,
     budget_status,
-    fail_safe,
 )
 
 RECORDED = Path(__file__).resolve().parents[3] / "shared/conformance/kubernetes/controllers"
@@ -63,9 +62,9 @@ def test_every_recorded_sync_of_a_budget_gives_the_same_status() -> None:
             if "disruptedSecondsAgo" in pod
         }
         status = budget_status(budget, guarded, given["replicaSets"], ago)
-        before = BudgetStatus(disrupted=tuple(sorted(ago)))
+        before = BudgetStatus(0, 0, 0, 0, tuple(sorted(ago)))
         if status is None:
-            status = fail_safe(before)
+            status = before
         elif status == before:
             status = None
         got: dict[str, object] = {"unchanged": True}

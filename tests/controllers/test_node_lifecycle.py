@@ -65,7 +65,7 @@ def test_a_silent_node_is_unknown_and_its_pods_are_not_ready(driven) -> None:
     assert (node.metadata.name, node.status.ready) == ("n1", "Unknown")
     assert (pod.metadata.name, pod.status.ready) == ("web", False)
     (tainted,) = cluster.passes(5, "n2")
-    assert [taint.effect for taint in tainted.obj.spec.taints] == ["NoExecute", "NoSchedule"]
+    assert [taint.effect for taint in tainted.obj.spec.taints] == ["NoSchedule", "NoExecute"]
     assert cluster.passes(0, "n2") == []  # it sees the taint, and begins to count
     assert cluster.passes(299, "n2") == []
     assert cluster.passes(1, "n2") == [Delete("Pod", "default/web")]
@@ -126,7 +126,9 @@ def test_a_pod_s_time_begins_when_it_has_to_leave_and_not_with_the_first_taint(d
     assert cluster.emptied() == ["n1"]
     assert cluster.passes(0, "n2") == []
     assert cluster.passes(299, "n2") == []
-    assert cluster.passes(1, "n2") == [Delete("Pod", "default/db")]
+    told, deleted = cluster.passes(1, "n2")
+    assert told.obj.status.conditions[-1].reason == "DeletionByTaintManager"
+    assert deleted == Delete("Pod", "default/db")
 
 
 @pytest.mark.parametrize(

@@ -263,7 +263,11 @@ def addresses() -> KubeConfig:
     return KubeConfig(
         nodes=(),
         objects=(),
-        edits=(service("web"), service("dns", cluster_ip="10.0.0.17"), service("db")),
+        edits=(
+            service("web"),
+            service("dns", cluster_ip="10.0.0.17"),
+            service("db", type="NodePort"),
+        ),
         controllers=("address-repair", "endpointslice-controller"),
         faults=_faults(crash_api_server=3),
         gives_addresses=True,
@@ -276,15 +280,22 @@ def operators() -> KubeConfig:
     return KubeConfig(
         nodes=(),
         objects=(database("db", 1, 1),),
-        edits=(database("db", 2, 1), database("db", 1, 2)),
+        edits=(database("db", 2, 1), database("db", 1, 2), database("other", 1, 1)),
         controllers=("database-operator", "persistentvolume-binder"),
         faults=_faults(crash_process=2),
         wishes=8,
     )
 
 
+def successors() -> KubeConfig:
+    """A pod is deleted and made again under its name, while the scheduler is at it."""
+    pod = Pod(ObjectMeta("web"), web_deployment(1).spec.template.spec)
+    nodes = (example_node("n1", "zone-a"),)
+    return KubeConfig(nodes, objects=(), edits=(pod,), controllers=("scheduler",), wishes=12)
+
+
 RARITIES: Mapping[str, KubeConfig] = {
     make.__name__: make()
-    for make in (volumes, failures, indexes, clocks, updates, addresses, operators)
+    for make in (volumes, failures, indexes, clocks, updates, addresses, operators, successors)
 }
 """All of them, by name."""

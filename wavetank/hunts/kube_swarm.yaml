@@ -242,3 +242,21 @@ endpoints:
     - {<<: *server, name: b}
   edits: [{<<: *server, name: c, status: {phase: Running}}]
   warm_up: !or [0, 1]
+
+spreads:
+  zones: !or [ab, abc]
+  controllers: [descheduler]
+  objects:
+    - &spreading
+      kind: Pod
+      name: a
+      labels: {app: !or [web, web, web, other]}
+      ownerReferences: !or [[], &managed [{apiVersion: example.com/v1, kind: Maker, name: m, uid: m, controller: true}], *managed]
+      spec:
+        {nodeName: !or [n1, n1, n1, n2], containers: [*c],
+         topologySpreadConstraints: [{maxSkew: !or [1, 2], topologyKey: !or [*where, *where, rack], whenUnsatisfiable: ScheduleAnyway, labelSelector: *web}]}
+    - {<<: *spreading, name: b}
+    - {<<: *spreading, name: c}
+    - {<<: *spreading, name: d}
+    - {<<: *spreading, name: e}
+  warm_up: 0

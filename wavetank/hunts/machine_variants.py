@@ -25,11 +25,12 @@ FAULTS = FrozenMap({**DEFAULT_FAULTS, "crash process": 4, "lose answer": 2, "ref
 
 
 def object_of(kind: str, name: str, **said: Any) -> Any:
-    """An object of this kind; ``labels`` and ``annotations`` are of its metadata."""
+    """An object of this kind; labels, annotations and owners are of its metadata."""
     row = KINDS[kind]
     metadata: dict[str, Any] = {"name": name} | {
         key: said.pop(key, {}) for key in ("labels", "annotations")
     }
+    metadata["ownerReferences"] = said.pop("ownerReferences", [])
     if row.namespaced:
         metadata["namespace"] = "default"
     return filled(decode(row.cls, {"metadata": metadata, **said}))

@@ -37,22 +37,21 @@ class Change:
 class Zone:
     """How far the clocks are ahead of UTC, in seconds.
 
-    ``standard``: in winter, ``summer``: in summer, which ``begins`` and ``ends``; None where clocks
-    are never changed.
+    ``standard``: in winter, ``summer``: in summer, which begins and ends at the two ``changes``;
+    None where clocks are never changed.
     """
 
     standard: int = 0
     summer: int = 0
-    begins: Change | None = None
-    ends: Change | None = None
+    changes: tuple[Change, Change] | None = None
 
     def ahead(self, seconds: int) -> int:
         """How far the clocks are ahead then."""
-        if self.begins is None or self.ends is None:
+        if self.changes is None:
             return self.standard
-        year = _year(seconds + self.standard)
-        begins = _when(year, self.begins) - self.standard
-        ends = _when(year, self.ends) - self.summer
+        year = format_time(seconds)[:4]
+        begins = _when(year, self.changes[0]) - self.standard
+        ends = _when(year, self.changes[1]) - self.summer
         if begins < ends:
             return self.summer if begins <= seconds < ends else self.standard
         return self.standard if ends <= seconds < begins else self.summer
@@ -89,7 +88,7 @@ def _zone(rule: str) -> Zone:
     if found[3] is None:
         return Zone(standard)
     summer = -_duration(found[2]) if found[2] else standard + 3600
-    return Zone(standard, summer, _change(found[3]), _change(found[4]))
+    return Zone(standard, summer, (_change(found[3]), _change(found[4])))
 
 
 def _change(text: str) -> Change:
@@ -101,19 +100,15 @@ def _change(text: str) -> Change:
 def _duration(text: str) -> int:
     """``-5:30`` in seconds."""
     sign = -1 if text.startswith("-") else 1
-    parts = [int(part) for part in text.lstrip("+-").split(":")]
-    hours, minutes = (*parts, 0)[:2]
-    return sign * (hours * 3600 + minutes * 60)
-
-
-def _year(local: int) -> int:
-    return int(format_time(local)[:4])
+    hours, _, minutes = text.lstrip("+-").partition(":")
+    return sign * (int(hours) * 3600 + int(minutes or 0) * 60)
 
 
 @cache
-def _when(year: int, change: Change) -> int:
+def _when(year: str, change: Change) -> int:
     """When clocks are changed in a year, on the wall."""
-    first = parse_time(f"{year:04}-{change.month:02}-01T00:00:00Z") or 0
+    first = parse_time(f"{year}-{change.month:02}-01T00:00:00Z")
+    assert first is not None
     days = (change.weekday - weekday(first)) % 7 + 7 * (change.week - 1)
     while format_time(first + days * DAY)[5:7] != f"{change.month:02}":
         days -= 7

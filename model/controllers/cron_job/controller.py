@@ -1,7 +1,7 @@
 """One sync of a CronJob: note what its Jobs have come to, and start one if it is time.
 
 Models ``syncCronJob`` (pkg/controller/cronjob/cronjob_controllerv2.go) and ``utils.go``. Rules of
-this file: of several missed times only the latest is made up for, however many there were
+this file: of several missed times at most the latest is made up for, however many there were
 (kubernetes/kubernetes#42649). A Job is named after its time, so that none is started twice, not
 even by a controller that has forgotten.
 """
@@ -53,37 +53,36 @@ def reconcile(view: View, key: str) -> Reconciling:
     status = yield from _noted(cron, jobs)
     if isinstance(status, Response):
         return again_after(status)
-    zone, deadline = zone_named(cron.spec.time_zone), cron.spec.starting_deadline_seconds
+    zone = zone_named(cron.spec.time_zone)
     if is_deleting(cron) or cron.spec.suspend:
         return (yield from _say(view, cron, status, None, "it is suspended"))
     if zone is None or not_a_schedule(cron.spec.schedule) is not None:
         return (yield from _say(view, cron, status, None, "its schedule says no time"))
     times, now = schedule(cron.spec.schedule), view.now
-    again = _seconds_to_next(times, zone, now)
     due = missed(cron, times, zone, now)
+    then = times.next(_earliest(cron, now), now, zone)
+    again = None if then is None else then - now
     if due is None:
         return (yield from _say(view, cron, status, again, "it is not time yet"))
-    if deadline is not None and due + deadline < now:
-        return (yield from _say(view, cron, status, again, "its time is too long ago"))
     job = new_job(cron, due)
     if any(each.name == job.metadata.name for each in status.active):
         return (yield from _say(view, cron, status, again, "its Job has been started"))
     if status.active and cron.spec.concurrency_policy == "Forbid":
         return (yield from _say(view, cron, status, again, "the Job before still runs"))
-    if status.active and cron.spec.concurrency_policy == "Replace":
+    if cron.spec.concurrency_policy == "Replace":
         for each in status.active:
-            gone: Response = yield Delete(Job.kind, f"{each.namespace}/{each.name}", uid=each.uid)
+            gone: Response = yield Delete(Job.kind, f"{each.namespace}/{each.name}")
             if has_failed(gone):
                 return again_after(gone)
         status = evolve(status, active=())
     made: Response = yield Create(job)
     if made.reason == "AlreadyExists":
         made = yield Get(Job.kind, key_of(job))
-        owner = None if not made.ok else controller_of(made.obj)
-        if owner is None or owner.uid != cron.metadata.uid:
-            return (yield from _say(view, cron, status, again, "another Job has its name"))
     if not made.ok:
         return again_after(made)
+    owner = controller_of(made.obj)
+    if owner is None or owner.uid != cron.metadata.uid:
+        return (yield from _say(view, cron, status, again, "another Job has its name"))
     if not is_finished(made.obj):
         status = evolve(status, active=(*status.active, _reference(made.obj)))
     status = evolve(status, last_schedule_time=due)
@@ -92,17 +91,14 @@ def reconcile(view: View, key: str) -> Reconciling:
 
 def missed(cron: CronJob, times: Schedule, zone: Zone, now: int) -> int | None:
     """The latest time for which no Job was started yet, None when there is none."""
-    since = cron.status.last_schedule_time
-    earliest = cron.metadata.creation_timestamp if since is None else since
-    if cron.spec.starting_deadline_seconds is not None:
-        earliest = max(earliest, now - cron.spec.starting_deadline_seconds - 1)
-    due = times.last(earliest, now, zone)
-    return None if due is not None and due == since else due
+    return times.last(_earliest(cron, now), now, zone)
 
 
-def _seconds_to_next(times: Schedule, zone: Zone, now: int) -> int | None:
-    then = times.after(now, zone)
-    return None if then is None else then - now
+def _earliest(cron: CronJob, now: int) -> int:
+    """Only times after this one can still get their Job."""
+    last, deadline = cron.status.last_schedule_time, cron.spec.starting_deadline_seconds
+    since = cron.metadata.creation_timestamp if last is None else last
+    return since if deadline is None else max(since, now - deadline)
 
 
 def _say(
@@ -124,16 +120,16 @@ def _noted(cron: CronJob, jobs: Iterable[Job]) -> Program[Ask, Any, CronJobStatu
         job = by_uid.get(each.uid)
         if job is None:
             live: Response = yield Get(Job.kind, f"{each.namespace}/{each.name}")
-            if live.code == 404 or (live.ok and live.obj.metadata.uid != each.uid):
+            if live.code == 404:
                 continue
             if not live.ok:
                 return live
         elif is_finished(job):
             continue
         active.append(each)
-    ends = [job.status.completion_time or 0 for job in by_uid.values() if is_true(job, COMPLETE)]
-    last = max((*ends, status.last_successful_time or 0), default=0)
-    return evolve(status, active=tuple(active), last_successful_time=last or None)
+    ends = (status.last_successful_time, *(job.status.completion_time for job in by_uid.values()))
+    last = max(filter(None, ends), default=None)
+    return evolve(status, active=tuple(active), last_successful_time=last)
 
 
 def _reference(job: Job) -> ObjectReference:
@@ -160,7 +156,7 @@ def too_old(cron: CronJob, jobs: Iterable[Job]) -> list[Job]:
     """The Jobs that have ended and are not kept any longer, the oldest first."""
     ended: dict[bool, list[Job]] = {True: [], False: []}
     for job in jobs:
-        if is_finished(job) and not is_deleting(job):
+        if is_finished(job):
             ended[is_true(job, COMPLETE)].append(job)
     found = []
     for succeeded, of_sort in ended.items():

@@ -27,6 +27,7 @@ WORDS = {
     "@hourly": "0 * * * *",
 }
 
+_STARS = frozenset({"*", "?", "*/1", "?/1"})
 _UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
 _PART = re.compile(r"(\d+(?:\.\d*)?)(ns|us|ms|s|m|h)")
 
@@ -74,30 +75,35 @@ class Schedule:
         fits = day in self.days, weekday(local) in self.weekdays
         return all(fits) if self.any_day else any(fits)
 
+    def next(self, since: int, now: int, zone: Zone) -> int | None:
+        """The first time to come; ``every`` is counted from ``since``."""
+        return self.after(now - (now - since) % self.every if self.every else now, zone)
+
     def last(self, after: int, until: int, zone: Zone) -> int | None:
-        """The latest time at which it came round: after the first of these, up to the second."""
-        if self.every:
-            count = (until - after) // self.every
-            return after + count * self.every if count > 0 else None
-        # Look back over longer and longer times, so that years without a look cost little.
-        span = 3600
-        while True:
-            start = max(after, until - span)
-            found = None
-            at = self.after(start, zone)
-            while at is not None and at <= until:
-                found, at = at, self.after(at, zone)
-            if found is not None or start == after:
-                return found
-            span *= 8
+        """The latest time at which it came round: after the first of these, up to the second.
+
+        As ``mostRecentScheduleTime``, it looks back for less than two of the gaps between the first
+        two times, and so may find none of an uneven schedule.
+        """
+        first = self.after(after, zone)
+        if first is None or first > until:
+            return None
+        second = self.after(first, zone)
+        if second is None or second > until:
+            return first
+        gap, found = second - first, None
+        at = self.after(until - (until - first) % gap - gap, zone)
+        while at is not None and at <= until:
+            found, at = at, self.after(at, zone)
+        return found
 
 
 def _when(at: int, local: int, unit: int, zone: Zone) -> int:
     """When the next day or hour begins on the wall, though clocks are changed until then."""
     begins = (local // unit + 1) * unit
     then = at + begins - local
-    over = max(0, zone.local(then) - begins)
-    return then - over if then - over > at else then
+    sooner = begins - zone.ahead(then)
+    return sooner if at < sooner < then else then
 
 
 @cache
@@ -110,7 +116,7 @@ def schedule(text: str) -> Schedule:
     minutes, hours, days, months, weekdays = (
         _values(field, *limits[1:]) for field, limits in zip(fields, FIELDS, strict=True)
     )
-    any_day = fields[2][0] in "*?" or fields[4][0] in "*?"
+    any_day = not _STARS.isdisjoint((*fields[2].split(","), *fields[4].split(",")))
     return Schedule(minutes, hours, days, months, weekdays, any_day)
 
 

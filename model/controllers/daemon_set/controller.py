@@ -8,13 +8,14 @@ kubelet would keep each other busy (kubernetes/kubernetes#30628).
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from attrs import frozen
 
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
-from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, available_in
 from wavetank.model.apiserver.requests import Response
@@ -26,7 +27,7 @@ from wavetank.model.client.asks import (
     Remember,
     again_after,
 )
-from wavetank.model.client.controller import Controller, WatchEvent, owner_key
+from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim, keys_for_orphan
 from wavetank.model.controllers.daemon_set.nodes import new_pod, node_for, should_run
@@ -49,7 +50,7 @@ from wavetank.model.sorts import Moment, ProcessName
 BURST_REPLICAS = 250
 """Pods that are created or deleted in one sync at most."""
 
-LONGEST_WAIT = 15 * 60
+LONGEST_WAIT = 900
 """Seconds after which a failed pod is deleted at the latest."""
 
 Memory = FrozenMap[str, Any]
@@ -66,10 +67,6 @@ class Failures:
 
     wait: int
     since: Moment
-
-    def left(self, now: int) -> int:
-        """For how many seconds a failed pod is left alone now."""
-        return max(0, self.since + self.wait - now)
 
 
 @program
@@ -138,23 +135,20 @@ def _carry_out(
 def without_hot_loop(
     owner: DaemonSet, plan: Plan, now: int
 ) -> Program[Ask, Any, tuple[Plan, int | None]]:
-    """The plan without failed pods that have to wait; in how many seconds the first is due."""
-    if not plan.failed:
-        return plan, None
+    """The plan without failed pods that have to wait; in how many seconds to look again."""
     memory: Memory = yield Recall()
     left: list[Pod] = []
     waits: list[int] = []
     for pod in plan.failed:
         key = f"{owner.metadata.uid} {node_for(pod)}"
         before: Failures | None = memory.get(key)
-        if before is not None and now - before.since > 2 * LONGEST_WAIT:
-            before = None
-        if before is not None and before.left(now):
+        if before is None or now - before.since > 2 * LONGEST_WAIT:
+            memory = memory.set(key, Failures(1, Moment(now)))
+        elif now - before.since < before.wait:
             left.append(pod)
-            waits.append(before.left(now))
+            waits.append(before.wait)
         else:
-            wait = 1 if before is None else min(2 * before.wait, LONGEST_WAIT)
-            memory = memory.set(key, Failures(wait, Moment(now)))
+            memory = memory.set(key, Failures(min(2 * before.wait, LONGEST_WAIT), Moment(now)))
     yield Remember(memory)
     gone = tuple(pod for pod in plan.gone if pod not in left)
     return evolve(plan, gone=gone), min(waits, default=None)
@@ -177,27 +171,27 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         case DaemonSet.kind:
             return (event.key,)
         case Node.kind:
-            return _concerned(view, event)
-        case Pod.kind:
-            return (*owner_key(DaemonSet.kind, event), *keys_for_orphan(view, event, DaemonSet))
+            return tuple(_concerned(view, event))
         case _:
-            return ()
+            return (*owner_key(DaemonSet.kind, event), *keys_for_orphan(view, event, DaemonSet))
 
 
-def _concerned(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """The DaemonSets for which a node has come, is another than before, or has gone."""
+def _concerned(view: View, event: WatchEvent) -> Iterator[str]:
+    """The DaemonSets that lack a pod on a new or changed node, or may have a wrong one there.
+
+    As ``syncNodeUpdate``: where only their counts change, or the node goes, none is woken.
+    """
     node, old = event.obj, event.old
-    if event.type == "MODIFIED" and old is not None:
-        same_taints = node.spec.taints == old.spec.taints
-        if same_taints and node.metadata.labels == old.metadata.labels:
-            return ()
-    else:
-        old = None
-    return tuple(
-        f"{owner.metadata.namespace}/{owner.metadata.name}"
-        for owner in view.list(DaemonSet)
-        if should_run(owner, node) != ((False, False) if old is None else should_run(owner, old))
-    )
+    if event.type == "DELETED":
+        return
+    if old and (node.spec.taints, node.metadata.labels) == (old.spec.taints, old.metadata.labels):
+        return
+    there = {key_of_owner(DaemonSet.kind, pod) for pod in view.on_node(Pod, node.metadata.name)}
+    for owner in view.list(DaemonSet):
+        wanted, may_stay = should_run(owner, node)
+        is_amiss = not may_stay or owner.status.number_misscheduled
+        if is_amiss if key_of(owner) in there else wanted:
+            yield key_of(owner)
 
 
 DAEMON_SET = Controller(

@@ -16,7 +16,6 @@ from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.selectors import (
     NodeSelectorTerm,
     Requirement,
-    Taint,
     Toleration,
     node_affinity_matches,
     untolerated,
@@ -52,13 +51,9 @@ def should_run(owner: DaemonSet, node: Node) -> tuple[bool, bool]:
     if not node_affinity_matches(spec.node_selector, required, metadata.labels, metadata.name):
         return False, False
     tolerations = stood_by(spec)
-    if untolerated(_taints(node), tolerations) is None:
+    if untolerated(node.spec.taints, tolerations) is None:
         return True, True
-    return False, untolerated(_taints(node), tolerations, ("NoExecute",)) is None
-
-
-def _taints(node: Node) -> tuple[Taint, ...]:
-    return node.spec.taints
+    return False, untolerated(node.spec.taints, tolerations, ("NoExecute",)) is None
 
 
 def stood_by(spec: PodSpec) -> tuple[Toleration, ...]:
@@ -74,7 +69,7 @@ def node_for(pod: Pod) -> str:
         return pod.spec.node_name
     for term in pod.spec.affinity.node or ():
         for field in term.match_fields:
-            if field.key == _NAME and field.operator == "In" and len(field.values) == 1:
+            if field.key == _NAME and field.operator == "In":
                 return field.values[0]
     return ""
 
@@ -87,6 +82,7 @@ def new_pod(owner: DaemonSet, hashed: str, node: str) -> Pod:
         generate_name=f"{owner.metadata.name}-",
         labels=template.labels.set(HASH, hashed),
         annotations=template.annotations,
+        finalizers=template.metadata.finalizers,
         owner_references=(owner_of(owner),),
     )
     affinity = _tied_to(node, template.spec.affinity or Affinity())

@@ -37,10 +37,10 @@ class Plan:
 
 
 def by_node(pods: Iterable[Pod]) -> ByNode:
-    """The pods by node, but those that have ended and are on their way out."""
+    """The pods by node, but those for none, and those that have ended and are on their way out."""
     found: dict[str, list[Pod]] = {}
     for pod in sorted(pods, key=_age):
-        if not (is_terminal(pod) and is_deleting(pod)):
+        if node_for(pod) and not (is_terminal(pod) and is_deleting(pod)):
             found.setdefault(node_for(pod), []).append(pod)
     return found
 
@@ -55,31 +55,29 @@ def to_place(owner: DaemonSet, nodes: Iterable[Node], pods: ByNode, hashed: str,
     missing: list[str] = []
     gone: list[Pod] = []
     failed: list[Pod] = []
-    known = set()
+    known, surges = set(), surge(owner, 1)
     for node in nodes:
         name = str(node.metadata.name)
         known.add(name)
         wanted, may_stay = should_run(owner, node)
         here = [pod for pod in pods.get(name, ()) if not is_deleting(pod)]
-        if wanted and name not in pods:
+        running = [pod for pod in here if not is_terminal(pod)]
+        if wanted and not (running if surges else name in pods):
             missing.append(name)
-        elif not may_stay:
+        if not may_stay:
             gone.extend(here)
         else:
             over = [pod for pod in here if is_terminal(pod)]
             failed.extend(pod for pod in over if pod.status.phase == "Failed")
             gone.extend(over)
-            running = [pod for pod in here if not is_terminal(pod)]
-            gone.extend(surplus(owner, running, hashed, now))
+            gone.extend(surplus(owner, running, hashed, now) if surges else running[1:])
     lost = (pod for name, here in pods.items() if name not in known for pod in here)
     gone.extend(pod for pod in lost if not pod.spec.node_name and not is_deleting(pod))
     return Plan(tuple(missing), tuple(gone), tuple(failed))
 
 
 def surplus(owner: DaemonSet, running: Sequence[Pod], hashed: str, now: int) -> Sequence[Pod]:
-    """The pods that are too many on a node; with a surge an old one stays until the new one is."""
-    if len(running) <= 1 or not surge(owner, 1):
-        return running[1:]
+    """The pods that are too many on a node with a surge: an old one stays until the new one is."""
     new, old = split(running, hashed)
     gone = [*new[1:], *old[1:]]
     if new and old:
@@ -101,18 +99,20 @@ def split(pods: Iterable[Pod], hashed: str) -> tuple[list[Pod], list[Pod]]:
 
 def surge(owner: DaemonSet, count: int) -> int:
     """On how many of so many nodes there may be two pods."""
-    update = owner.spec.update_strategy.rolling_update
-    if owner.spec.update_strategy.type != "RollingUpdate" or update is None:
+    if owner.spec.update_strategy.type != "RollingUpdate":
         return 0
-    return resolve_int_or_percent(update.max_surge, count, round_up=True)
+    return resolve_int_or_percent(_bounds(owner).max_surge, count, round_up=True)
 
 
-def to_update(owner: DaemonSet, nodes: Iterable[Node], pods: ByNode, hashed: str, now: int) -> Plan:
+def _bounds(owner: DaemonSet) -> NodeByNode:
+    return owner.spec.update_strategy.rolling_update or NodeByNode()
+
+
+def to_update(owner: DaemonSet, nodes: Sequence[Node], pods: ByNode, hashed: str, now: int) -> Plan:
     """The next pods of a rolling update."""
     wanted = [str(node.metadata.name) for node in nodes if should_run(owner, node)[0]]
-    update = owner.spec.update_strategy.rolling_update or NodeByNode()
     at_once = surge(owner, len(wanted))
-    down = resolve_int_or_percent(update.max_unavailable, len(wanted), round_up=True)
+    down = resolve_int_or_percent(_bounds(owner).max_unavailable, len(wanted), round_up=True)
     here = {name: split(pods.get(name, ()), hashed) for name in sorted({*pods, *wanted})}
     seconds = owner.spec.min_ready_seconds
 
@@ -120,8 +120,9 @@ def to_update(owner: DaemonSet, nodes: Iterable[Node], pods: ByNode, hashed: str
         return is_available(pod, seconds, now)
 
     if at_once:
-        return _surging(here, is_up, at_once)
-    return _one_by_one(here, is_up, max(down, 1))
+        unwanted = {str(node.metadata.name) for node in nodes}.difference(wanted)
+        return _surging(here, wanted, unwanted, is_up, at_once)
+    return _one_by_one(here, is_up, down)
 
 
 _Here = Mapping[str, tuple[list[Pod], list[Pod]]]
@@ -139,20 +140,28 @@ def _one_by_one(here: _Here, is_up: Callable[[Pod], bool], most: int) -> Plan:
             unavailable += not is_up(new[0])
         else:
             (candidates if is_up(old[0]) else broken).append(old[0])
-    return Plan(gone=(*broken, *candidates[: max(0, most - unavailable)]))
+    return Plan(gone=(*broken, *candidates[: max(0, most - unavailable - len(broken))]))
 
 
-def _surging(here: _Here, is_up: Callable[[Pod], bool], most: int) -> Plan:
-    """New pods come beside old ones on ``most`` nodes; an old one goes when the new one is up."""
-    busy = 0
+def _surging(
+    here: _Here, wanted: Sequence[str], unwanted: set[str], is_up: Callable[[Pod], bool], most: int
+) -> Plan:
+    """New pods come beside old ones on ``most`` nodes; ``surplus`` takes the old ones away.
+
+    Old pods on ``unwanted`` nodes go if they are not up, or more are up than nodes are ``wanted``.
+    """
+    busy, spare = 0, -len(wanted)
     broken: list[str] = []
     candidates: list[str] = []
-    gone: list[Pod] = []
+    stranded: list[Pod] = []
     for name, (new, old) in here.items():
-        if len(new) > 1 or len(old) > 1 or (new and old and not is_up(new[0])):
+        spare += any(map(is_up, old or new))
+        if len(new) + len(old) > 1:
             busy += 1
-        elif new and old:
-            gone.append(old[0])
-        elif old:
+        elif name in unwanted:
+            stranded.extend(old)
+        elif old and name in wanted:
             (candidates if is_up(old[0]) else broken).append(name)
-    return Plan((*broken, *candidates[: max(0, most - busy)]), tuple(gone))
+    needed = [pod for pod in stranded if is_up(pod)][max(0, spare) :]
+    gone = tuple(pod for pod in stranded if pod not in needed)
+    return Plan((*broken, *candidates[: max(0, most - busy)]), gone)

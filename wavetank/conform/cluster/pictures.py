@@ -95,6 +95,10 @@ def picture_of(
         if isinstance(value, list):
             if key == "tolerations":  # the model's own pods have these without saying so
                 value = [each for each in value if each.get("tolerationSeconds") != 300]
+            if key == "taints":  # those of the control plane come from workers side by side
+                value = sorted(
+                    value, key=lambda t: t["key"] + t["effect"] if "timeAdded" in t else ""
+                )
             if key in _UNORDERED:
                 value = sorted(value, key=lambda each: str(sorted(fields(each, f"{path}.0", ""))))
             by_type = key == "conditions"

@@ -96,7 +96,8 @@ class _Handler(BaseHTTPRequestHandler):
         path = path.removeprefix(self.server.secret)
         named = _PATH.match(path)
         what = _KIND_OF.get(named[1], "") + (named[2] or "") if named else ""
-        if named and named[1] == "events" and body:  # nobody looks at them, and they are many
+        # Nobody looks at events, and they are many.
+        if named and named[1] == "events" and self.command in ("POST", "PATCH"):
             return self._answer(403)
         if not self.server.lets_pass(f"{VERBS[self.command]} {what}", path.encode() + body):
             return self._answer(503)

@@ -1,0 +1,112 @@
+"""What brings a controller to look: an event, or a time that it has set itself.
+
+Sources: the event handlers and the flags of kube-controller-manager. Rules of this file: a look
+that is missed is told where it is missed, though some other event would mostly make up for it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from typing import Any
+
+from wavetank.invariants.invariant import history, transition
+from wavetank.invariants.kube.owners import COLLECTORS
+from wavetank.invariants.selection import selects
+from wavetank.model.api.meta import is_deleting
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.service import Service
+from wavetank.model.apiserver.requests import Get
+from wavetank.model.client.observed import Answered, Notified, ReconcileBegan, ReconcileRan
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
+
+SELECTING = {"endpointslice-controller": "Service", "disruption-controller": "PodDisruptionBudget"}
+"""Controllers of objects that select pods without owning them, and the kind of those."""
+
+PERIODS = {
+    "address-repair": 180,
+    "node-lifecycle-controller": 5,
+    "pod-garbage-collector": 20,
+}
+"""Seconds between two looks, as Kubernetes has them by default."""
+
+
+def _is_about(obj: Any, pod: Pod) -> bool:
+    wanted, labels = obj.spec.selector, pod.metadata.labels
+    if obj.metadata.namespace != pod.metadata.namespace:
+        return False
+    if isinstance(obj, Service):
+        return bool(wanted) and all(labels.get(key) == value for key, value in wanted.items())
+    return selects(wanted, labels)
+
+
+@transition(
+    "kube",
+    source="endpointslice_controller.go, disruption.go: addPod, updatePod, deletePod [EP-2, PDB-2]",
+    sees=(Notified,),
+    by=tuple(SELECTING),
+)
+def a_pod_wakes_those_that_select_it(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+) -> Iterator[str]:
+    """News of a pod puts the Services and budgets into the queue that select it, and no others."""
+    for told in observed if after.config.rare_wishes else ():
+        name = told.process
+        if told.stream != Pod.kind or name not in SELECTING:
+            continue
+        had, has = before.processes[name].queue, after.processes[name].queue
+        for key, each in after.informers[SELECTING[name]][name].objects.items():
+            does = any(_is_about(each.obj, event.obj) for event in told.events)
+            did = any(event.old and _is_about(each.obj, event.old) for event in told.events)
+            if does and key not in has:
+                yield f"{told.sentence()}, and does not look at {key}"
+            elif not does and not did and key in has and key not in had:
+                yield f"{told.sentence()}, and looks at {key}, which selects others"
+
+
+@history(
+    "kube",
+    source="--node-monitor-period; podgc: gcCheckPeriod; RepairServicesInterval",
+    sees=(ReconcileRan,),
+    by=tuple(PERIODS),
+)
+def who_looks_regularly_keeps_the_period(nothing: None, seen: ReconcileRan) -> Iterator[str]:
+    """Those that no event wakes look again after their period, or at once after a failure."""
+    period = PERIODS.get(seen.process)
+    if period is not None and seen.requeue_after not in (0, period):
+        yield f"{seen.sentence()}, and looks again after {seen.requeue_after} s, not {period}"
+
+
+Looks = FrozenMap[str, tuple[frozenset[str], bool]]
+"""By collector, while it has only read: the owners of the object that it is at, and whether the
+API server has shown one of them."""
+
+
+@history(
+    "kube",
+    source="garbagecollector.go: attemptToDeleteWorker, a node that was not observed [GC-2]",
+    start=Looks(),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=COLLECTORS,
+)
+def an_owner_that_no_cache_shows_is_asked_for_again(
+    looks: Looks, seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, Looks]:
+    """No event may ever tell of the end of an owner that only the API server has shown."""
+    name = seen.process
+    if isinstance(seen, ReconcileBegan):
+        item: Any = seen.key
+        obj = seen.view.get(item.kind, item.key) if item.kind in seen.view.kinds else None
+        owners = () if obj is None else obj.metadata.owner_references
+        return looks.set(name, (frozenset(each.uid for each in owners), False))
+    if name not in looks:
+        return looks
+    uids, is_shown = looks[name]
+    if isinstance(seen, Answered) and isinstance(seen.request, Get):
+        found = seen.response.obj
+        holds = seen.response.ok and found.metadata.uid in uids and not is_deleting(found)
+        return looks.set(name, (uids, is_shown or holds))
+    if isinstance(seen, ReconcileRan) and is_shown and seen.requeue_after is None:
+        yield f"{seen.sentence()}, and never asks for its owner again"
+    return looks.discard(name)
