@@ -12,7 +12,7 @@ from collections.abc import Generator
 from attrs import frozen
 
 from wavetank.invariants.invariant import history
-from wavetank.model.apiserver.requests import Delete, Get, Request
+from wavetank.model.apiserver.requests import Delete, Request
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
@@ -86,9 +86,7 @@ def who_was_refused_tries_again(
     process = seen.process
     if isinstance(seen, Answered):
         sync, response = syncs.get(process, AS_IT_SHOULD), seen.response
-        # Who cannot read a scale allows no disruption, and is done with that (``failSafe``).
-        fails_safe = process.startswith("disruption-") and isinstance(seen.request, Get)
-        if response.code >= SERVER_ERROR and not fails_safe:
+        if response.code >= SERVER_ERROR:
             return syncs.set(process, Sync(seen.request, seen.sentence(), refused=True))
         if (
             response.code == 404

@@ -63,6 +63,8 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
         owner = controller_of(pod)
         if owner is not None and owner.uid not in managers:
             found = yield from _scale_of(view, namespace, owner)
+            if isinstance(found, Response):
+                return again_after(found)
             if found is not None:
                 managers[owner.uid] = found[0]
                 scales[found[0]] = found[1]
@@ -104,11 +106,12 @@ def needs_scales(spec: PodDisruptionBudgetSpec) -> bool:
 
 def _scale_of(
     view: View, namespace: str, owner: OwnerReference
-) -> Program[Ask, Any, tuple[Uid, int] | None]:
+) -> Program[Ask, Any, tuple[Uid, int] | Response | None]:
     """(who decides, how many pods there should be) for the pods of this owner, None if unknown.
 
     Of a Deployment's ReplicaSets the Deployment decides, so a surge counts for nothing; where
-    that is gone, each for itself.
+    that is gone, each for itself. A real controller has caches of workloads, which cannot fail: so
+    a failed read is given back, to be made again.
     """
     alone = None
     if owner.kind == ReplicaSet.kind:
@@ -121,7 +124,7 @@ def _scale_of(
         owner = above
     found: Response = yield Get(owner.kind, f"{namespace}/{owner.name}")
     if not found.ok or found.obj.metadata.uid != owner.uid:
-        return None if has_failed(found) else alone
+        return found if has_failed(found) else alone
     replicas = getattr(getattr(found.obj, "spec", None), "replicas", None)
     return None if replicas is None else (owner.uid, replicas)
 
