@@ -6,16 +6,20 @@ of this file: what is in a namespace is looked for among all objects there are.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 
 from wavetank.invariants.counted import counted
-from wavetank.invariants.invariant import eventually, transition
+from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.owners import all_objects
 from wavetank.invariants.kube.patience import rounds_to_rest
+from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
+from wavetank.model.apiserver.requests import List
+from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
@@ -97,3 +101,39 @@ def what_guards_pods_outlives_them(
             if pod.metadata.namespace == namespace and is_deleting(pod):
                 yield f"{seen.sentence()}, while the pod {key_of(pod)} has not ended"
                 break
+
+
+FINALIZER_ESTIMATE = 15
+"""Seconds that something is expected to take which has no grace of its own."""
+
+
+@history(
+    "kube",
+    source="namespace_controller.go: worker, ResourcesRemainingError [NS-1]",
+    start=FrozenMap(),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=(NAMESPACES,),
+)
+def a_namespace_is_looked_at_again_half_way(
+    left: FrozenMap[str, int], seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, FrozenMap[str, int]]:
+    """Kinds of namespaces are listed until they are empty, and what is left of them is looked for
+    just after half the time that the slowest may take."""
+    if seen.process != NAMESPACES:
+        return left
+    if isinstance(seen, Answered):
+        if not isinstance(seen.request, List) or not seen.response.ok:
+            return left
+        kind = seen.request.kind
+        if left.get(kind) == 0 or not kind_named(kind).namespaced:
+            yield f"{seen.sentence()}, though none of them can be there"
+        graces = (kv.value.metadata.deletion_grace_period_seconds for kv in seen.response.obj)
+        return left.set(kind, max((each or FINALIZER_ESTIMATE for each in graces), default=0))
+    longest = max(left.values(), default=0)
+    if (
+        isinstance(seen, ReconcileRan)
+        and longest
+        and seen.requeue_after not in (0, longest // 2 + 1)
+    ):
+        yield f"{seen.sentence()}: that may take {longest} s, it waits for {seen.requeue_after}"
+    return FrozenMap()

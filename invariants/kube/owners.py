@@ -13,12 +13,13 @@ from typing import Any
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.model.api.kinds import kind_named
-from wavetank.model.api.meta import KubeObject, OwnerReference, is_deleting, key_of
+from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference, is_deleting, key_of
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.apiserver.watch_cache import EVERYTHING
-from wavetank.model.client.observed import Asked
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
@@ -131,3 +132,41 @@ def a_dependent_keeps_the_owners_that_hold_it(
                 owner = None if each.uid in kept else _owner_there(before, seen.before, each)
                 if owner is not None and not is_deleting(owner):
                     yield f"{seen.sentence()}: it has lost its owner {key_of(owner)}"
+
+
+Attempts = FrozenMap[str, tuple[str, ObjectMeta]]
+"""By collector: what it is to do next about the object that it is at, and how it saw that."""
+
+
+@history(
+    "kube",
+    source="garbagecollector/operations.go: deleteObject, after a conflict [GC-1, GC-2]",
+    start=Attempts(),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=COLLECTORS,
+)
+def garbage_does_not_outrun_the_collector(
+    attempts: Attempts, seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, Attempts]:
+    """After a deletion that meets a newer version the object is read; it is deleted once more if it
+    is the same one with the same owners, and only then."""
+    name = seen.process
+    if isinstance(seen, ReconcileBegan):
+        item: Any = seen.key
+        obj = seen.view.get(item.kind, item.key) if item.kind in seen.view.kinds else None
+        return attempts.discard(name) if obj is None else attempts.set(name, ("", obj.metadata))
+    if name not in attempts:
+        return attempts
+    due, saw = attempts[name]
+    did = type(seen.request).__name__ if isinstance(seen, Answered) else "nothing"
+    if due and did != due:
+        yield f"{seen.sentence()}: {due} was due"
+    if isinstance(seen, ReconcileRan):
+        return attempts.discard(name)
+    if due == "Get":
+        now = seen.response.obj.metadata if seen.response.ok else ObjectMeta()
+        is_same = (now.uid, now.owner_references) == (saw.uid, saw.owner_references)
+        due = "Delete" if is_same else "nothing"
+    elif did == "Delete":
+        due = "Get" if seen.response.code == 409 and not due else "nothing"
+    return attempts.set(name, (due, saw))

@@ -16,9 +16,11 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.apiserver.requests import Get
+from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.observed import Answered, Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
 SELECTING = {"endpointslice-controller": "Service", "disruption-controller": "PodDisruptionBudget"}
@@ -110,3 +112,42 @@ def an_owner_that_no_cache_shows_is_asked_for_again(
     if isinstance(seen, ReconcileRan) and is_shown and seen.requeue_after is None:
         yield f"{seen.sentence()}, and never asks for its owner again"
     return looks.discard(name)
+
+
+def _is_staying(plane: ControlPlane, name: ProcessName, obj: Any, owner: Any) -> bool:
+    """Whether the collector's caches show the owner beside the object, and not on its way out."""
+    if name not in plane.informers.get(owner.kind, ()):
+        return False
+    shown = plane.informers[owner.kind][name].objects.get(f"{obj.metadata.namespace}/{owner.name}")
+    return shown is not None and shown.obj.metadata.uid == owner.uid and not is_deleting(shown.obj)
+
+
+@transition(
+    "kube",
+    source="graph_builder.go: processGraphChanges [GC-2, HOT-1]",
+    sees=(Notified,),
+    by=COLLECTORS,
+)
+def the_collector_looks_at_what_may_be_garbage(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+) -> Iterator[str]:
+    """It looks at what loses an owner, also to a namesake, and not at what all its owners hold."""
+    for told in observed if after.config.rare_wishes else ():
+        name = told.process
+        if name not in COLLECTORS or told.stream == EVERYTHING:
+            continue
+        had, has = (set(map(str, each.processes[name].queue)) for each in (before, after))
+        lost = {e.old.metadata.uid for e in told.events if e.old}
+        lost -= {e.obj.metadata.uid for e in told.events if e.type != "DELETED"}
+        for stream, informers in after.informers.items() if lost or has != had else ():
+            for key, each in informers[name].objects.items() if name in informers else ():
+                obj, item = each.obj, f"{stream} {key}"
+                owners = obj.metadata.owner_references
+                if item not in has and any(owner.uid in lost for owner in owners):
+                    yield f"{told.sentence()}, and does not look at {item}"
+                if (
+                    item in has - had
+                    and not is_deleting(obj)
+                    and all(_is_staying(after, name, obj, owner) for owner in owners)
+                ):
+                    yield f"{told.sentence()}, and looks at {item}, which its owners hold"

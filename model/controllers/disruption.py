@@ -147,11 +147,9 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         if event.type != "ADDED":  # where a real one asks the API server, this waits for its cache
             return ()
         return tuple(map(key_of, view.list(PodDisruptionBudget, namespace)))
-    budgets, labels = view.list(PodDisruptionBudget, namespace), obj.metadata.labels
-    found = _selecting(budgets, labels)
-    if old is not None and old.metadata.labels != labels:
-        found = sorted({*found, *_selecting(budgets, old.metadata.labels)})
-    return tuple(found)
+    budgets = view.list(PodDisruptionBudget, namespace)
+    said = {obj.metadata.labels, (old or obj).metadata.labels}
+    return tuple(sorted({key for labels in said for key in _selecting(budgets, labels)}))
 
 
 def _selecting(budgets: Iterable[PodDisruptionBudget], labels: Mapping[str, str]) -> list[str]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from wavetank.hunts.small_worlds import owned, web_replica_set, with_spec
 from wavetank.model.api.batch import (
     CronJob,
     CronJobSpec,
@@ -294,8 +295,32 @@ def successors() -> KubeConfig:
     return KubeConfig(nodes, objects=(), edits=(pod,), controllers=("scheduler",), wishes=12)
 
 
+def garbage() -> KubeConfig:
+    """Owners and what they own come, change and go, and the collector is alone with them."""
+    below = [owned(with_spec(web_replica_set(0, "b"), min_ready_seconds=n), a=1) for n in (0, 1)]
+    return KubeConfig(
+        nodes=(),
+        objects=(web_replica_set(0, "a"),),
+        edits=(*below, web_replica_set(0, "b")),
+        controllers=("garbage-collector",),
+        faults=_faults(),
+        rare_wishes=True,
+        wishes=16,
+    )
+
+
 RARITIES: Mapping[str, KubeConfig] = {
     make.__name__: make()
-    for make in (volumes, failures, indexes, clocks, updates, addresses, operators, successors)
+    for make in (
+        volumes,
+        failures,
+        indexes,
+        clocks,
+        updates,
+        addresses,
+        operators,
+        successors,
+        garbage,
+    )
 }
 """All of them, by name."""

@@ -9,7 +9,9 @@ of the week are named, one of them suffices.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from functools import cache
+from itertools import islice, pairwise
 
 from attrs import frozen
 
@@ -85,17 +87,16 @@ class Schedule:
         As ``mostRecentScheduleTime``, it looks back for less than two of the gaps between the first
         two times, and so may find none of an uneven schedule.
         """
-        first = self.after(after, zone)
-        if first is None or first > until:
-            return None
-        second = self.after(first, zone)
-        if second is None or second > until:
-            return first
-        gap, found = second - first, None
-        at = self.after(until - (until - first) % gap - gap, zone)
+        for first, second in islice(pairwise(self._between(after, until, zone)), 1):
+            gap = second - first
+            after = until - (until - first) % gap - gap
+        return max(self._between(after, until, zone), default=None)
+
+    def _between(self, after: int, until: int, zone: Zone) -> Iterator[int]:
+        at = self.after(after, zone)
         while at is not None and at <= until:
-            found, at = at, self.after(at, zone)
-        return found
+            yield at
+            at = self.after(at, zone)
 
 
 def _when(at: int, local: int, unit: int, zone: Zone) -> int:

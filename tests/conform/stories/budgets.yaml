@@ -35,3 +35,4 @@ stories:
   scaled-quietly: make(ReplicaSet, 1); most(1) | REFUSE Pod create; PATCH ReplicaSet w spec.replicas=3 | touch
   quiet: {counts: [change PodDisruptionBudget/status], rounds: "least(0); pod(p) | touch"}
   refused: REFUSE PodDisruptionBudget/status change times=2; least(1)
+  set-unseen: HOLD ReplicaSet; make(ReplicaSet, 1); pod(p, of(apps/v1, ReplicaSet, uid of ReplicaSet w)); most(1); FREE ReplicaSet

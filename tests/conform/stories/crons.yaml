@@ -64,3 +64,8 @@ stories:
   successes: {kinds: *pods, rounds: "tick keeps(1, 0); month(2); long(t) | ends(all, Succeeded) | month(1); long(t) | ends(all, Succeeded) | drop"}
   failures: {kinds: *pods, rounds: "tick keeps(0, 3); long(t) | month(2) | ends(all, Failed) | REFUSE Job delete times=1; PATCH CronJob t keeps(0, 1); PATCH CronJob t metadata.labels.a=b"}
   leaving-counts: {kinds: *pods, rounds: "tick; long(t) | month(2) | ends(all, Succeeded) | PATCH Job 1 metadata.finalizers=[example.com/f]; DELETE Job 1 propagationPolicy=Background; PATCH CronJob t keeps(1, 1)"}
+  gone: tick idle; long(t) | DELETE CronJob t
+  one-of-two: cron(t, "0 0 1,2 1 *") idle; since(t, "2026-01-01T12:00:00Z")
+  second-sunday: due(a, "0 3 8 3 *", America/New_York)
+  first-of-summer: due(a, "0 3 4 10 *", Australia/Sydney)
+  first-of-winter: due(a, "0 3 25 10 *", Europe/Berlin)

@@ -26,3 +26,5 @@ stories:
   quota-other-kind: {kinds: *quotas, rounds: 'quota({count/serviceaccounts: "2"}) | POST ServiceAccount a | PATCH ResourceQuota q spec.hard.pods="1"'}
   quota-quiet: {kinds: *quotas, counts: [change ResourceQuota/status], rounds: 'map(a); quota({pods: "2"}) | DELETE ConfigMap a'}
   quota-refused: {kinds: *quotas, rounds: 'REFUSE ResourceQuota/status change times=2; quota({pods: "2"})'}
+  looks-again: pod(p) spec.terminationGracePeriodSeconds=64; pod(q) spec.terminationGracePeriodSeconds=20; drop | | DELETE Pod all gracePeriodSeconds=0 | WAIT | WAIT |
+  finalized: "PUT Namespace/finalize STORY metadata={name: STORY, labels: {story: STORY}} held spec.finalizers=[]; map(a); drop"

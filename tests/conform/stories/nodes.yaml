@@ -64,3 +64,7 @@ stories:
   unbound: "pod(p, a) held spec.nodeName=null spec.schedulerName=nobody; pod(q, a) spec.nodeName=null spec.schedulerName=nobody; DELETE Pod p; WAIT | WAIT |"
   node-gone: "pod(p, a) held; pod(q, a) | | | | WAIT | WAIT | WAIT | WAIT |"
   node-unseen: {kinds: [Pod], rounds: "HOLD Node; node(a); pod(p, a) | | | | | | | |"}
+  longest-first: well; node(d); mute(a); mute(b); mute(c) four fails(b) four fails(a) four says(c, True) four
+  other-no-execute: well; node(d); mute(a); mute(b); mute(c); taint(k, NoExecute) | fails(a)
+  brief-surplus: {alone: true, kinds: [Pod], rounds: "pod(p, a); pod(q, a); ends(p, Failed) | |"}
+  untold: {kinds: [Pod], rounds: "REFUSE Pod/status change; pod(p, a); WAIT | WAIT | WAIT | WAIT | WAIT | WAIT | WAIT | WAIT |"}

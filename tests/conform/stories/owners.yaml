@@ -35,3 +35,5 @@ stories:
   delete-refused: map(a); map(b) of(a); REFUSE ConfigMap delete times=2; drop(a, Background)
   orphan-refused: map(a); map(b) of(a); REFUSE ConfigMap change times=1; drop(a, Orphan)
   finalizer-refused: map(a); REFUSE ConfigMap change times=2; drop(a, Foreground)
+  one-is-missing: map(a); map(c) of-two(true) metadata.ownerReferences.1.uid=STORY
+  left-alone: {counts: [get ConfigMap], rounds: "map(a) | map(b) of(a) | PATCH ConfigMap b data.a=b"}
