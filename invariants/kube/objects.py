@@ -186,12 +186,15 @@ def a_pod_that_has_ended_stays_so(
 ) -> Iterator[str]:
     """A pod's phase never leaves Succeeded or Failed.
 
-    But a node that boots knows only what it lists, which may be old (kubernetes issue 59848).
+    But a node that boots knows only what it lists, which may be old (kubernetes issue 59848). And a
+    kubelet's write has no precondition but the uid: it may land after the pod was given up.
     """
     for was, now in written(observed, "Pod"):
         same = was is not None and now is not None and was.metadata.uid == now.metadata.uid
         same = same and was.metadata.uid not in forgotten
         if same and has_ended(was) and was.status.phase != now.status.phase:
+            if any(each.reason == "DeletionByPodGC" for each in was.status.conditions):
+                continue
             yield f"pod {key_of(now)} went from {was.status.phase} to {now.status.phase}"
 
 
