@@ -151,7 +151,11 @@ from wavetank.views.scene import Scene as Scene
 from wavetank.views.scene import Standing as Standing
 from wavetank.worlds import World, layer_named, put_controller, put_rule, put_world, world_names
 
-STOCK_CHECKS = ("wavetank.invariants.own.stock", "wavetank.invariants.own.deletions")
+STOCK_CHECKS = (
+    "wavetank.invariants.own.stock",
+    "wavetank.invariants.own.statuses",
+    "wavetank.invariants.own.deletions",
+)
 """Declare what must hold of any controller, and are loaded with the first."""
 
 
@@ -163,11 +167,12 @@ def add_rule(world: str, rule: Row[Any]) -> None:
     try_rule(layer_named(world), rule, place)
 
 
-def add_controller(controller: Controller) -> None:
+def add_controller(controller: Controller, *, periodic: bool = False) -> None:
     """Let a controller of your own run in every world that runs controllers.
 
     The stock checks are asked of it: it comes to rest, misses nothing, is idempotent, leaves
-    nothing behind, deletes only its own.
+    nothing behind, deletes only its own. ``periodic``: it is meant to write once a minute or more
+    often, for ever (a heartbeat, say).
     """
     place = place_of_caller()
     check_controller(controller, place)
@@ -177,7 +182,7 @@ def add_controller(controller: Controller) -> None:
         raise BadInput(f"{place}: {error}") from None
     for module in STOCK_CHECKS:
         import_module(module)
-    bring(controller)
+    bring(controller, periodic=periodic)
     for name in world_names():
         layer_named(name)
 

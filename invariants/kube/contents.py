@@ -25,6 +25,15 @@ def essence(data: Any) -> Any:
     return {name: essence(item) for name, item in data.items() if name not in left_out}
 
 
+def agreed(one: Any, other: Any) -> Any:
+    """The data, with ``ANY`` where the two differ."""
+    if isinstance(one, dict) and isinstance(other, dict):
+        return {name: agreed(one.get(name), other.get(name)) for name in {**one, **other}}
+    if isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
+        return list(map(agreed, one, other))
+    return one if one == other else ANY
+
+
 def differences(expected: Any, found: Any, path: str = "") -> Iterator[str]:
     """Where two pieces of data differ, a clause each."""
     if expected in (ANY, found):

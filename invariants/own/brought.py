@@ -12,13 +12,13 @@ import attrs
 from attrs import frozen
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.model.api.meta import key_of
+from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.client.process import Running
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cast import component_of
-from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -27,8 +27,20 @@ from wavetank.model.sorts import Moment, ObjectKey, ProcessName, Uid
 _brought: dict[ProcessName, Controller] = {}
 
 
-def bring(controller: Controller) -> None:
+_periodic: set[ProcessName] = set()
+
+SELDOM = 60
+"""Seconds; who changes a thing less often than that does so by a timer, and on purpose."""
+
+
+def is_periodic(name: ProcessName) -> bool:
+    """Whether it is meant to write whenever time has passed."""
+    return name in _periodic
+
+
+def bring(controller: Controller, *, periodic: bool = False) -> None:
     """From now on the stock checks are asked of this controller too."""
+    (_periodic.add if periodic else _periodic.discard)(controller.name)
     _brought[controller.name] = controller
 
 
@@ -49,7 +61,7 @@ class Made:
     ``by``: the controller; ``kind``, ``key``: of the object. ``parent``: the key of the object of
     the controller's own kind that it was made for, "" when that is not known. ``is_changed``:
     somebody else has changed since what it asks for. ``made_for``: the spec of the parent as the
-    controller saw it then, None where there is none.
+    controller saw it then, None where there is none. ``is_lost``: somebody else has deleted it.
     """
 
     by: ProcessName
@@ -58,6 +70,7 @@ class Made:
     parent: str
     is_changed: bool = False
     made_for: Any = None
+    is_lost: bool = False
 
 
 Belongings = FrozenMap[Uid, Made]
@@ -85,6 +98,8 @@ def belongings(
     known = made.get(seen.uid)
     if known is None or known.is_changed or (controller and controller.name == known.by):
         return made
+    if seen.by == KUBECTL and (seen.verb == "deleted" or is_deleting(seen.obj)):
+        return made.set(seen.uid, evolve(known, is_lost=True))
     if seen.verb == "deleted" or asks_for(seen.before) == asks_for(seen.obj):
         return made
     return made.set(seen.uid, evolve(known, is_changed=True))
@@ -167,11 +182,12 @@ class Again:
     """One object that a controller has changed again and again.
 
     ``obj``: its kind and key. ``times``: in a row, while nothing else has changed that the
-    controller looks at.
+    controller looks at. ``at``: when for the last time.
     """
 
     obj: str
     times: int
+    at: Moment
 
 
 Rows = FrozenMap[ProcessName, Again]
@@ -188,8 +204,9 @@ def changes_in_a_row(rows: Rows, before: ControlPlane, seen: ApiEvent, after: Co
         if component_of(ProcessName(seen.by)) == name:
             obj = f"{seen.kind} {key_of(seen.obj)}"
             last = rows.get(name)
-            times = last.times if last is not None and last.obj == obj else 0
-            rows = rows.set(name, Again(obj, times + 1))
+            since = after.clock - (0 if is_periodic(name) else SELDOM)
+            times = last.times if last is not None and last.obj == obj and last.at >= since else 0
+            rows = rows.set(name, Again(obj, times + 1, after.clock))
         elif seen.kind in controller.kinds and name in rows:
             rows = rows.discard(name)
     return rows

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
+from wavetank.invariants.own.alone import started_anew
 from wavetank.invariants.own.brought import (
     Belongings,
     belongings,
@@ -12,14 +13,17 @@ from wavetank.invariants.own.brought import (
     program_of,
 )
 from wavetank.invariants.own.sources import FAQ, PRECONDITIONS
-from wavetank.model.api.kinds import owners_kind
+from wavetank.model.api.kinds import owners_kind, store_key_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.apiserver.requests import Delete, Response
 from wavetank.model.client.process import Running
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.evolve import evolve
 from wavetank.model.world import Action
+
+FOREIGN = "example.org/of-somebody-else"
 
 
 @transition("kube", source=FAQ, sees=(ApiEvent,), ghosts=(belongings,))
@@ -63,6 +67,26 @@ def a_controller_deletes_what_it_has_seen(
                 f"({known[0]}) that is gone, and deletes a new one ({seen.uid}); "
                 "view.delete(obj) names the uid"
             )
+
+
+@transition("kube", source=FAQ, sees=(ApiEvent,))
+def a_controller_leaves_the_finalizers_of_others(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+) -> Iterator[str]:
+    """Where a controller takes a finalizer off, that of somebody else would have stayed."""
+    for seen in observed:
+        controller, was = controller_called(seen.by), seen.before
+        if controller is None or was is None or not (held := was.metadata.finalizers):
+            continue
+        if seen.verb == "deleted" or seen.obj.metadata.finalizers != held:
+            shared = evolve(was, metadata=evolve(was.metadata, finalizers=(FOREIGN, *held)))
+            plane = evolve(before, store=before.store.put(store_key_of(was), shared))
+            left = started_anew(controller, plane).plane.object(seen.kind, seen.key)
+            if left is None or FOREIGN not in left.metadata.finalizers:
+                yield (
+                    f"{seen.by} would also take a finalizer {FOREIGN} off {seen.kind} {seen.key}: "
+                    "remove only your own"
+                )
 
 
 def _known_as(running: Running, kind: str, key: str) -> tuple[str, ...]:

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import eventually, transition
-from wavetank.invariants.kube.contents import differences, essence
+from wavetank.invariants.kube.contents import agreed, differences, essence
 from wavetank.invariants.kube.patience import ROUNDS
 from wavetank.invariants.own.alone import Tried, started_anew
 from wavetank.invariants.own.brought import (
@@ -26,6 +26,7 @@ from wavetank.invariants.own.brought import (
     changes_in_a_row,
     controller_called,
     finalizers,
+    is_periodic,
     stir,
 )
 from wavetank.invariants.own.sources import FAQ
@@ -49,6 +50,9 @@ comes to an end."""
 AT_REST = 6
 """Rounds, a minute, for which a controller must have been at rest."""
 
+LATER = 40_000_001
+"""Seconds. What a controller would write otherwise so much later is a time, and may be any."""
+
 KEPT = ("Job", "PersistentVolumeClaim", "ReplicaSet", "ControllerRevision")
 """Kinds that are meant to stay as they were made: what has run, data, history."""
 
@@ -71,7 +75,7 @@ def a_controller_comes_to_rest(plane: ControlPlane, stir: Stir) -> Iterator[str]
         busy = stir.get(name)
         if busy is None or busy.at != plane.clock:
             continue
-        if busy.changes:
+        if busy.changes and not is_periodic(name):
             yield f"{name} still changes things: {_counted(busy.changes)}"
         elif busy.failed and plane.processes[name].queue:
             yield f"{name} fails, and tries again for ever: {_counted(busy.failed)}"
@@ -96,7 +100,8 @@ def a_controller_does_not_wake_itself(
         if again.times >= IN_A_ROW_MOST and any(seen.by == name for seen in observed):
             yield (
                 f"{name} has changed {again.obj} {again.times} times in a row, and nothing "
-                "else has changed that it looks at: write only what differs from what is there"
+                "else has changed that it looks at: write only what differs from what is there; "
+                "if it is to write by the clock, say periodic=True"
             )
 
 
@@ -157,7 +162,8 @@ def what_a_controller_made_is_up_to_date(plane: ControlPlane, made: Belongings) 
                 continue
             # It may tell of what has come of the others meanwhile: the addresses of pods, say.
             wanted = _made_again(controller, plane, now) or wanted
-            for said in differences(_said(wanted), _said(now)):
+            later = _made_again(controller, evolve(plane, clock=plane.clock + LATER), now) or wanted
+            for said in differences(agreed(_said(wanted), _said(later)), _said(now)):
                 yield (
                     f"{each.kind} {each.key} is as {controller.name} made it once, and not as it "
                     f"would make it today: {said}"

@@ -115,6 +115,30 @@ MISTAKES = {
             yield Create(ConfigMap(evolve(mine, name="more")))
 """,
     ),
+    "believes its status": (
+        "a_status_does_not_stand_for_a_look",
+        """
+    if site is not None and not site.status and there is None:
+        yield Create(ConfigMap(mine))
+    elif site is not None and not site.status:
+        yield view.update_status(site.with_status({"done": True}))
+""",
+    ),
+    "writes its status once": (
+        "a_status_does_not_stand_for_a_look",
+        """
+    if site is not None and not site.status:
+        yield view.update_status(site.with_status({"replicas": site.spec["replicas"]}))
+""",
+    ),
+    "empties the finalizers": (
+        "a_controller_leaves_the_finalizers_of_others",
+        """
+    if site is not None and is_deleting(site) == bool(site.metadata.finalizers):
+        held = () if is_deleting(site) else ("a.org/b",)
+        yield view.update(evolve(site, metadata=evolve(site.metadata, finalizers=held)))
+""",
+    ),
     "only ever grows": (
         "a_controller_removes_what_is_not_wanted",
         """
@@ -186,6 +210,18 @@ def test_a_typical_mistake_is_found(name: str, tmp_path: Path) -> None:
     found = first_finding(CONTROLLER.format(body=body), tmp_path)
     assert found.startswith(f"{broken}\n"), found
     assert "website-controller" in found
+
+
+def test_a_controller_may_stamp_what_it_makes_and_beat_by_the_clock(tmp_path: Path) -> None:
+    body = """
+    if site is not None and there is None and not is_deleting(site):
+        yield Create(ConfigMap(mine, FrozenMap({"issued": str(view.now)})))
+    elif site is not None and site.status.get("beat") != view.now:
+        yield view.update_status(site.with_status({"beat": view.now}))
+    return site and Reconciled(requeue_after=10)
+"""
+    source = CONTROLLER.format(body=body).replace("(ConfigMap,)))", "(ConfigMap,)), periodic=True)")
+    assert first_finding(source, tmp_path) == ""
 
 
 def test_the_tutorial_mends_one_mistake_after_the_other(tmp_path: Path) -> None:

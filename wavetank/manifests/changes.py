@@ -64,9 +64,12 @@ def other_versions(objects: Sequence[KubeObject]) -> Iterator[CustomResource]:
             continue
         terms = Terms(row=defined.get((obj.api_version, obj.custom_kind)))
         spec = encode_object(obj).get("spec", {})
+        to_zero: list[Change] = (
+            [(("replicas",), 0)] if isinstance(spec, dict) and spec.get("replicas") else []
+        )
         versions = (
             evolve(obj, spec=freeze(_with(spec, *change)))
-            for change in [*_upgrades(spec), *changes_of(spec)][:VERSIONS_MOST]
+            for change in [*_upgrades(spec), *changes_of(spec)][:VERSIONS_MOST] + to_zero
         )
         yield from (each for each in versions if not custom_causes(each, obj, terms))
 
