@@ -12,6 +12,7 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.same import once
 
 SECONDS_A_ROUND = 10
 """What passes in one round of the fair schedule, see :mod:`model.cluster.calm`."""
@@ -21,6 +22,9 @@ ROUNDS = 60
 
 ROUNDS_A_BATCH = 3
 """For the pods of one batch to be made, seen and counted, and as many old ones to go."""
+
+LONG_GRACE = 60
+"""Seconds; shorter grace periods are within ``ROUNDS``."""
 
 LONGEST = 360
 """An hour: rollouts that rightly take longer are not waited for."""
@@ -41,7 +45,20 @@ def rounds_to_rest(plane: ControlPlane) -> int:
         _rounds(len(plane.nodes), owner.spec.min_ready_seconds)
         for owner in plane.objects(DaemonSet.kind)
     ]
-    return ROUNDS + min(max(rollouts, default=0), LONGEST)
+    return ROUNDS + min(max(rollouts, default=0), LONGEST) + _rounds_to_stop(plane)
+
+
+@once
+def _rounds_to_stop(plane: ControlPlane) -> int:
+    """For pods with a preStop hook to use up a long grace period, one after the other."""
+    kinds = (Deployment.kind, StatefulSet.kind, DaemonSet.kind)
+    specs = [owner.spec.template.spec for kind in kinds for owner in plane.objects(kind)]
+    return sum(
+        grace // SECONDS_A_ROUND
+        for spec in (*specs, *(pod.spec for pod in plane.objects("Pod")))
+        if (grace := spec.termination_grace_period_seconds or 0) > LONG_GRACE
+        and any("preStop" in (each.rest.get("lifecycle") or ()) for each in spec.containers)
+    )
 
 
 def is_waited_for(deployment: Deployment) -> bool:

@@ -129,8 +129,7 @@ LONGEST = 300
 
 def _amount(said: Any) -> int:
     """A quantity in thousandths: ``500m``, ``2``."""
-    text = str(said)
-    return int(text.removesuffix("m")) if text.endswith("m") else 1000 * int(text)
+    return parse_quantity(str(said), 1000)
 
 
 @eventually("kube", source="Resource Quotas documentation [QUOTA-2]", within=rounds_to_rest)
@@ -148,12 +147,17 @@ def a_quota_tells_what_is_used(plane: ControlPlane) -> Iterator[str]:
         services = [s for s in plane.objects(Service.kind) if s.metadata.namespace == space]
         cpu = sum(each.requests.get("cpu", 0) for pod in pods for each in pod.spec.containers)
         there = {"pods": 1000 * len(pods), "services": 1000 * len(services), "requests.cpu": cpu}
+        if any(pod.spec.init_containers or pod.spec.overhead or pod.spec.resources for pod in pods):
+            del there["requests.cpu"]  # no plain sum
+        if quota.spec.rest.get("scopes") or quota.spec.rest.get("scopeSelector"):
+            there = {}
         hard, used = (quota.status.rest.get(name) or {} for name in ("hard", "used"))
         if hard != (quota.spec.rest.get("hard") or {}):
             yield f"ResourceQuota {key_of(quota)} tells of other limits than it has"
         for name in hard:
-            if name in there and _amount(used.get(name, -1)) != there[name]:
-                yield f"ResourceQuota {key_of(quota)}: {name} {used.get(name)}, not {there[name]}m"
+            if name in there and (name not in used or _amount(used[name]) != there[name]):
+                right = there[name] / 1000
+                yield f"ResourceQuota {key_of(quota)}: {name} {used.get(name)}, not {right:g}"
 
 
 @transition(

@@ -110,6 +110,14 @@ def a_budget_guards_somebody(plane: ControlPlane) -> Iterator[str]:
             yield f"PodDisruptionBudget {key_of(budget)} counts 0 pods: no eviction asks it"
 
 
+@eventually("operations", source="Kubernetes documentation: Disruptions", within=MINUTE)
+def a_budget_keeps_a_pod(plane: ControlPlane) -> Iterator[str]:
+    """A disruption budget over several pods does not let all of them go."""
+    for budget in plane.objects(PodDisruptionBudget.kind):
+        if 1 < (pods := budget.status.expected_pods) <= budget.status.disruptions_allowed:
+            yield f"PodDisruptionBudget {key_of(budget)} allows {pods} disruptions of {pods} pods"
+
+
 @eventually(
     "operations", source="Kubernetes documentation: Horizontal Pod Autoscaling", within=MINUTE
 )

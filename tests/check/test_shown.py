@@ -46,6 +46,21 @@ LOCAL = SERVICE.replace("spec: {", "spec: {internalTrafficPolicy: Local, ")
 LIMIT = small("LimitRange", "l", "spec: {limits: [{type: Container, max: {cpu: 50m}}]}")
 
 SHOWN = [
+    ("a budget guards nothing", shop() + budget("minAvailable: 0"), "allows 2 disruptions of 2"),
+    (
+        "an autoscaler cannot measure",
+        shop(pod="initContainers: [{name: s, image: s, restartPolicy: Always}]") + scaler(),
+        "missing request",
+    ),
+    (
+        "a rollout never completes",
+        shop(
+            "updateStrategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}",
+            "hostNetwork: true",
+            kind="DaemonSet",
+        ),
+        "that it wants is taken",
+    ),
     ("a service selects nobody", "", "knows of no pod that could answer"),
     ("an ingress leads nowhere", "", "(503)"),
     ("an autoscaler scales nothing", "", "unable to get the target's current scale"),
@@ -103,6 +118,18 @@ def test_a_finding_is_shown_by_a_run_that_can_be_replayed(name: str, text: str, 
 
 OLD = shop().replace("apps/v1", "v1").replace("Deployment", "ReplicationController")
 HARMLESS = {
+    "requests of the pod as a whole": shop(
+        pod="resources: {requests: {cpu: 1}}", container="args: []"
+    )
+    + scaler(),
+    "replicas by a ScaledObject": shop("minReadySeconds: 0")
+    + budget("minAvailable: 1")
+    + small(
+        "ScaledObject",
+        "s",
+        "spec: {minReplicaCount: 3, scaleTargetRef: {name: shop}}",
+        "keda.sh/v1alpha1",
+    ),
     "a ReplicationController": OLD.replace("selector: {matchLabels: {app: shop}}", "") + SERVICE,
     "a Secret that a Job makes": shop(container=KEY)
     + job().replace("main,", "main, args: [create, --secret-name=keys],"),

@@ -66,13 +66,22 @@ def _unmeasured(
 ) -> Iterator[Cause]:
     """A share of what is requested can be told only where every container requests something."""
     for metric in scaler.spec.metrics:
-        of = metric.get("resource") or {}
-        resource, wanted = of.get("name", ""), of.get("target") or {}
-        silent = [
-            each.name
-            for each in target.spec.containers
-            if resource not in each.requests and resource not in each.limits
-        ]
+        of = metric.get("resource") or metric.get("containerResource") or {}
+        resource, wanted, only = of.get("name", ""), of.get("target") or {}, of.get("container")
+        sidecars = (each for each in target.spec.init_containers if each.restart_policy == "Always")
+        asked = [each for each in (*target.spec.containers, *sidecars) if only in (None, each.name)]
+        if not asked:
+            yield Cause(
+                "an autoscaler cannot measure",
+                (f"{about(scaler)} measures container {only}, and {target.title} has no such",),
+                f"name one of its containers: {target.spec.containers[0].name}, say",
+                about=about(target.template_of),
+                experiment=_under_load(scaler, target, resource),
+            )
+        whole = target.spec.resources
+        if only is None and whole is not None and resource in (*whole.requests, *whole.limits):
+            continue
+        silent = [each.name for each in asked if resource not in (*each.requests, *each.limits)]
         if resource and "averageUtilization" in wanted and silent and resource not in given:
             meta = scaler.metadata
             yield Cause(

@@ -7,14 +7,14 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, about
+from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.experiment import Experiment, drain
 from wavetank.checks.references import has_labels, nearest_to
 from wavetank.checks.workloads import Workload, behind, scaler_of, workloads
 from wavetank.counted import counted
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.days import a_drain_ends
-from wavetank.invariants.operations.purposes import a_budget_guards_somebody
+from wavetank.invariants.operations.purposes import a_budget_guards_somebody, a_budget_keeps_a_pod
 from wavetank.manifests import Manifests
 from wavetank.model.api.selectors import matches
 from wavetank.model.controllers.scaling import resolve_int_or_percent
@@ -84,7 +84,7 @@ def _guards_nobody(manifests: Manifests, budget: Any) -> Iterator[Cause]:
 
 
 def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
-    """A budget that allows no disruption although all its pods are healthy."""
+    """A budget that allows no disruption although all its pods are healthy, or any."""
     expected = sum(each.replicas for each in guarded)
     least, most = budget.spec.min_available, budget.spec.max_unavailable
     if most is not None:
@@ -95,6 +95,15 @@ def _blocks(budget: Any, guarded: Sequence[Workload]) -> Iterator[Cause]:
         limit = f"minAvailable {least}"
     else:
         desired, limit = expected, "neither minAvailable nor maxUnavailable"
+    if expected > 1 and desired == 0:
+        yield Cause(
+            "a budget guards nothing",
+            (f"{about(budget)} ({limit}) lets all {expected:,} pods be evicted at once",),
+            "maxUnavailable 1",
+            Weight.WARNING,
+            about=about(budget),
+            experiment=Experiment(a_budget_keeps_a_pod, (*(w.as_scaled for w in guarded), budget)),
+        )
     if expected == 0 or expected > desired:
         return
     meta = budget.metadata

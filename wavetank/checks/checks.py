@@ -165,7 +165,7 @@ class Checked:
     def problems(self) -> int:
         """What is wrong for certain: causes and counterexamples."""
         wrong = sum(cause.weight is Weight.WRONG for cause in self.causes)
-        return wrong + len(self.result.traces)
+        return wrong + sum(trace.verdict != "not_reached" for trace in self.result.traces)
 
     @property
     def warnings(self) -> int:
@@ -175,7 +175,7 @@ class Checked:
     @property
     def is_undecided(self) -> bool:
         """Nothing is known to be wrong, but not all of it was looked at."""
-        left_open = any(cause.undecided for cause in self.causes)
+        left_open = any(cause.undecided for cause in self.causes) or self.result.traces
         unknown = any(map(may_bring_pods, self.manifests.skipped))
         left_out = self.unseen or unknown or self.not_hunted
         return not self.problems and bool(left_open or left_out)

@@ -56,7 +56,8 @@ def _of_cause(cause: Cause, place: Place | None) -> Found:
 
 def _of_trace(trace: Trace) -> Found:
     steps = (f"{n}. {each.sentence()}" for n, each in enumerate(trace.actions, start=1))
-    return Found(trace.invariant, (*trace.evidence, *steps), Weight.WRONG, None)
+    weight = Weight.UNDECIDED if trace.verdict == "not_reached" else Weight.WRONG
+    return Found(trace.invariant, (*trace.evidence, *steps), weight, None)
 
 
 def as_sarif(checked: Checked) -> str:

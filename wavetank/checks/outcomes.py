@@ -239,6 +239,8 @@ def _by_its_reason(outcome: Outcome, words: _Words) -> _Words:
     is_at_rest = outcome.plan.kind is Kind.REST
     if IS_REFUSED in said and "quota" in said:
         more = ", or let maxUnavailable be 1" if outcome.plan.kind is Kind.ROLLOUT else ""
+        if "count/replicasets" in said:
+            more = ": a Deployment needs revisionHistoryLimit ReplicaSets and two more"
         return _Words(REFUSED if is_at_rest else words.name, f"raise the quota{more}", words.weight)
     if IS_REFUSED in said:
         return _Words(NOT_LET_IN, WITHIN_LIMITS)
@@ -252,6 +254,8 @@ def _cause_of(outcome: Outcome) -> Cause:
     first = outcome.evidence[0]
     said = outcome.plan.sentence()
     when = f" when {said}" if said else ""
+    if outcome.plan.kind is Kind.RUN and outcome.about.startswith("CronJob"):
+        when += " (in the run it is due each minute, to be brief)"
     return Cause(
         words.name,
         (f"{first}{when}", *outcome.evidence[1:], *the_same_of(outcome.others)),

@@ -10,7 +10,7 @@ from attrs import evolve
 from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.experiment import Experiment, Step, doing, drain, rollout_of, rounds
 from wavetank.checks.placing.wanted import Wanted
-from wavetank.checks.workloads import Workload, behind, workloads
+from wavetank.checks.workloads import Workload, behind, daemons, workloads
 from wavetank.counted import counted
 from wavetank.invariants.feasibility import (
     Feasible,
@@ -24,6 +24,7 @@ from wavetank.invariants.kube.patience import is_waited_for
 from wavetank.invariants.operations.days import a_service_keeps_a_ready_pod
 from wavetank.invariants.operations.purposes import what_is_asked_for_runs
 from wavetank.manifests import Manifests
+from wavetank.model.api.objects import encode_object
 from wavetank.model.api.service import Service
 from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.same import once
@@ -115,6 +116,27 @@ def _no_room(workload: Workload, wanted: Wanted, ends: float) -> Iterator[Cause]
                 whole=True,
             ),
         )
+
+
+def surging_daemons(manifests: Manifests) -> Iterator[Cause]:
+    """Suspicions: a new daemon is to start beside the old one, which has its ports."""
+    for workload in daemons(manifests):
+        owner, by = workload.template_of, _of_the_host(workload)
+        rolling = encode_object(owner)["spec"].get("updateStrategy", {}).get("rollingUpdate", {})
+        if by and rolling.get("maxSurge") not in (None, 0, "0%"):
+            yield Cause(
+                "a rollout never completes",
+                (
+                    f"{workload.title} starts a new pod before it stops the old one (maxSurge), "
+                    f"and with {by[0]} both want the same port of their node",
+                ),
+                "maxSurge 0 and maxUnavailable 1",
+                about=about(owner),
+                blames=by,
+                experiment=Experiment(
+                    what_is_asked_for_runs, (owner,), (doing(rollout_of(owner)), *rounds(2))
+                ),
+            )
 
 
 def _of_the_host(workload: Workload) -> tuple[str, ...]:

@@ -12,6 +12,7 @@ from wavetank.checks.causes import Cause, Weight, about, the_same_of
 from wavetank.checks.containers import container_suspicions
 from wavetank.checks.experiment import Experiment, doing, rollout_of, rounds, waiting
 from wavetank.checks.outcomes import CHURN
+from wavetank.checks.rollouts import surging_daemons
 from wavetank.checks.trials import sorts
 from wavetank.checks.workloads import Workload, behind, scaler_of, with_pods, workloads
 from wavetank.invariants.operations.purposes import (
@@ -51,6 +52,7 @@ def suspicions(manifests: Manifests) -> Iterator[Cause]:
     """What may come about, each with its experiment."""
     yield from container_suspicions(manifests)
     yield from absences(manifests)
+    yield from surging_daemons(manifests)
     yield from _deletions(manifests)
     yield from _webhooks(manifests)
     in_order = (

@@ -225,7 +225,7 @@ def _say_what_was_hunted(checked: Checked) -> None:
 def _summary(checked: Checked) -> str:
     """One line: what was found, and in how many runs."""
     result = checked.result
-    open_questions = sum(cause.undecided for cause in checked.causes)
+    open_questions = sum(cause.undecided for cause in checked.causes) + len(result.traces)
     if checked.problems:
         found = counted(checked.problems, "problem")
     elif open_questions:

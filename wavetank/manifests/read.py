@@ -18,7 +18,7 @@ from wavetank.cel_rules import cel_rules
 from wavetank.manifests.files import how_to_render, texts_of
 from wavetank.manifests.other_kinds import BUILT_IN, may_bring_pods
 from wavetank.manifests.source import Located, Place, documents
-from wavetank.manifests.stand_ins import as_replica_set, promised_by
+from wavetank.manifests.stand_ins import as_replica_set, kept_by, promised_by
 from wavetank.model.api.causes import INVALID, UNKNOWN, Cause, nearest
 from wavetank.model.api.codec import Undecodable, unread
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
@@ -163,6 +163,7 @@ def read_manifests_text(
     ignored: dict[str, int] = {}
     sized: list[str] = []
     defined = _definitions(found)
+    kept = dict(each for item, _ in found for each in kept_by(item))
     stood_in = 0
     first: dict[tuple[str, str], Any] = {}
     for written, place in found:
@@ -177,7 +178,9 @@ def read_manifests_text(
         known = first.setdefault((obj.kind, key_of(obj)), obj)
         if known is not obj and (obj.kind == "Event" or (obj.kind in _SHARED and known == obj)):
             continue  # files repeat their Namespace; events are listed in two groups
-        objects.append(obj)
+        objects.append(
+            _with_at_least(obj, kept.get(f"{obj.kind} {key_of(obj)}", 0)) if kept else obj
+        )
         places.append(place)
         if _says(item, ("spec", "replicas")) and not obj.metadata.uid:
             sized.append(f"{obj.kind} {key_of(obj)}")
@@ -197,6 +200,12 @@ def read_manifests_text(
         promised=frozenset(name for item, _ in found for name in promised_by(item)),
         stood_in=stood_in,
     )
+
+
+def _with_at_least(obj: Any, replicas: int) -> Any:
+    if obj.kind not in ("Deployment", "StatefulSet") or obj.spec.replicas >= replicas:
+        return obj
+    return evolve(obj, spec=evolve(obj.spec, replicas=replicas))
 
 
 def _says(item: Located, path: Sequence[str]) -> bool:

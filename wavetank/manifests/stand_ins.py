@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from wavetank.manifests.source import Located
 
@@ -45,6 +46,19 @@ def promised_by(item: Located) -> Iterator[str]:
         found = _at(item, *path)
         if found is not None and isinstance(found.value, str):
             yield found.value
+
+
+def kept_by(item: Located) -> Iterator[tuple[str, int]]:
+    """Of a ScaledObject (KEDA): kind and key of its target, and the fewest replicas it leaves."""
+
+    def said(default: Any, *path: str) -> Any:
+        found = _at(item, *path)
+        return found.value if found and isinstance(found.value, type(default)) else default
+
+    if said("", "kind") == "ScaledObject":
+        target = ("spec", "scaleTargetRef")
+        key = f"{said('default', 'metadata', 'namespace')}/{said('', *target, 'name')}"
+        yield f"{said('Deployment', *target, 'kind')} {key}", said(0, "spec", "minReplicaCount")
 
 
 def _at(item: Located | None, *path: str) -> Located | None:
