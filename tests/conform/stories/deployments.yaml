@@ -47,8 +47,8 @@ stories:
   recreate-waits-for-all: deploy(1) recreate slow | phase(one, Failed) | to(2) | kill(one live) | touch
   recreate-waits-for-the-status: deploy(1) recreate | REFUSE ReplicaSet/status change; to(2) | ALLOW ReplicaSet/status change; PATCH ReplicaSet one note
   recreate-midway: stuck(2, 1, 0) pause | size(4) recreate spec.strategy.rollingUpdate=null | resume
-  recreate-mends-the-size: deploy(2) recreate | PATCH ReplicaSet one spec.replicas=1
-  mends-the-size: deploy(1) | PATCH ReplicaSet one spec.replicas=3
+  recreate-mends-the-size: deploy(2) recreate | HOLD Pod; PATCH ReplicaSet one spec.replicas=1
+  mends-the-size: deploy(1) | HOLD Pod; PATCH ReplicaSet one spec.replicas=3
   paused-at-first: deploy(1) spec.paused=true | resume | pause | resume
   paused-when-done: deploy(1) | well | pause | to(2) | size(2) | resume
   paused-has-time: deploy(1) deadline(13) | pause | | resume | | pause | resume
@@ -100,3 +100,16 @@ stories:
   scaling-refused: deploy(1) | REFUSE ReplicaSet change; size(2) | fails(ReplicaSet, change); touch
   status-fails: deploy(1) | REFUSE Deployment/status change times=2; well
   idle: {counts: [change Deployment/status, change ReplicaSet], rounds: "deploy(1) | touch | well | touch | pause | touch"}
+  recreate-shares-nothing: set(a, 2, 1); set(b, 3, 1) | deploy(4) recreate spec.paused=true
+  recreate-grows-beside-its-pods: set(a, 1, 1) | deploy(2) recreate
+  recreate-is-woken: deploy(1) recreate slow | to(2) | kill(one)
+  own-name-is-no-collision: {kinds: [ReplicaSet], rounds: "HOLD ReplicaSet; deploy(0) | touch"}
+  sized-with-nonsense: set(a, 1, 1) says(desired-replicas, x) says(max-replicas, y) | deploy(2)
+  late-on-time: deploy(1) deadline(8)
+  in-words: {also: ['Deployment.*message'], rounds: "set(a, 1, 0); deploy(1) deadline(3) | well | pause | resume"}
+  begins-empty: set(a, 2, 1) | REFUSE ReplicaSet change after=1; deploy(1) bounds(0, 1)
+  single-pod-scales-first: set(a, 2, 1) says(desired-replicas, 1) | well | deploy(3) bounds(1, 0)
+  empty-of-another-size: old(a, 2) says(desired-replicas, 5); deploy(1)
+  unwell-within-the-budget: set(a, 2, 2); set(b, 3, 2) | deploy(4) bounds(0, 1)
+  same-total-shares-nothing: set(a, 2, 2) says(max-replicas, 9); set(b, 3, 2) says(max-replicas, 2) | deploy(3) bounds(1, 0) spec.paused=true
+  is-gone: deploy(0) | DELETE Deployment web

@@ -9,7 +9,7 @@ words:
   indexed: job($1, $2) spec.completionMode=Indexed
   each: indexed($1, $2) spec.backoffLimitPerIndex=$3
   edit: PATCH Job work
-  touch: edit note
+  touch: edit note($1)
   size: edit spec.parallelism=$1
   limit: spec.backoffLimit=$1
   patient: spec.podReplacementPolicy=Failed
@@ -59,7 +59,7 @@ stories:
   shrinks-by-restarts: pod(a); pod(b); down(a, -5); down(b, -500) restarts(1); job(1, 5)
   shrinks-unseen: job(3, 5) slow | well | HOLD Pod; HOLD Job; size(1); FREE Job | size(4) | FREE Pod
   shrinks-and-tells: job(3, 5) slow | well | leave(one) | HOLD Job; size(0); FREE Job
-  shrinking-refused: job(2, 5) | well | REFUSE Pod delete; size(1) | ALLOW Pod delete; size(3)
+  shrinking-refused: job(2, 5) | well | REFUSE Pod delete; size(1) | size(3)
   untracking-refused: job(1, 5) | REFUSE Pod change; size(0) | ALLOW Pod change; size(2)
   shrinking-fails: job(1, 5) | REFUSE Pod delete times=2; size(0)
   victim-changed-unseen: job(1, 5) slow | HOLD Pod; PATCH Pod one note; size(0) | FREE Pod
@@ -135,7 +135,7 @@ stories:
   disruption-ignored: lost(a) disrupted(True); lost(b) disrupted(False); lost(c); job(1, 1) disruptions(Ignore)
   indexes: indexed(2, 4) | wins(1) | wins(one live) | wins(one live) | wins(one live)
   indexes-told: told(indexed(3, 12), status.completedIndexes="0,2-4,6,7,11" status.succeeded=7) | wins(one)
-  indexes-shrink: told(indexed(6, 6), status.completedIndexes="1-3,5" status.succeeded=4) | size(3) spec.completions=3 | size(0) spec.completions=0
+  indexes-shrink: indexed(0, 6) | PATCH Job/status work status.completedIndexes="1-3,5" status.succeeded=4 | size(6) | size(3) spec.completions=3 | size(0) spec.completions=0
   index-variable: "indexed(1, 1) spec.template.spec.containers=[{name: c, image: web:1, env: [{name: A, value: b}]}, {name: d, image: d, env: [{name: JOB_COMPLETION_INDEX, value: x}]}] spec.template.spec.initContainers=[{name: i, image: i}]"
   index-twice: pod(a) nr(0); pod(b) nr(0); pod(c) nr(0); up(b); indexed(3, 3)
   index-twice-and-too-many: pod(a) nr(0); pod(b) nr(0); pod(c) nr(1); pod(d) nr(2); up(b); down(d); indexed(2, 3)
@@ -172,3 +172,18 @@ stories:
   lives-and-leaves-unseen: {counts: [delete Job], rounds: "job(1, 0) kept ttl(13) | HOLD Job; DELETE Job work propagationPolicy=Background"}
   lives-through-failures: job(1, 0) | fails(Job, get); fails(Job, delete); edit ttl(0)
   lives-while-its-pods-do: won(a, kept); job(1, 1) ttl(3)
+  expects-no-more: HOLD Pod; job(1, 1) gives-up
+  not-failed: 'job(0, 1) | PATCH Job/status work status.conditions=[{type: Failed, status: "False"}]; size(1)'
+  over-is-over: lost(a); job(1, 1) limit(0) | edit limit(5); pod(b)
+  over-and-done: done | size(2); pod(b)
+  over-is-not-suspended: lost(a); pod(b) lasting; job(1, 1) limit(0) patient spec.suspend=true
+  enough-is-not-suspended: pod(a); job(1, 1) | HOLD Job; REFUSE Job/status change; wins(a) | edit spec.suspend=true; FREE Job; ALLOW Job/status change; size(2)
+  held-after-the-end: done | pod(b) tracked owner(batch/v1, Job, work, true); PATCH Pod b note; touch
+  none-of-none: pod(a) nr(0); indexed(1, 0)
+  untracked-victim: {counts: [change Pod], rounds: "pod(a); job(1, 2) | PATCH Pod a metadata.finalizers=null | size(0)"}
+  ending-is-not-waited-for: pod(a) lasting; job(1, 1) | HOLD Pod; fails(Job/status, change); edit deadline(1)
+  let-go-in-vain: {kinds: [Job], rounds: "pod(a); pod(b); job(2, 2) | REFUSE Pod change after=1; once(wins(a); wins(b))"}
+  tracked-again: pod(a); job(1, 3) | wins(a) | PATCH Pod a tracked
+  leaving-index-is-kept: pod(a) nr(0) tries(1); each(0, 1, 5) patient | size(1)
+  tells-no-refused-pod: job(0, 5) | REFUSE Pod create; size(1)
+  deleted-at-once: pod(a); job(1, 1) | kill(a) |

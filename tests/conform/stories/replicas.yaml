@@ -59,7 +59,7 @@ stories:
   expects-one: HOLD Pod; set(1) | touch | FREE Pod; size(2)
   expects-deletions: set(2) | HOLD Pod; size(1) | size(3) | FREE Pod
   expects-leaving: set(2) slow | size(1) | size(2) | kill(all deleting)
-  expects-no-more: HOLD Pod; set(1) minute minute minute minute | | | | | touch | touch(a); touch(b); touch(c); touch(d); touch(e); touch(f); touch(g); touch(h); touch(i)
+  expects-no-more: HOLD Pod; set(1) gives-up
   namesake-expects-nothing: HOLD Pod; set(1) | DELETE ReplicaSet web; set(2)
   victim-gone-unseen: {counts: [create Pod], rounds: "pod(a); set(1) | HOLD Pod; kill(a); size(0) | size(2) | FREE Pod"}
   first-refused: HOLD Pod; fails(Pod, create); set(4) | FREE Pod

@@ -71,9 +71,9 @@ stories:
   version-unseen: HOLD ControllerRevision; set(1) | size(0) | REFUSE ControllerRevision get; size(1)
   version-taken-in: set(0) | REFUSE ControllerRevision change; PATCH ControllerRevision one metadata.ownerReferences=null; size(1) | ALLOW ControllerRevision change; touch
   version-deleted: set(0) | DELETE ControllerRevision one | touch
-  version-collides: {also: ['.*collisionCount'], rounds: "set(0) | squat(one); touch | to(2)"}
+  version-collides: set(0) | squat(one); touch | to(2)
   adoption-refused: member(0); REFUSE Pod change; many(2) by-hand | ALLOW Pod change; touch
-  creation-refused: REFUSE Pod create; many(2) | REFUSE Pod create times=3; touch
+  creation-refused: REFUSE Pod create; many(2) | ALLOW Pod create; touch
   second-batch-is-last: pod(web-1) metadata.labels.app=x; many(5)
   third-batch-is-last: pod(web-3) metadata.labels.app=x; many(9)
   last-batch-fails: pod(web-1) metadata.labels.app=x; member(5); many(2)
@@ -84,7 +84,7 @@ stories:
   claims-follow-the-policy: many(2) disks slow | edit policy(Delete, Retain) | size(1) | edit policy(Delete, Delete) | edit policy(Retain, Retain)
   claims-in-order: set(1) disks policy(Delete, Delete) slow | edit policy(Retain, Delete) | well | size(0) | kill(web-0)
   claim-comes-back: many(1) disks slow policy(Retain, Delete) | size(0) | size(1) | kill(web-0)
-  claim-refused: REFUSE PersistentVolumeClaim create; many(2) disks | REFUSE PersistentVolumeClaim create times=3; touch
+  claim-refused: REFUSE PersistentVolumeClaim create; many(2) disks | ALLOW PersistentVolumeClaim create; touch
   claim-unseen: HOLD PersistentVolumeClaim; claim(0); set(1) disks | FREE PersistentVolumeClaim; touch
   claim-is-leaving: claim(0) kept; DELETE PersistentVolumeClaim data-web-0; many(2) disks
   claim-of-the-pending: many(1) disks | unclaim; touch | DELETE PersistentVolumeClaim data-web-0; size(2)
@@ -96,3 +96,15 @@ stories:
   owning-refused: many(1) disks | REFUSE PersistentVolumeClaim change; size(2) policy(Delete, Delete) | size(0) | ALLOW PersistentVolumeClaim change; size(1)
   lacks-volumes: member(0); up(web-0); set(2) disks by-hand
   lacks-volumes-and-claims: member(0); up(web-0); REFUSE PersistentVolumeClaim create; set(2) disks by-hand
+  # A version that is deleted comes back with the next sync, and so shows what brings one about.
+  sleeps-through-strangers: POST ConfigMap p; set(0) | DELETE ControllerRevision one; pod(a) metadata.labels.app=x; pod(b) owner(v1, ConfigMap, p, true) | disown(b)
+  sleeps-through-old-orphans: pod(a); pod(b); set(0) | DELETE ControllerRevision one; PATCH Pod a note; kill(a) | PATCH Pod b metadata.labels.b=c
+  collision-is-counted: {kinds: [StatefulSet, ControllerRevision], also: ['.*collisionCount'], rounds: "REFUSE ControllerRevision create; set(0); PATCH StatefulSet/status web status.collisionCount=1; ALLOW ControllerRevision create; touch | squat(one); touch"}
+  replaces-past-the-gone: {kinds: [Pod, ControllerRevision], rounds: "many(2) rolling(maxUnavailable, 2) | well | HOLD Pod; kill(web-1); to(2)"}
+  pending-lacks-its-claim: set(1) disks | REFUSE PersistentVolumeClaim create; unclaim; touch | ALLOW PersistentVolumeClaim create; touch
+  making-fails: REFUSE Pod create times=3; many(2)
+  claiming-fails: REFUSE PersistentVolumeClaim create times=3; set(1) disks
+  volumes-are-not-asked-for: {counts: [change Pod], rounds: "member(0); up(web-0); REFUSE PersistentVolumeClaim create; set(1) disks by-hand | touch"}
+  volumes-hold-up-the-rest: member(0); up(web-0); many(2) disks by-hand
+  ended-is-waited-for: {counts: [create Pod], rounds: "member(0) kept; phase(web-0, Failed) | set(1)"}
+  is-gone: set(1) disks policy(Delete, Retain) | well | DELETE StatefulSet web

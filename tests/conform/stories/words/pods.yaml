@@ -19,3 +19,4 @@ disown: PATCH Pod $1 metadata.ownerReferences=null
 note: metadata.annotations.note=rROUND$1
 fails: REFUSE $1 $2 times=1
 minute: "| | | | | |"
+gives-up: minute minute minute minute minute touch(a); touch(b); touch(c); touch(d); touch(e); touch(f); touch(g); touch(h); touch(i); touch(j)
