@@ -89,7 +89,9 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
     owned = sorted(claimed, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
     new = next((rs for rs in owned if same_template(rs, deployment)), None)
     if is_deleting(deployment):
-        return (yield from report(view, deployment, owned, new, "it is being deleted", in_full))
+        return (
+            yield from report(view, deployment, owned, new, in_full, note="it is being deleted")
+        )
     if ROLLBACK in deployment.metadata.annotations and not deployment.spec.paused:
         yield view.update(rolled_back(deployment, owned))
         return None
@@ -119,7 +121,9 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
         if has_failed(answer):
             return again_after(answer)
     words = ", ".join(f"{name} to {count}" for name, count in sizes.items())
-    return (yield from report(view, deployment, owned, new, words and f"scale {words}", in_full))
+    return (
+        yield from report(view, deployment, owned, new, in_full, note=words and f"scale {words}")
+    )
 
 
 def is_scaling(deployment: Deployment, rollout: Rollout) -> bool:
@@ -238,8 +242,8 @@ def report(
     deployment: Deployment,
     owned: list[ReplicaSet],
     new: ReplicaSet | None,
-    note: str,
     in_full: bool,
+    note: str,
 ) -> Program[Ask, Any, Reconciled]:
     """Write the Deployment's status, where it has changed."""
     available = sum(rs.status.available_replicas for rs in owned)

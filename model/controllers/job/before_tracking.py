@@ -82,7 +82,7 @@ def sync_untracked(view: View, key: str) -> Program[Ask, Any, Reconciled]:
             return try_again(f'failed pod(s) detected for job key "{key}"')
     if refused is not None:
         return again_after(refused)
-    return Reconciled((yield from patience(uid)) or seconds_left(job, now))
+    return Reconciled((yield from patience(uid, now)) or seconds_left(job, now))
 
 
 def counted(job: Job, pods: tuple[Pod, ...]) -> Tally:

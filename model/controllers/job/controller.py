@@ -148,7 +148,7 @@ def sync(view: View, key: str, *, as_of_1_34: bool = False) -> Program[Ask, Any,
     failed = failed or managed.failed
     if failed is not None:
         return again_after(failed)
-    waits = [managed.wait, seconds_left(job, view.now), (yield from patience(uid))]
+    waits = [managed.wait, seconds_left(job, view.now), (yield from patience(uid, view.now))]
     due = [wait for wait in waits if wait is not None and wait > 0]
     note = f"{managed.active} active, {of.succeeded} succeeded, {of.failed} failed"
     return Reconciled(min(due, default=None), note)

@@ -18,6 +18,7 @@ from wavetank.model.controllers.expectations import (
     EXPECTATIONS_TTL,
     Expectations,
     gone_by,
+    may_sync_pods,
     owner_uid,
 )
 from wavetank.model.controllers.job.failures import finished_at
@@ -67,9 +68,10 @@ def forget(uid: str) -> Program[Ask, Any, None]:
     yield Remember(memory.discard(uid))
 
 
-def patience(uid: str) -> Program[Ask, Any, int | None]:
-    """Seconds after which what is expected of the Job is given up, None where nothing is."""
-    return None if (yield from known_of(uid)).fulfilled else EXPECTATIONS_TTL + 1
+def patience(uid: str, now: int) -> Program[Ask, Any, int | None]:
+    """Seconds until what is expected of the Job is given up, None where nothing is."""
+    known = yield from known_of(uid)
+    return None if may_sync_pods(known, now) else known.since + EXPECTATIONS_TTL + 1 - now
 
 
 def with_ends(known: Known, of: Tally) -> Known:

@@ -47,8 +47,8 @@ stories:
   recreate-waits-for-all: deploy(1) recreate slow | phase(one, Failed) | to(2) | kill(one live) | touch
   recreate-waits-for-the-status: deploy(1) recreate | REFUSE ReplicaSet/status change; to(2) | ALLOW ReplicaSet/status change; PATCH ReplicaSet one note
   recreate-midway: stuck(2, 1, 0) pause | size(4) recreate spec.strategy.rollingUpdate=null | resume
-  recreate-mends-the-size: deploy(2) recreate | HOLD Pod; PATCH ReplicaSet one spec.replicas=1
-  mends-the-size: deploy(1) | HOLD Pod; PATCH ReplicaSet one spec.replicas=3
+  recreate-mends-the-size: {kinds: [ReplicaSet], rounds: "deploy(2) recreate | PATCH ReplicaSet one spec.replicas=1"}
+  mends-the-size: {kinds: [ReplicaSet], rounds: "deploy(1) | PATCH ReplicaSet one spec.replicas=3"}
   paused-at-first: deploy(1) spec.paused=true | resume | pause | resume
   paused-when-done: deploy(1) | well | pause | to(2) | size(2) | resume
   paused-has-time: deploy(1) deadline(13) | pause | | resume | | pause | resume

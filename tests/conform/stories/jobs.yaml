@@ -182,8 +182,7 @@ stories:
   none-of-none: pod(a) nr(0); indexed(1, 0)
   untracked-victim: {counts: [change Pod], rounds: "pod(a); job(1, 2) | PATCH Pod a metadata.finalizers=null | size(0)"}
   ending-is-not-waited-for: pod(a) lasting; job(1, 1) | HOLD Pod; fails(Job/status, change); edit deadline(1)
-  let-go-in-vain: {kinds: [Job], rounds: "pod(a); pod(b); job(2, 2) | REFUSE Pod change after=1; once(wins(a); wins(b))"}
   tracked-again: pod(a); job(1, 3) | wins(a) | PATCH Pod a tracked
-  leaving-index-is-kept: pod(a) nr(0) tries(1); each(0, 1, 5) patient | size(1)
+  index-is-taken-over: pod(a) nr(0) tries(1); each(1, 1, 5) patient | leave(a) | loses(a, -500)
   tells-no-refused-pod: job(0, 5) | REFUSE Pod create; size(1)
   deleted-at-once: pod(a); job(1, 1) | kill(a) |

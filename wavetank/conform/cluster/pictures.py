@@ -101,7 +101,7 @@ def picture_of(
                 )
             if key in _UNORDERED:
                 value = sorted(value, key=lambda each: str(sorted(fields(each, f"{path}.0", ""))))
-            by_type = key == "conditions"
+            by_type = key == "conditions" and len({each["type"] for each in value}) == len(value)
             value = {each["type"] if by_type else str(n): each for n, each in enumerate(value)}
         if isinstance(value, dict):
             for name, item in value.items():
