@@ -14,6 +14,7 @@ from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import why_not_on
 from wavetank.invariants.kube.scheduling import (
     SCHEDULER,
+    chosen,
     is_scheduler,
     names_of,
     placed_as_known,
@@ -21,7 +22,8 @@ from wavetank.invariants.kube.scheduling import (
 )
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.observed import ReconcileBegan
+from wavetank.model.apiserver.requests import target_of
+from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.world import Action
 
@@ -112,6 +114,64 @@ def an_assumed_pod_has_no_further_cycle(
         )
         if asks_more or now.failed.get(key) != was.failed.get(key):
             yield f"{seen.process} schedules {key} again, assumed on {assumed.node_name}"
+
+
+@transition(
+    "kube",
+    source="schedule_one.go: assume, handleSchedulingFailure [SCHED-1, SCHED-5, PRE-3]",
+    sees=(ReconcileBegan, Asked, Reserves, MakesRoom),
+    by=(SCHEDULER,),
+)
+def a_cycle_tells_what_it_has_decided(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
+) -> Iterator[str]:
+    """Room is taken only by a choice that is told, and so can be judged. A new nomination is on its
+    way into the pod's status; no pod stays assumed that the cache shows on a node."""
+    for seen, pod in _taken(tuple(each for each in observed if isinstance(each, ReconcileBegan))):
+        was, now, key = seen.memory, after.processes[seen.process].memory, seen.key
+        choices = (chosen(each) for each in observed if isinstance(each, Asked | Reserves))
+        if key in now.assumed and key not in was.assumed and not any(choices):
+            yield f"{seen.process} assumes {key}, and neither binds it nor says so"
+        if key in now.nominated and now.nominated[key] != was.nominated.get(key):
+            asked = (target_of(each.request) for each in observed if isinstance(each, Asked))
+            is_told = now.nominated[key].node_name == pod.status.nominated_node_name
+            if not any(isinstance(each, MakesRoom) for each in observed):
+                yield f"{seen.process} keeps room for {key}, and does not say at whose cost"
+            elif not is_told and (Pod.kind, key) not in asked:
+                yield f"{seen.process} keeps room for {key}, and does not tell the pod"
+        for other in now.assumed:
+            if (shown := seen.view.get(Pod, other)) is None or shown.spec.node_name:
+                yield f"{seen.process} still assumes {other}, which it sees bound or gone"
+
+
+@transition(
+    "kube",
+    source="eventhandlers.go: only pods without a node are queued [SCHED-4, SCHED-6]",
+    sees=(Notified,),
+    by=(SCHEDULER,),
+)
+def only_pods_that_wait_are_queued(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+) -> Iterator[str]:
+    """An event brings into the queue its own pod if that has no node, and those that wait. Who has
+    a node or is gone is unschedulable no longer, and leaves no backoff to a namesake."""
+    for seen in (each for each in observed if is_scheduler(each.process)):
+        was, now = before.processes[seen.process], after.processes[seen.process]
+        pods = {e.key: e for each in observed for e in each.events if e.kind == Pod.kind}
+        for key, event in pods.items():
+            failed, pod = now.memory.failed.get(key), event.obj
+            if failed and (
+                event.type == "DELETED" or pod.spec.node_name or failed.uid != pod.metadata.uid
+            ):
+                yield f"{seen.sentence()}, and goes on holding a failure against {key}"
+        for key in map(str, now.queue[len(was.queue) :]):
+            waits = key in was.memory.assumed and was.memory.assumed[key].waits_for
+            if not (
+                waits
+                or key in was.memory.failed
+                or (key in pods and not pods[key].obj.spec.node_name)
+            ):
+                yield f"{seen.sentence()}, and queues {key}, which waits for no node"
 
 
 def _has_further_rules(seen: ReconcileBegan, pod: Pod) -> bool:

@@ -92,6 +92,10 @@ def a_claim_gets_a_volume_that_fits(nothing: None, seen: Asked) -> Generator[str
     classes = {each.metadata.name: each for each in view.list(StorageClass)}
     if not _fits(volume, claim, classes):
         yield f"{said}: it does not fit the claim {seen.key}"
+    of = classes.get(_class_of(claim, classes))
+    is_late = of is not None and of.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
+    if is_late and not claim.spec.rest.get("volumeName"):
+        yield from _not_for_its_node(seen, volume, claim)
     free = [
         v
         for v in view.list(PersistentVolume)
@@ -101,18 +105,29 @@ def a_claim_gets_a_volume_that_fits(nothing: None, seen: Asked) -> Generator[str
     if isinstance(request, Create):
         better = [v for v in free if _fits(v, claim, classes)]
         of = classes.get(volume.spec.storage_class_name)
-        node = view.get(Node, claim.metadata.annotations.get(SELECTED, ""))
-        zone = node and node.metadata.labels.get(ZONE)
-        if zone and of and of.rest.get("volumeBindingMode") == "WaitForFirstConsumer":
-            for other in view.list(Node):
-                if is_out_of_reach(volume, other) == (other.metadata.labels.get(ZONE) == zone):
-                    yield f"{said}: it is to be had in {zone} alone; see {other.metadata.name}"
         policy = None if of is None else of.rest.get("reclaimPolicy", "Delete")
         if volume.spec.rest.get("persistentVolumeReclaimPolicy") != policy:
             yield f"{said}: its class says that it is to {policy}"
     better = [each for each in better if "nodeAffinity" not in each.spec.rest]
     if better and not (claim.spec.rest.get("volumeName") or claim.spec.rest.get("selector")):
         yield f"{said}, though {better[0].metadata.name} would do"
+
+
+def _not_for_its_node(seen: Asked, volume: PersistentVolume, claim: Any) -> Iterator[str]:
+    """A claim that waits for its first pod gets a volume for that pod's node; one that is made for
+    it is in that zone alone."""
+    view = seen.view
+    users = [pod.spec.node_name for pod in view.list(Pod) if seen.key in _named_by(pod)]
+    name = claim.metadata.annotations.get(SELECTED) or next(filter(None, users), "")
+    node = view.get(Node, name)
+    if not name:
+        yield f"{seen.sentence()}, though no pod of {seen.key} has a node in view"
+    elif node and is_out_of_reach(volume, node):
+        yield f"{seen.sentence()}, which {name} cannot have"
+    elif node and isinstance(seen.request, Create) and (zone := node.metadata.labels.get(ZONE)):
+        for other in view.list(Node):
+            if other.metadata.labels.get(ZONE) != zone and not is_out_of_reach(volume, other):
+                yield f"{seen.sentence()}, which is not tied to {zone}"
 
 
 def _rank(volume: PersistentVolume) -> tuple[int, int]:

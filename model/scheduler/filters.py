@@ -115,4 +115,6 @@ def lacks(name: str) -> str:
 def in_order(names: Iterable[str]) -> list[str]:
     """Resources as the scheduler goes through them: its own first, then the others."""
     first = ("pods", "cpu", "memory", "ephemeral-storage")
-    return sorted(names, key=lambda name: (first.index(name) if name in first else 4, name))
+    return sorted(
+        names, key=lambda name: (first.index(name) if name in first else len(first), name)
+    )

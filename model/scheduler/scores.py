@@ -21,8 +21,8 @@ def least_allocated(requested: int, capacity: int) -> int:
 
 
 def most_allocated(requested: int, capacity: int) -> int:
-    """Less room left is better: the used share of one resource, in percent, rounded down."""
-    return min(requested, capacity) * MAX_NODE_SCORE // capacity if capacity else 0
+    """Less room left is better: the used share of a capacity above 0, in percent, rounded down."""
+    return min(requested, capacity) * MAX_NODE_SCORE // capacity
 
 
 def on_shape(shape: Sequence[tuple[int, int]], utilization: int) -> int:

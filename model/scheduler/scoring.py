@@ -100,8 +100,10 @@ def _allocation(row: Usage, weights: tuple[int, ...], strategy: str, shape: Usag
     formula = least_allocated if strategy == "LeastAllocated" else most_allocated
     total = weighed = 0
     for at, (used, capacity) in enumerate(row):
+        if not capacity:
+            continue
         score = on_shape(shape, formula(used, capacity)) if is_shaped else formula(used, capacity)
-        if capacity and (score or not is_shaped):
+        if score or not is_shaped:
             total, weighed = total + score * weights[at], weighed + weights[at]
     if not weighed:
         return 0

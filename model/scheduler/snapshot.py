@@ -87,8 +87,6 @@ def _at_least(containers: Same[tuple[Container, ...]]) -> Same[tuple[Container, 
         requests = FrozenMap({**COUNTED_AT_LEAST, **container.requests})
         return evolve(container, resources=evolve(container.resources, requests=requests))
 
-    if all(COUNTED_AT_LEAST.keys() <= each.requests.keys() for each in containers.it):
-        return containers
     return Same(tuple(map(counted, containers.it)))
 
 

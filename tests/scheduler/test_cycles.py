@@ -14,7 +14,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.model.api.wire import Rest
 from wavetank.model.client.life import due
 from wavetank.model.program import ProgramError
-from wavetank.model.scheduler import affinity, filters, plugins, queue, volumes
+from wavetank.model.scheduler import affinity, cache, filters, plugins, queue, volumes
 from wavetank.model.scheduler.scheduler import scheduler
 from wavetank.model.worlds.kube import KUBE, kube_layer
 from wavetank.own import Plugin, Refusal, Wait
@@ -133,6 +133,8 @@ DISKS = decoded(
         ("the_most_important_pod_is_next", PAIR, queue, "pop", lambda memory, view, keys: keys[0]),
         ("a_pod_gets_a_node_or_rightly_waits", PAIR, queue, "FLUSH_SECONDS", None),
         ("a_pod_gets_a_node_or_rightly_waits", PAIR, filters, "taint_toleration", lambda *_: NO),
+        ("a_cycle_tells_what_it_has_decided", PAIR, cache, "is_settled", lambda *_: False),
+        ("only_pods_that_wait_are_queued", PAIR, queue, "own_key", lambda _, event: (event.key,)),
         ("no_room_is_held_for_nothing", PAIR, plugins, "default_binder", lambda *_: iter(())),
         ("one_scheduler_keeps_pods_apart", PAIR, affinity, "count", lambda *_: None),
         ("pods_go_where_their_volumes_are", DISKS, volumes, "to_attach", lambda *_: None),

@@ -132,6 +132,29 @@ def volumes() -> KubeConfig:
     )
 
 
+def disks() -> KubeConfig:
+    """Claims wait for their pods, one of which names its node; the one free disk is in zone-a."""
+    here = {"key": "topology.kubernetes.io/zone", "operator": "In", "values": ["zone-a"]}
+    disk = _disk("near", GIB)
+    rest = disk.spec.rest.set(
+        "nodeAffinity", freeze({"required": {"nodeSelectorTerms": [{"matchExpressions": [here]}]}})
+    )
+    placed = _using("placed", "first")
+    return KubeConfig(
+        nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
+        objects=(
+            _class("fast", "WaitForFirstConsumer"),
+            evolve(disk, spec=evolve(disk.spec, storage_class_name="fast", rest=rest)),
+            *(_claim(name, GIB, "fast") for name in ("first", "second", "third", "unused")),
+            evolve(placed, spec=evolve(placed.spec, node_name="n2")),
+            *(_using(name, name) for name in ("second", "third")),
+        ),
+        controllers=("scheduler", "persistentvolume-binder-controller", "attachdetach-controller"),
+        faults=_faults(refuse_write=3),
+        warm_up=0,
+    )
+
+
 def _ending(spec: JobSpec, name: str, code: str, **pod: Any) -> Any:
     """A Job whose containers end with this exit code."""
     job = batch_job(spec, name)

@@ -37,6 +37,9 @@ scheduler:
     config beside=batch
     Node n1 cpu=3; Pod r on=n1 cpu=2; Pod a cpu=3 priority=5 by=batch
     Pod b cpu=1
+  over its capacity by what is counted: |
+    Node n1 cpu=50m has=memory:100Mi; Node n2
+    try
   all scores skip: |
     config without=score:* weight=NodeAffinity:1
     nodes

@@ -2,7 +2,7 @@
 
 A recording has the scheduler's ``config``, the ``objects`` that were there first, and its
 ``decisions``. Scores are from its log (``--vmodule=schedule_one=10``), messages from the condition
-PodScheduled.
+PodScheduled. The snapshot is kept from one pod to the next, as ``whatif`` keeps it.
 """
 
 from __future__ import annotations
@@ -17,7 +17,12 @@ from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.decision import decide
 from wavetank.model.scheduler.profile import profile_of
 from wavetank.model.scheduler.refusal import explain
-from wavetank.model.scheduler.snapshot import snapshot_of_objects
+from wavetank.model.scheduler.snapshot import (
+    snapshot_of_objects,
+    with_assumed,
+    with_node,
+    without_pod,
+)
 
 
 def differences(recorded: Any) -> Iterator[str]:
@@ -25,13 +30,13 @@ def differences(recorded: Any) -> Iterator[str]:
     config = scheduler_config_of(recorded["config"], "config")
     profiles = {each.scheduler_name: profile_of(each) for each in config.profiles}
     objects = [as_stored(decode_object(each)) for each in recorded["objects"]]
+    snapshot = snapshot_of_objects(objects)
     running: dict[str, Any] = {}
     for real in recorded["decisions"]:
         pod: Any = as_stored(decode_object(real["pod"]))
         name, profile = pod.metadata.name, profiles[pod.spec.scheduler_name]
-        snapshot = snapshot_of_objects((*objects, *running.values()))
         refusals = decide(pod, snapshot, (), profile).refusals
-        fitting = [info for info in snapshot.nodes if info.name not in refusals]
+        fitting = [info for info in snapshot.nodes if not profile.refuses(pod, info, snapshot)]
         if {info.name for info in fitting} != {*real["scores"], real["node"]} - {""}:
             yield f"{name}: {list(real['scores'])} fit; {explain(refusals)}"
         elif not fitting and not real["message"].startswith(explain(refusals)):
@@ -49,5 +54,7 @@ def differences(recorded: Any) -> Iterator[str]:
             ]
         if real["node"]:
             running[name] = evolve(pod, spec=evolve(pod.spec, node_name=real["node"]))
-        for gone in real["then_deleted"]:
-            del running[gone]
+            snapshot = with_assumed(snapshot, [(running[name], real["node"])])
+        for gone in map(running.pop, real["then_deleted"]):
+            if info := snapshot.named(gone.spec.node_name):
+                snapshot = with_node(snapshot, without_pod(info, gone))
