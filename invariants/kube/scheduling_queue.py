@@ -22,7 +22,7 @@ from wavetank.invariants.kube.scheduling import (
 )
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import target_of
+from wavetank.model.apiserver.requests import Get
 from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.world import Action
@@ -133,11 +133,11 @@ def a_cycle_tells_what_it_has_decided(
         if key in now.assumed and key not in was.assumed and not any(choices):
             yield f"{seen.process} assumes {key}, and neither binds it nor says so"
         if key in now.nominated and now.nominated[key] != was.nominated.get(key):
-            asked = (target_of(each.request) for each in observed if isinstance(each, Asked))
+            asked = (each.request for each in observed if isinstance(each, Asked))
             is_told = now.nominated[key].node_name == pod.status.nominated_node_name
             if not any(isinstance(each, MakesRoom) for each in observed):
                 yield f"{seen.process} keeps room for {key}, and does not say at whose cost"
-            elif not is_told and (Pod.kind, key) not in asked:
+            elif not is_told and Get(Pod.kind, str(key)) not in asked:
                 yield f"{seen.process} keeps room for {key}, and does not tell the pod"
         for other in now.assumed:
             if (shown := seen.view.get(Pod, other)) is None or shown.spec.node_name:

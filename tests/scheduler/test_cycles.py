@@ -13,6 +13,8 @@ from wavetank.hunts.scheduler_variants import APART, TWO_SCHEDULERS, in_zones, w
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.wire import Rest
 from wavetank.model.client.life import due
+from wavetank.model.cluster.work import Reconcile
+from wavetank.model.evolve import evolve
 from wavetank.model.program import ProgramError
 from wavetank.model.scheduler import affinity, cache, filters, plugins, queue, volumes
 from wavetank.model.scheduler.scheduler import scheduler
@@ -154,4 +156,21 @@ def test_an_invariant_notices(
 
     assert not breaks()
     monkeypatch.setattr(module, name, wrong)
+    assert breaks()
+
+
+def test_an_invariant_notices_a_second_cycle_of_an_assumed_pod(monkeypatch: Any) -> None:
+    checker = Checker.of(KUBE, [invariant_named(KUBE, "an_assumed_pod_has_no_further_cycle")])
+    action = Reconcile("scheduler")
+    plane = KUBE.step(KUBE.start(in_zones("a", web_pod("a"))), action).world
+    again = evolve(plane.processes["scheduler"], queue=("default/a",))
+    plane = evolve(plane, processes=plane.processes.set("scheduler", again))
+
+    def breaks() -> bool:
+        return bool(
+            checker.read(checker.start(plane)[0], plane, action, KUBE.step(plane, action))[1]
+        )
+
+    assert not breaks()
+    monkeypatch.setattr(cache, "is_settled", lambda *_: True)
     assert breaks()

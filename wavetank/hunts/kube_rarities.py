@@ -336,6 +336,7 @@ RARITIES: Mapping[str, KubeConfig] = {
     make.__name__: make()
     for make in (
         volumes,
+        disks,
         failures,
         indexes,
         clocks,
