@@ -99,7 +99,7 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
     is_late = waited > now.spec.progress_deadline_seconds and not moves
     if (told.reason == TOO_LATE) is not (is_late or (before.reason == TOO_LATE and not moves)):
         yield f"{said}; it {'moves' if moves else f'has not moved for {waited} s'}"
-    if (told.status == "False") is not (told.reason == TOO_LATE):
+    if (told.status == "False") is not (told.reason in (TOO_LATE, "ReplicaSetCreateError")):
         yield f"{said}, which do not go together"
     if moves and parse_time(str(told.rest.get("lastUpdateTime", ""))) != seen.view.now:
         yield f"{said}: it moves, and does not tell since when"
