@@ -16,13 +16,14 @@ from typing import Any
 from hypothesis import Phase, seed, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule, run_state_machine_as_test
-from side_by_side import main
+from side_by_side import SmallSteps, main
 
 from wavetank.drivers.machine import machine_for
 from wavetank.extensions import invariants_for
 from wavetank.worlds import layer_named
 
 LAYERS = ("raft", "etcd", "kube", "full")
+SMALL = SmallSteps()
 SEEDS = range(8)
 SETTINGS = settings(
     max_examples=10,
@@ -71,27 +72,29 @@ def seconds(machine: Any, number: int) -> float:
     return process_time() - began
 
 
-def costs(name: str) -> tuple[float, float]:
-    """Microseconds a step: of a layer's machine, and of an empty one."""
+def costs(name: str) -> tuple[float, float, float]:
+    """Microseconds: an action of a layer's machine, a checked small step, an empty step."""
     ours, rules = counting_machine(name)
     empty: Any = empty_machine(rules)
     for machine in (ours, empty):  # Hypothesis reads all new modules for constants, once
         run_state_machine_as_test(machine, settings=settings(SETTINGS, max_examples=2))
         machine.done = 0
-    spent = [0.0, 0.0]
+    spent, read = [0.0, 0.0], SMALL.count
     for number in SEEDS:
         spent[0] += seconds(ours, number)
         spent[1] += seconds(empty, number)
-    return spent[0] / ours.done * 1e6, spent[1] / empty.done * 1e6
+    small = SMALL.count - read
+    return spent[0] / ours.done * 1e6, spent[0] / small * 1e6, spent[1] / empty.done * 1e6
 
 
 def measure() -> Mapping[str, float]:
     """Microseconds a step by layer, and how many times that of an empty machine it is."""
     figures = {}
     for name in LAYERS:
-        ours, empty = costs(name)
+        ours, small, empty = costs(name)
         figures[f"{name}, a step (us)"] = ours
         figures[f"{name}, over an empty machine"] = ours / empty
+        figures[f"{name}, the same by small steps"] = small / empty
     return figures
 
 
