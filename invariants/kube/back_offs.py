@@ -143,8 +143,7 @@ def containers_are_started_in_their_turn(
                 break
             first = next(each for each in sandbox.containers if each.name == container.name)
             is_helper = container.restart_policy == "Always"
-            is_new = was is None or was.started_at is None
-            if (is_new and not is_up(first)) if is_helper else first.exit_code != 0:
+            if not is_up(first) if is_helper else first.exit_code != 0:
                 yield f"{name} is started before {first.name} has done its work"
 
 

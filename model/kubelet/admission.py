@@ -10,7 +10,6 @@ API has of the same containers.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Any
 
 from wavetank.model.api.container_status import ContainerStatus
@@ -113,9 +112,7 @@ def admit_all(view: View) -> Program[Ask, Any, None]:
             refused[pod.metadata.uid] = reason
         sandbox = machine.pods.get(pod.metadata.uid)
         if sandbox is not None and not sandbox.is_known:
-            there = with_readiness(pod, sandbox, view.now)
-            if there is not sandbox:
-                yield Note(there)
+            yield from take_over_readiness(pod, sandbox, view.now)
     yield Remember(evolve(memory, has_begun=True, refused=FrozenMap(refused)))
 
 
@@ -127,22 +124,18 @@ def _room_of(pod: Pod) -> Sandbox:
     return Sandbox(key_of(pod), pod.metadata.uid, requests_of(pod.spec))
 
 
-def with_readiness(pod: Pod, sandbox: Sandbox, now: int) -> Sandbox:
-    """The pod's containers, those with a readiness probe as ready as the API knows of them."""
+def take_over_readiness(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, None]:
+    """Containers with a readiness probe are as ready as the API knows of them."""
     probed = {each.name for each in pod.spec.containers if each.readiness_probe is not None}
-    statuses = {each.name: each for each in pod.status.container_statuses}
+    ready = {each.name: each for each in pod.status.container_statuses if each.ready}
     runs = tuple(
-        evolve(run, ready=_was_ready(statuses, run))
+        evolve(run, ready=run.name in ready and is_of(ready[run.name], run))
         if run.name in probed and run.state == "running"
         else run
         for run in sandbox.containers
     )
-    return sandbox if runs == sandbox.containers else with_containers(sandbox, runs, now)
-
-
-def _was_ready(statuses: Mapping[str, ContainerStatus], run: ContainerRun) -> bool:
-    told = statuses.get(run.name)
-    return told is not None and told.ready and is_of(told, run)
+    if runs != sandbox.containers:
+        yield Note(with_containers(sandbox, runs, now))
 
 
 def is_of(told: ContainerStatus, run: ContainerRun) -> bool:
@@ -150,4 +143,4 @@ def is_of(told: ContainerStatus, run: ContainerRun) -> bool:
 
     Until August 2026 that was not asked (kubernetes/kubernetes#141473).
     """
-    return told.restart_count == run.restarts and told.state.running is not None
+    return told.restart_count == run.restarts

@@ -82,15 +82,15 @@ def should_run_again(run: ContainerRun, restart_policy: str) -> bool:
 
 def is_due(pod: Pod, run: ContainerRun, earlier: Sequence[ContainerRun]) -> bool:
     """Whether the container should run and does not; ``earlier``: those before it in its pod."""
-    if run.state == "running" or any(_holds_back(each, run) for each in earlier):
+    if run.state == "running" or any(map(_holds_back, earlier)):
         return False
     return run.exit_code is None or should_run_again(run, pod.spec.restart_policy)
 
 
-def _holds_back(run: ContainerRun, later: ContainerRun) -> bool:
+def _holds_back(run: ContainerRun) -> bool:
     if run.stage == "init":
         return run.exit_code != 0
-    if run.stage == "sidecar" and later.started_at is None:
+    if run.stage == "sidecar":
         return run.state != "running" or bool(run.starting)
     return run.starting == IN_ITS_HOOK
 

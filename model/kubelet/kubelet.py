@@ -182,7 +182,7 @@ def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
             yield Note(evolve(sandbox, state="stopped"))
         return None
     if sandbox.stops_since is None:
-        asked = yield from probe(pod, sandbox, now)
+        asked = (yield from probe(pod, sandbox, now)) if sandbox.is_known else sandbox
         sandbox = with_its_end(pod, asked, now)
         if has_a_shut_gate(pod, machine.granted) != sandbox.gated:
             sandbox = evolve(sandbox, gated=not sandbox.gated, ready_since=now)
@@ -224,7 +224,7 @@ def reject(pod: Pod, reason: str, now: int) -> Program[Ask, Any, None]:
     sandbox, status = machine.pods.get(uid), evolve(pod.status, start_time=now)
     if sandbox is not None and not sandbox.containers:  # it was told so
         return
-    if sandbox is not None or pod.status.start_time is not None:
+    if pod.status.start_time is not None:
         status = last_status(pod, sandbox or taken_on(machine, pod, now), now)
     yield KillPod(uid, f"it is refused: {reason}")
     yield Tell(PodRejected(machine.name, key, uid, reason))

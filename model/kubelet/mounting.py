@@ -37,7 +37,7 @@ def mount(pod: Pod) -> Program[Ask, Any, str]:
         return ""
     machine: Machine = yield Inspect()
     sandbox = machine.pods.get(pod.metadata.uid)
-    if sandbox is not None and sandbox.volumes != tuple(volumes):
+    if sandbox is not None:
         yield Note(evolve(sandbox, volumes=tuple(volumes)))
     found = yield Get(Node.kind, machine.name)
     if found.ok and not set(volumes) <= set(in_use_on(found.obj)):

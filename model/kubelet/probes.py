@@ -126,7 +126,7 @@ def is_answered(probe: Probe, container: Container, run: ContainerRun) -> bool:
 def port_of(asks: Rest, container: Container) -> int | None:
     """The number of the port that a probe asks, 0 for a name that no port bears; None: of none."""
     port = asks.get("port")
-    if port is None or isinstance(port, int):
-        return port
+    if port is None:
+        return None
     named = (each.container_port for each in container.ports if each.name == port)
     return next(named, int(port) if str(port).isdecimal() else 0)

@@ -63,15 +63,13 @@ def until_probes_turn(pod: Pod, sandbox: Sandbox, now: int) -> list[int]:
     return [when - now for when in turns if when is not None]
 
 
-def is_before_its_probes(pod: Pod | None, sandbox: Sandbox, now: int) -> bool:
+def is_before_its_probes(pod: Pod, sandbox: Sandbox, now: int) -> bool:
     """Whether a container is within the initial delay of a probe that has to find it ready."""
-    if pod is None or pod.metadata.uid != sandbox.uid:
-        return False
+    began = {run.name: run.started_at for run in sandbox.containers}
     return any(
-        asked is not None and now < run.started_at + asked.initial_delay_seconds
-        for run in sandbox.containers
-        if run.started_at is not None
-        for container in (container_named(pod, run.name),)
+        asked is not None and now < since + asked.initial_delay_seconds
+        for container in (*pod.spec.init_containers, *pod.spec.containers)
+        if (since := began.get(container.name)) is not None
         for asked in (container.readiness_probe, startup_probe(container))
     )
 
@@ -82,11 +80,7 @@ def grace_after(pod: Pod, name: str, failed: str) -> int:
     Where it is the only one and will not run again, it is the pod that is stopped.
     """
     spec, asked = pod.spec, probe_named(container_named(pod, name), failed)
-    if asked is None or (spec.restart_policy, [c.name for c in spec.containers]) == (
-        "Never",
-        [name],
-    ):
-        return spec.termination_grace_period_seconds
-    return int(
-        asked.rest.get("terminationGracePeriodSeconds", spec.termination_grace_period_seconds)
-    )
+    usual = spec.termination_grace_period_seconds
+    if spec.restart_policy == "Never" and [each.name for each in spec.containers] == [name]:
+        return usual
+    return usual if asked is None else int(asked.rest.get("terminationGracePeriodSeconds", usual))

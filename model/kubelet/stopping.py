@@ -114,7 +114,7 @@ def stop(
     if now >= deadline or sandbox.state == "stopped":
         yield KillPod(uid, "its grace period is over")
         return sandbox
-    if hook and now < since + hook and not sandbox.is_known:
+    if now < since + hook and not sandbox.is_known:
         deadline = since + hook
     else:
         yield StopPod(uid)

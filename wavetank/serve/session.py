@@ -267,7 +267,8 @@ class Session:
                 for box in machine.pods.values():
                     self.take(StopContainer(box.key))
                     self.take(FinishContainer(box.key))
-                    if is_before_its_probes(self.plane.object("Pod", box.key), box, self.now):
+                    pod = self.plane.object("Pod", box.key)
+                    if pod is not None and is_before_its_probes(pod, box, self.now):
                         self._unprobed.add(node)
                     else:
                         self.take(BecomeReady(box.key))

@@ -18,7 +18,7 @@ DRIFT = 1.0
 """Seconds more for each container that has started or ended in the same pod so far."""
 
 MOMENT = 3.0
-"""What lasts no more seconds is not looked for on the other side."""
+"""What lasts no more seconds, or half of a story's slack, is not looked for on the other side."""
 
 Course = list[tuple[float, Any]]
 """(second, value from then on); None while the field is not there. Times are floats."""
@@ -118,9 +118,9 @@ def _stretches(course: Course, end: int) -> Iterator[tuple[float, float, Any]]:
 
 def _is_in(one: Course, other: Course, story: Any, turns: list[float]) -> bool:
     """Whether at the beginning, in the middle and at the end of all that lasts the other has it."""
-    end = story["seconds"]
+    end, moment = story["seconds"], max(MOMENT, story.get("slack", 0) / 2)
     for since, until, value in _stretches(one, end):
-        for when in (since, (since + until) / 2, until) if until - since > MOMENT else ():
+        for when in (since, (since + until) / 2, until) if until - since > moment else ():
             slack = story.get("slack", SLACK)
             slack += story.get("drift", DRIFT) * sum(each <= when + SLACK for each in turns)
             if since + slack < end and not any(

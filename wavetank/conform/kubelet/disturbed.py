@@ -14,15 +14,22 @@ from typing import Any
 from wavetank.conform.kubelet.modelled import Life, first_unexplained, layer, ways_of
 from wavetank.conform.kubelet.stories import read_stories
 from wavetank.model.cluster.failures import LoseAnswer, RefuseWrite
-from wavetank.model.cluster.work import CatchUp, Reconcile, Send
+from wavetank.model.cluster.work import CatchUp, Receive, Reconcile, Send
 from wavetank.model.kubelet.kubelet import HEARTBEAT
 
-FAILS, WAITS, HURRIES = 0.25, 0.12, 0.3
+FAILS, WAITS, HURRIES = 0.25, 0.2, 0.3
 """The shares of requests that fail, that are left for later, and after which the kubelet goes on
 before its cache has heard of them."""
 
-SEEDS = 2
-"""In so many ways a story is disturbed to judge mutants."""
+RACY = (
+    "again-label-is-gone again-label-stays again-never-seen claims-two deadline-never-begun "
+    "env-and-forced env-comes-late files-follow-when-touched gates-one room-labels "
+    "room-refused-and-deleted short-and-disturbed short-by-a-leak static-mirror-deleted stop-held"
+)
+"""Stories in which something happens while the kubelet may wait for an answer."""
+
+SEEDS = 5
+"""In so many ways each is disturbed to judge mutants."""
 
 REQUESTS = 12
 """So many are made within a second, at most."""
@@ -34,6 +41,11 @@ class _Disturbed(Life):
         self._random = Random(f"{story['name']} {seed}")
 
     def work(self) -> None:
+        if self._random.random() < HURRIES:  # the heartbeat overtakes those who wait
+            for informer in self.plane.streams:
+                while self.take(Receive(informer)):
+                    pass
+            self.take(Reconcile(self.kubelet, HEARTBEAT))
         for _ in range(REQUESTS):
             request, luck = self._next_request(), self._random.random()
             if request is None or luck < WAITS:
@@ -64,11 +76,15 @@ def broken_when_disturbed(story: Any, driven: bool, seed: int) -> str:
     return "".join(f"{story['name']}: {each}" for each in life.broken[:1])
 
 
+def _both(story: Any, driven: bool) -> str:
+    found = (broken_when_disturbed(story, driven, seed) for seed in range(SEEDS))
+    return first_unexplained(story, driven) or next(filter(None, found), "")
+
+
 def trials_of(path: Path) -> list[Callable[[], str]]:
-    """Each story of a file as it was recorded, the short ones also disturbed."""
+    """What judges mutants: each story of a file as recorded, and some disturbed after that."""
     ways = [(story, driven) for story in read_stories(path) for driven in ways_of(story)]
-    short = [(story | {"seen": []}, driven) for story, driven in ways if story["seconds"] < 100]
     return [
         *(partial(first_unexplained, *each) for each in ways),
-        *(partial(broken_when_disturbed, *each, seed) for seed in range(SEEDS) for each in short),
+        *(partial(_both, story, driven) for story, driven in ways if story["name"] in RACY.split()),
     ]

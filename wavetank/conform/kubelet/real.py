@@ -27,10 +27,10 @@ from wavetank.conform.kubelet.stories import PRIORITIES, SHARED, VOLUME, request
 from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, running
 from wavetank.conform.kubernetes.record.tape import JSON
 
-APART = 3
+APART = 6
 """Seconds between the beginnings of two stories."""
 
-STALL, ATTEMPTS = 1.5, 3
+STALL, ATTEMPTS = 2, 3
 """Where a busy machine has held the recorder up for more seconds, a story is told anew."""
 
 TICK = 0.25

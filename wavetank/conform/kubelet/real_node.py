@@ -108,7 +108,9 @@ class RealNode:
         """Its kubelet starts."""
         command = ["unshare", "--mount", "sh", "-ec", _OF_ONE, "sh", *self._command]
         with (self.folder / "log").open("ab") as log:
-            self._process = subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log)
+            self._process = subprocess.Popen(
+                command, cwd=self.folder, stdout=log, stderr=log, start_new_session=True
+            )
 
     def crash(self) -> None:
         """Its kubelet is killed; containers run on."""

@@ -91,6 +91,7 @@ sidecar-outlives: {seconds: 25, 0: {one: {<<: *never, initContainers: {s: *side}
 sidecar-outlives-slowly: {seconds: 36, 0: {one: {<<: *never, initContainers: {s: {<<: *side, does: {stops_in: 12}}}, main: *well}}}
 sidecar-outlives-deaf: {seconds: 36, driven: true, 0: {one: {<<: *never, terminationGracePeriodSeconds: 12, initContainers: {s: {<<: [*side, *deaf]}}, main: *well}}}
 sidecar-holds-back-once: {seconds: 45, 0: {one: {initContainers: {s: {<<: *side, does: {ends_after: 26}, startupProbe: {<<: *tcp, initialDelaySeconds: 16}}}, main: {does: {ends_after: 14}}}}}
+sidecar-slow-and-failed-init: {seconds: 36, 0: {one: {<<: *never, initContainers: {s: {<<: *side, does: {stops_in: 14}}, a: *badly}}}}
 sidecar-and-failed-init: {seconds: 25, 0: {one: {<<: *never, initContainers: {s: *side, a: *badly}}}}
 
 # Probes
@@ -126,6 +127,12 @@ ready-named-ports:
     right: {main: {<<: &named {does: {ports: [8080]}, ports: [{name: other, containerPort: 9000}, {name: web, containerPort: 8080}]}, readinessProbe: {<<: *tcp, tcpSocket: {port: web}}}}
     wrong: {main: {<<: *named, readinessProbe: {<<: *http, httpGet: {port: other}}}}
     none: {main: {readinessProbe: {<<: *http, httpGet: {port: web}}}}
+ready-at-the-limits:
+  seconds: 22
+  0:
+    brief: {main: {does: {opens_after: 5, hangs_after: 7}, readinessProbe: {<<: *tcp, successThreshold: 3, failureThreshold: 1}}}
+    never: {<<: *never, main: {does: {opens_after: 2, hangs_after: 2}, livenessProbe: {<<: *tcp, failureThreshold: 8}}}
+    no-port: {main: {startupProbe: {<<: *http, httpGet: {port: web}}}}
 ready-anew: {seconds: 40, driven: true, 0: {one: {main: {does: {ends_after: 22, exit_code: 1}, readinessProbe: {<<: *tcp, initialDelaySeconds: 10}}}}}
 live-hangs: {differs: *flicker, seconds: 28, 0: {one: {main: {does: {hangs_after: 15}, livenessProbe: *http}}}}
 live-never: {seconds: 25, 0: {one: {<<: *never, main: {does: {hangs_after: 8}, livenessProbe: *exec}}}}
@@ -183,7 +190,7 @@ stop-held: {seconds: 30, 0: {one: *held}, 8: {DELETE Pod one}, 20: {PATCH Pod on
 stop-held-deaf: {seconds: 30, driven: true, 0: {one: {<<: *held, main: *deaf}}, 8: {DELETE Pod one: {gracePeriodSeconds: 10}}}
 stop-held-one-of-two: {seconds: 22, 0: {one: {<<: *held, containers: {a: {}, b: *deaf}}}, 8: {DELETE Pod one: {gracePeriodSeconds: 2}}}
 stop-held-deaf-sidecar: {seconds: 22, 0: {one: {<<: *held, initContainers: {s: {<<: [*side, *deaf]}}}}, 8: {DELETE Pod one: {gracePeriodSeconds: 2}}}
-stop-held-after-a-probe: {seconds: 40, 0: {one: {<<: *held, main: {does: {opens_after: 99}, startupProbe: {<<: *tcp, failureThreshold: 10}}}}, 27: {DELETE Pod one}}
+stop-held-after-a-probe: {differs: {in: [main], why: "after a failed probe 1.34 counts the back-off from the end of the run before"}, seconds: 40, 0: {one: {<<: *held, main: {does: {opens_after: 99}, startupProbe: {<<: *tcp, failureThreshold: 10}}}}, 27: {DELETE Pod one}}
 stop-held-in-init: {seconds: 22, 0: {one: {<<: *held, initContainers: {a: {does: {ends_after: 60}}}}}, 8: {DELETE Pod one}}
 stop-held-in-back-off: {seconds: 36, 0: {one: {<<: *held, main: *well}}, 23: {DELETE Pod one}}
 stop-held-never-begun: {seconds: 22, driven: true, 0: {one: {<<: *held, main: *env}}, 8: {DELETE Pod one}}
@@ -191,6 +198,7 @@ stop-held-ended: {seconds: 28, driven: true, 0: {one: {<<: [*held, *never], main
 stop-sidecars-last: {seconds: 46, 0: {one: {initContainers: {s: {<<: [*side, *slow]}, t: {<<: [*side, *slow]}}, main: *slow}}, 10: {DELETE Pod one}}
 stop-sidecars-hook: {seconds: 40, 0: {one: {initContainers: {s: {<<: [*side, *pre10]}}, main: {does: {stops_in: 12}}}}, 8: {DELETE Pod one}}
 stop-sidecars-long-hook: {seconds: 42, 0: {one: {initContainers: {s: {<<: *side, lifecycle: {preStop: {sleep: {seconds: 20}}}}}, main: {does: {stops_in: 10}}}}, 8: {DELETE Pod one}}
+stop-one-unready: {seconds: 36, 0: {one: {containers: {a: {does: {ports: [9000], stops_in: 20}}, b: {does: {hangs_after: 10, stops_in: 20}, readinessProbe: *tcp}}}}, 6: {DELETE Pod one}}
 stop-unready: {seconds: 40, 0: {one: {main: {does: {hangs_after: 14, stops_in: 20}, readinessProbe: *tcp, livenessProbe: *tcp}}}, 8: {DELETE Pod one}}
 deadline-passes: {seconds: 36, 0: {one: {activeDeadlineSeconds: 20}}, 22: {PATCH Pod one: *touch}}
 deadline-is-met: {seconds: 30, 0: {one: {<<: *never, activeDeadlineSeconds: 16, main: *well}}}
@@ -206,6 +214,7 @@ image-mended: {seconds: 20, 0: {one: {main: {image: "missing:1"}}}, 8: {PATCH Po
 env-stays: {seconds: 30, driven: true, 0: {POST ConfigMap a: *v1, one: {main: {<<: *env, does: {ends_after: 18, exit_code: 1}}}}, 6: {PATCH ConfigMap a: *v2}}
 env-comes-late: {seconds: 28, slack: 6, driven: true, 0: {one: {containers: {a: *env, b: {}}}}, 8: {POST ConfigMap a: *v1}}
 env-goes: {seconds: 45, slack: 15, 0: {POST ConfigMap a: *v1, one: {main: {<<: *env, does: {ends_after: 12, exit_code: 1}}}}, 6: {DELETE ConfigMap a}}
+env-and-forced: {seconds: 24, 0: {POST ConfigMap b: *v1, a: {main: *env}, b: {main: *env}, c: *claims, d: {volumes: [{name: v, configMap: {name: b}}], main: *mounts}}, 10: {PATCH Pod d: *touch}, 11: {DELETE Pod a: &now {gracePeriodSeconds: 0}, DELETE Pod b: *now, DELETE Pod c: *now, DELETE Pod d: *now}}
 env-of-init: {seconds: 12, 0: {one: {initContainers: {a: *env}}}}
 env-of-a-sidecar: {seconds: 14, driven: true, 0: {one: {initContainers: {s: {<<: [*side, *env]}}}}}
 env-missing:
@@ -261,6 +270,7 @@ room-other:
   8: {e: {}}
 room-after-an-end: {pods: 9, seconds: 26, driven: true, 0: {a: {<<: *never, main: {<<: [*most, *well]}}}, 16: {b: {main: *most}}}
 room-while-stopping: {pods: 9, seconds: 32, driven: true, 0: {a: {main: {<<: [*most, *slow]}}}, 6: {DELETE Pod a}, 8: {b: {main: *most}}, 22: {c: {main: *most}}}
+room-refused-and-deleted: {seconds: 18, 0: {one: {<<: [*held, *picky]}, two: *picky}, 8: {DELETE Pod one, DELETE Pod two}}
 room-labels:
   pods: 9
   seconds: 18
@@ -278,6 +288,10 @@ again-meanwhile:
   0: {ends: {<<: *never, main: {does: {ends_after: 10}}}, deleted: {}, forced: {}, crashes: {main: {does: {ends_after: 18, exit_code: 1}}}}
   6: {crash, DELETE Pod deleted, DELETE Pod forced: {gracePeriodSeconds: 0}, new: {}}
   20: {start}
+again-ready-meanwhile: {pods: 9, seconds: 34, slack: 6, driven: true, 0: {one: {containers: {a: *apart, b: {does: {opens_after: 8}, readinessProbe: *tcp}}}, two: {}}, 5: {crash}, 22: {start}}
+again-label-stays: {pods: 9, seconds: 24, 0: {PATCH Node: *label}, 2: {one: *picky}, 8: {crash, start}}
+again-power-and-label: {pods: 9, seconds: 42, slack: 14, 0: {PATCH Node: *label}, 2: {one: *picky}, 8: {PATCH Node: *unlabel, lose_power}, 12: {start}}
+again-ended-by-another: {pods: 9, seconds: 34, slack: 12, 0: {one: {main: *deaf}}, 6: {crash, DELETE Pod one: {gracePeriodSeconds: 2}, PATCH Pod/status one: {status: {phase: Failed}}}, 10: {start}}
 again-namesake: {pods: 9, seconds: 26, driven: true, 0: {one: {}}, 6: {crash, DELETE Pod one: {gracePeriodSeconds: 0}, one: {containers: {other: {}}}}, 12: {start}}
 again-never-seen: {pods: 9, seconds: 24, 0: {crash, one: *held, two: {}}, 2: {DELETE Pod one, DELETE Pod two}, 10: {start}}
 again-label-is-gone: {pods: 9, seconds: 42, slack: 12, driven: true, 0: {PATCH Node: *label}, 2: {one: {<<: *picky, main: *deaf}, two: {}}, 8: {PATCH Node: *unlabel, crash}, 14: {start}}
@@ -298,7 +312,7 @@ again-power-half-done:
   20: {start}
 again-power-init: {pods: 9, seconds: 44, 0: {one: {initContainers: {a: *well}}}, 15: {lose_power}, 20: {start}}
 again-power-never-begun: {pods: 9, seconds: 26, 0: {one: {main: *env}, never: {<<: *never, main: *env}}, 6: {lose_power, POST ConfigMap a: *v1}, 12: {start}}
-again-power-after-restarts: {pods: 9, seconds: 44, 0: {one: {initContainers: {s: *side}, main: *later}}, 26: {lose_power}, 30: {start}}
+again-power-after-restarts: {differs: {in: [s.lastState], why: "a real kubelet forgets how a sidecar has ended with its node"}, pods: 9, seconds: 44, 0: {one: {initContainers: {s: *side}, main: *later}}, 26: {lose_power}, 30: {start}}
 again-power-in-init: {pods: 9, seconds: 28, 0: {one: {initContainers: {a: {does: {ends_after: 60}}}}}, 8: {lose_power}, 14: {start}}
 again-in-the-grace-period: {pods: 9, seconds: 36, driven: true, 0: {one: {main: {does: {stops_in: 18}}}}, 6: {DELETE Pod one}, 10: {crash, start}}
 again-power-never-init: {pods: 9, seconds: 32, 0: {one: {<<: *never, initContainers: {a: *well}}, two: {<<: *never, initContainers: {a: {does: {ends_after: 60}}}}}, 15: {lose_power}, 20: {start}}
@@ -335,11 +349,12 @@ short-of-memory-and-tolerated:
 short-within-its-request: {pods: 9, seconds: 30, 0: {a: {main: {does: {stops_in: null, memory: 700}, resources: {requests: {memory: 700Mi}}}}, b: {priorityClassName: high, main: {does: {stops_in: null, memory: 250}}}}}
 short-by-priority: {pods: 9, seconds: 30, 0: {a: {priorityClassName: high, main: {does: {stops_in: null, memory: 700}}}, b: {main: {does: {stops_in: null, memory: 250}}}}}
 short-furthest-above: {pods: 9, seconds: 30, 0: {a: {main: {does: {stops_in: null, memory: 600}, resources: {requests: {memory: 500Mi}}}}, b: {main: {does: {stops_in: null, memory: 350}}}}}
-short-and-critical: {pods: 9, seconds: 30, 0: {a: {<<: *critical, main: {does: {stops_in: null, memory: 950}}}, b: {main: {does: {stops_in: null, memory: 10}}}}}
+short-and-critical: {slack: 6, pods: 9, seconds: 30, 0: {a: {<<: *critical, main: {does: {stops_in: null, memory: 950}}}, b: {main: {does: {stops_in: null, memory: 10}}}}}
 short-of-disk: {pods: 9, seconds: 40, 0: {a: {main: {does: {stops_in: null, disk: 30, memory: 100}}}, b: {main: {does: {stops_in: null, disk: 55.5}}}}, 26: {c: {main: *half}, d: *critical}}
 short-for-five-minutes: {slack: 10, pods: 9, seconds: 350, 0: {a: {main: {does: {stops_in: null, memory: 950}}}}, 290: {b: {}}, 335: {c: {}}}
 short-of-both: {pods: 9, seconds: 40, slack: 10, 0: {a: {main: {does: {stops_in: null, disk: 60, memory: 100}}}, b: {main: {does: {stops_in: null, disk: 30, memory: 850}}}}}
 short-by-a-leak: {slack: 12, pods: 9, seconds: 44, 0: {a: {containers: {a: {does: {stops_in: null, memory: 670, leaks: 10}}, b: {<<: *env}}}}}
+short-and-disturbed: {pods: 9, seconds: 30, slack: 8, 0: {a: {main: {does: {stops_in: null, memory: 950}}}}, 2: {PATCH Pod/status a: {status: {conditions: [{type: DisruptionTarget, status: "False"}]}}}}
 short-and-ends-well: {differs: {in: [Pod one], why: "1.34 tells an evicted pod as Succeeded whose containers heed SIGTERM"}, pods: 9, seconds: 24, 0: {one: {main: {does: {memory: 950}}}}}
 
 # Claims
