@@ -54,7 +54,7 @@ class _Disturbed(Life):
             self.take(fate(request.process, request.key))
             if self._random.random() < HURRIES:
                 for key in (HEARTBEAT, *self.plane.processes[self.kubelet].queue):
-                    self.take(Reconcile(self.kubelet, key))
+                    self.take(Reconcile(self.kubelet, str(key)))
 
     def _next_request(self) -> Send | None:
         """The kubelet works until it has one."""

@@ -66,7 +66,7 @@ def _in_full(name: str, said: Any) -> Any:
 
 
 def _pod(story: Any, name: str, said: Any) -> Any:
-    spec = dict(said or {}) | {"nodeName": story["node"], "dnsPolicy": "Default"}
+    spec: Any = dict(said or {}) | {"nodeName": story["node"], "dnsPolicy": "Default"}
     about = spec.pop("metadata", {}) | {"name": name, "namespace": story["name"]}
     spec.setdefault("containers", {"main": spec.pop("main", {})})
     for key in ("initContainers", "containers"):

@@ -14,6 +14,7 @@
 parts:
   - &tick {in: [one], why: "the first probe falls anywhere within its period; in the model, at its start"}
   - &flicker {in: [Ready since], why: "a real kubelet does not tell the moment between a kill and the restart"}
+  - &refused {in: [Ready, Initialized, PodScheduled, main., address], why: "conditions and containers of a refused pod are wiped, and told when it is deleted"}
   - &anew {in: [Ready since, startTime], why: "a kubelet of 1.34 that starts again dates this anew"}
   - &tcp {tcpSocket: {port: 8080}, periodSeconds: 1}
   - &http {httpGet: {port: 8080}, periodSeconds: 1}
@@ -91,7 +92,7 @@ sidecar-outlives: {seconds: 25, 0: {one: {<<: *never, initContainers: {s: *side}
 sidecar-outlives-slowly: {seconds: 36, 0: {one: {<<: *never, initContainers: {s: {<<: *side, does: {stops_in: 12}}}, main: *well}}}
 sidecar-outlives-deaf: {seconds: 36, driven: true, 0: {one: {<<: *never, terminationGracePeriodSeconds: 12, initContainers: {s: {<<: [*side, *deaf]}}, main: *well}}}
 sidecar-holds-back-once: {seconds: 45, 0: {one: {initContainers: {s: {<<: *side, does: {ends_after: 26}, startupProbe: {<<: *tcp, initialDelaySeconds: 16}}}, main: {does: {ends_after: 14}}}}}
-sidecar-slow-and-failed-init: {seconds: 36, 0: {one: {<<: *never, initContainers: {s: {<<: *side, does: {stops_in: 14}}, a: *badly}}}}
+sidecar-slow-and-failed-init: {differs: {in: [": Ready", ContainersReady], why: "the reason PodFailed is told before the sidecars have stopped"}, seconds: 36, 0: {one: {<<: *never, initContainers: {s: {<<: *side, does: {stops_in: 14}}, a: *badly}}}}
 sidecar-and-failed-init: {seconds: 25, 0: {one: {<<: *never, initContainers: {s: *side, a: *badly}}}}
 
 # Probes
@@ -270,7 +271,7 @@ room-other:
   8: {e: {}}
 room-after-an-end: {pods: 9, seconds: 26, driven: true, 0: {a: {<<: *never, main: {<<: [*most, *well]}}}, 16: {b: {main: *most}}}
 room-while-stopping: {pods: 9, seconds: 32, driven: true, 0: {a: {main: {<<: [*most, *slow]}}}, 6: {DELETE Pod a}, 8: {b: {main: *most}}, 22: {c: {main: *most}}}
-room-refused-and-deleted: {seconds: 18, 0: {one: {<<: [*held, *picky]}, two: *picky}, 8: {DELETE Pod one, DELETE Pod two}}
+room-refused-and-deleted: {differs: *refused, seconds: 18, 0: {one: {<<: [*held, *picky]}, two: *picky}, 8: {DELETE Pod one, DELETE Pod two}}
 room-labels:
   pods: 9
   seconds: 18
@@ -290,7 +291,7 @@ again-meanwhile:
   20: {start}
 again-ready-meanwhile: {pods: 9, seconds: 34, slack: 6, driven: true, 0: {one: {containers: {a: *apart, b: {does: {opens_after: 8}, readinessProbe: *tcp}}}, two: {}}, 5: {crash}, 22: {start}}
 again-label-stays: {pods: 9, seconds: 24, 0: {PATCH Node: *label}, 2: {one: *picky}, 8: {crash, start}}
-again-power-and-label: {pods: 9, seconds: 42, slack: 14, 0: {PATCH Node: *label}, 2: {one: *picky}, 8: {PATCH Node: *unlabel, lose_power}, 12: {start}}
+again-power-and-label: {differs: *refused, pods: 9, seconds: 42, slack: 14, 0: {PATCH Node: *label}, 2: {one: *picky}, 8: {PATCH Node: *unlabel, lose_power}, 12: {start}}
 again-ended-by-another: {pods: 9, seconds: 34, slack: 12, 0: {one: {main: *deaf}}, 6: {crash, DELETE Pod one: {gracePeriodSeconds: 2}, PATCH Pod/status one: {status: {phase: Failed}}}, 10: {start}}
 again-namesake: {pods: 9, seconds: 26, driven: true, 0: {one: {}}, 6: {crash, DELETE Pod one: {gracePeriodSeconds: 0}, one: {containers: {other: {}}}}, 12: {start}}
 again-never-seen: {pods: 9, seconds: 24, 0: {crash, one: *held, two: {}}, 2: {DELETE Pod one, DELETE Pod two}, 10: {start}}
