@@ -24,7 +24,7 @@ from __future__ import annotations
 import sys
 import traceback
 from collections.abc import Callable, Generator
-from functools import cache
+from functools import cache, partial
 from importlib import import_module
 from inspect import isgeneratorfunction
 from types import GeneratorType, GenericAlias
@@ -185,7 +185,8 @@ class _Running:
         kept, key = self._kept, id(waiting)
         if len(kept) >= self._most:
             del kept[next(iter(kept))]
-        kept[key] = (ref(waiting, lambda _: kept.pop(key, None)), running)
+        # No Python code runs in the callback: an interrupt that came there would be lost.
+        kept[key] = (ref(waiting, partial(kept.pop, key)), running)
 
     def take(self, waiting: Waiting[Any, Any, Any]) -> Generator[Any, Any, Any] | None:
         """The generator of this very value, which from now on is its caller's."""

@@ -68,7 +68,7 @@ def a_report_makes_a_leader_probe(old: Node, given: Message, new: Node) -> Itera
         return
     was, now = old.progress[given.source], new.progress[given.source]
     is_of_snapshot = given.type is Type.SNAP_STATUS
-    owed = (was.state, was.next, was.paused)
+    owed: tuple[State, int, bool] = (was.state, was.next, was.paused)
     if was.state is (State.SNAPSHOT if is_of_snapshot else State.REPLICATE):
         arrived = 0 if given.reject else was.pending_snapshot
         owed = (State.PROBE, max(was.match, arrived) + 1, is_of_snapshot)

@@ -10,7 +10,7 @@ from wavetank.model.etcd import auth_requests as auth
 from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseRevoke, LeaseTimeToLive
 from wavetank.model.etcd.maintenance_requests import Defragment, HashKV
 from wavetank.model.etcd.member_requests import MemberAdd, Peer
-from wavetank.model.etcd.requests import Compact, Compare, DeleteRange, Put, Range, Txn
+from wavetank.model.etcd.requests import Compact, Compare, DeleteRange, Operation, Put, Range, Txn
 from wavetank.model.etcd.watch_stream import WatchCancel, WatchCreate
 from wavetank.model.raft.node import NONE
 
@@ -26,7 +26,8 @@ def _limits() -> Iterator[Step]:
 def _writes_twice() -> Iterator[Step]:
     writes = (Put("a", "1"), Put("b", "1"), DeleteRange("a"), DeleteRange("a", "b"))
     nested = (*(Txn((), (each,)) for each in writes), Txn((), writes[1:2], writes[:1]))
-    for pair in product((*writes, *nested, Txn((), (), writes[:1] * 2)), repeat=2):
+    every: tuple[Operation, ...] = (*writes, *nested, Txn((), (), writes[:1] * 2))
+    for pair in product(every, repeat=2):
         yield Txn((), pair)
 
 
@@ -48,7 +49,8 @@ def _permissions() -> Iterator[Step]:
     yield from (auth.RoleRevokePermission("some", "b"), auth.RoleGet("some"))
     yield from (LeaseGrant(600, 1), LeaseGrant(600, 2), Put("a", "1", lease=1))
     yield from (auth.AuthEnable(), Range("a"), auth.Authenticate("alice"))
-    yield from (*map(auth.UserGet, ("alice", "root")), *map(auth.RoleGet, ("some", "more")))
+    yield from map(auth.UserGet, ("alice", "root"))
+    yield from map(auth.RoleGet, ("some", "more"))
     for key, told in product("abcd", (False, True)):
         yield from (Range(key), Put(key, "1", prev_kv=told), DeleteRange(key, prev_kv=told))
         yield Txn((Compare(key, "version", 0),))
