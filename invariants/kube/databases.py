@@ -13,9 +13,9 @@ from wavetank.invariants.invariant import eventually, history, sometimes
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.apiserver.requests import Create, Delete, List, Update
 from wavetank.model.apiserver.watch_cache import NO_OBJECTS
-from wavetank.model.client.observed import Asked
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.stalls import STALL
@@ -212,3 +212,25 @@ def a_database_has_its_pods(plane: ControlPlane) -> Iterator[str]:
                 yield f"database {key_of(it)} is not let go"
         elif len(pods) != it.spec["members"] or it.status.get("gigabytes") != it.spec["gigabytes"]:
             yield f"database {key_of(it)} has {len(pods)} pods, and tells {dict(it.status)}"
+
+
+@history(
+    "kube",
+    source="Kubernetes documentation: Finalizers [FIN-2]",
+    start=frozenset(),
+    sees=(Answered, ReconcileBegan),
+    by=(OPERATOR,),
+)
+def an_operator_lets_its_resource_go_last(
+    owners: frozenset[str], seen: Answered | ReconcileBegan
+) -> Generator[str, None, frozenset[str]]:
+    """A database keeps its finalizer while the API server lists something of it."""
+    if isinstance(seen, ReconcileBegan):
+        return frozenset()
+    request = seen.request
+    if seen.process != OPERATOR:
+        return owners
+    if isinstance(request, Update) and request.obj.metadata.uid in owners:
+        yield f"{seen.sentence()}, and it was just told that something of it is left"
+    listed = seen.response.obj if isinstance(request, List) and seen.response.ok else ()
+    return owners.union(each.uid for kv in listed for each in kv.value.metadata.owner_references)

@@ -60,6 +60,8 @@ def _is_missed_by_real_ones(plane: ControlPlane, name: str, first: ApiEvent) -> 
         return not isinstance(first.obj.spec.min_available, int)
     if name == "daemonset-controller":
         return any(may_have_missed_a_node(plane, each) for each in plane.objects("DaemonSet"))
+    if name == "cronjob-controller":  # it does not try again to clear an old Job away
+        return first.kind == "Job" and first.verb != "created"
     if name == "endpointslice-controller":  # a node that goes or moves does not wake it
         return name in plane.informers.get("Node", ())
     if name != "statefulset-controller":

@@ -86,6 +86,8 @@ def who_was_refused_tries_again(
     process = seen.process
     if isinstance(seen, Answered):
         sync, response = syncs.get(process, AS_IT_SHOULD), seen.response
+        if process.startswith("cronjob-") and isinstance(seen.request, Delete) and seen.request.uid:
+            return syncs  # an old Job that it cannot clear away is left to whatever sync is next
         if response.code >= SERVER_ERROR:
             return syncs.set(process, Sync(seen.request, seen.sentence(), refused=True))
         if (

@@ -246,7 +246,8 @@ def no_time_of_a_schedule_is_missed(plane: ControlPlane) -> Iterator[str]:
         if is_deleting(cron):
             continue
         jobs = [job for job in plane.objects(Job.kind) if _is_of(job, cron)]
-        for type in ("Complete", "Failed"):
+        syncs_soon = not spec.suspend and 0 < (seconds_between(spec.schedule) or 0) <= 300
+        for type in ("Complete", "Failed") if syncs_soon else ():
             ended = sum(told(job.status, type) is not None for job in jobs)
             if ended > _kept(cron, type) + 1:  # the next sync may not have come yet
                 yield f"CronJob {key_of(cron)} has {ended} Jobs that are {type}"

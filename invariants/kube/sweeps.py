@@ -85,7 +85,8 @@ def pods_are_collected_with_care(
 class Repair:
     """``misses``: by range, each address or port once for each pass in a row that has missed it.
 
-    Of the pass under way: its ``range``, what is ``given`` of it, and what Services have ``used``.
+    Of the pass under way: its ``range`` ("" if there is none yet), what is ``given`` of it, and
+    what Services have ``used``.
     """
 
     misses: FrozenMap[str, tuple[str, ...]] = FrozenMap()
@@ -109,7 +110,7 @@ def _given(allocation: Any) -> frozenset[str]:
 @history(
     "kube",
     source="ipallocator/controller/repair.go: numRepairsBeforeLeakCleanup [SVC-3]",
-    start=Repair(),
+    start=Repair(range=PORTS),
     sees=(ReconcileBegan, Answered, ReconcileRan),
     by=(REPAIRS,),
 )
@@ -122,6 +123,8 @@ def what_is_missed_three_times_is_given_back(
     if isinstance(seen, ReconcileBegan):
         return Repair(repair.misses if seen.memory else FrozenMap(), str(seen.key))
     if isinstance(seen, ReconcileRan):
+        if not repair.range and not seen.requeue_after:
+            yield f"{seen.sentence()}: it takes it for a failure that nothing was given yet"
         if repair.used is None or not seen.requeue_after:
             return repair
         if repair.given != repair.left:
@@ -130,7 +133,8 @@ def what_is_missed_three_times_is_given_back(
         earlier = (each for each in repair.misses.get(repair.range, ()) if each in missed)
         return Repair(repair.misses.set(repair.range, tuple(sorted((*earlier, *missed)))))
     if not seen.response.ok:
-        return repair
+        is_none = isinstance(seen.request, Get) and seen.response.code == 404
+        return Repair(repair.misses) if is_none else repair
     if isinstance(seen.request, List):
         taken = (each for kv in seen.response.obj for each in taken_by(kv.value))
         mark = "port" if repair.range == PORTS else "."

@@ -30,6 +30,7 @@ PERIODS = {
     "address-repair": 180,
     "node-lifecycle-controller": 5,
     "pod-garbage-collector": 20,
+    "resourcequota-controller": 300,
 }
 """Seconds between two looks, as Kubernetes has them by default."""
 
@@ -74,9 +75,9 @@ def a_pod_wakes_those_that_select_it(
     by=tuple(PERIODS),
 )
 def who_looks_regularly_keeps_the_period(nothing: None, seen: ReconcileRan) -> Iterator[str]:
-    """Those that no event wakes look again after their period, or at once after a failure."""
+    """Those that look regularly do so again after their period, or at once after a failure."""
     period = PERIODS.get(seen.process)
-    if period is not None and seen.requeue_after not in (0, period):
+    if period is not None and seen.requeue_after not in (None, 0, period):
         yield f"{seen.sentence()}, and looks again after {seen.requeue_after} s, not {period}"
 
 

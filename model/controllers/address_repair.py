@@ -14,7 +14,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.apiserver.addresses import node_ports
 from wavetank.model.apiserver.ranges import ADDRESSES, PORTS, RangeAllocation, number_of
 from wavetank.model.apiserver.requests import Get, List, Response, Update
-from wavetank.model.client.asks import Recall, Reconciled, Reconciling, Remember, try_again
+from wavetank.model.client.asks import Recall, Reconciled, Reconciling, Remember, again_after
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -49,8 +49,9 @@ def reconcile(view: View, key: str) -> Reconciling:
     if found.code == 404:
         return Reconciled(EVERY, "nothing was given yet")
     services: Response = yield List(Service.kind)
-    if not found.ok or not services.ok:
-        return try_again(found.reason or services.reason)
+    for answer in (found, services):
+        if not answer.ok:
+            return again_after(answer)
     used = {number for kv in services.obj for number in numbers_of(key, kv.value)}
     memory: FrozenMap[str, FrozenMap[int, int]] = yield Recall()
     missed = memory.get(key, FrozenMap())
@@ -58,9 +59,9 @@ def reconcile(view: View, key: str) -> Reconciling:
     lost = [number for number, count in times.items() if is_leaked(count)]
     left = tuple(sorted(used.union(found.obj.given).difference(lost)))
     if set(left) != set(found.obj.given):  # one that a Service has got after all is taken again
-        answer: Response = yield Update(evolve(found.obj, given=left), found.resource_version)
+        answer = yield Update(evolve(found.obj, given=left), found.resource_version)
         if not answer.ok:
-            return try_again(answer.reason)
+            return again_after(answer)
     memory = yield Recall()
     still = FrozenMap({number: count for number, count in times.items() if number not in lost})
     yield Remember(memory.set(key, still))

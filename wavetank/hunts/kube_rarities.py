@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.hunts.small_worlds import owned, web_replica_set, with_spec
+from wavetank.hunts.machine_variants import object_of
+from wavetank.hunts.small_worlds import owned, web_replica_set, with_metadata, with_spec
 from wavetank.model.api.batch import (
     CronJob,
     CronJobSpec,
@@ -29,6 +30,7 @@ from wavetank.model.api.daemon_set import (
     NodeByNode,
 )
 from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node, NodeSpec
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements, pod_template
 from wavetank.model.api.selectors import LabelSelector, Taint
@@ -61,6 +63,7 @@ from wavetank.model.controllers.databases import database
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.sorts import NodeName
 
 WEB = FrozenMap({"app": "web"})
 OF_JOBS = ("job-controller", "scheduler", "batch-garbage-collector")
@@ -332,6 +335,46 @@ def garbage() -> KubeConfig:
     )
 
 
+def members() -> KubeConfig:
+    """The pods of a database run, and take their time to end; one beside them is nobody's."""
+    stranger = Pod(ObjectMeta("stranger"), web_deployment(1).spec.template.spec)
+    return evolve(
+        operators(),
+        nodes=(example_node("n1", "zone-a"),),
+        objects=(database("db", 2, 1), stranger),
+        edits=(database("db", 1, 1),),
+        controllers=("database-operator", "scheduler"),
+    )
+
+
+def leavings() -> KubeConfig:
+    """A namespace is deleted, with pods of unlike graces and an object of a kind of one's own."""
+    version = {"name": "v1", "served": True, "storage": True}
+    said = {
+        "group": "example.com",
+        "scope": "Namespaced",
+        "names": {"kind": "Database", "plural": "databases"},
+        "versions": [version | {"schema": {"openAPIV3Schema": {"type": "object"}}}],
+    }
+    spec = evolve(web_deployment(1).spec.template.spec, node_name=NodeName("n1"))
+    pods = (
+        Pod(ObjectMeta(name, "shop"), evolve(spec, termination_grace_period_seconds=grace))
+        for name, grace in (("a", 5), ("b", 30))
+    )
+    return KubeConfig(
+        nodes=(example_node("n1", "zone-a"),),
+        objects=(
+            Namespace(ObjectMeta("shop", "")),
+            object_of("CustomResourceDefinition", "databases.example.com", spec=said),
+            with_metadata(database("db", 1, 1), namespace="shop"),
+            *pods,
+        ),
+        controllers=("namespace-controller", "reader"),
+        faults=_faults(),
+        wishes=1,
+    )
+
+
 RARITIES: Mapping[str, KubeConfig] = {
     make.__name__: make()
     for make in (
@@ -345,6 +388,8 @@ RARITIES: Mapping[str, KubeConfig] = {
         operators,
         successors,
         garbage,
+        members,
+        leavings,
     )
 }
 """All of them, by name."""

@@ -238,6 +238,9 @@ endpoints:
   objects:
     - {kind: Service, name: web, spec: {selector: {app: web}, ports: [{port: 80}], publishNotReadyAddresses: !or [false, false, true]}}
     - {kind: PodDisruptionBudget, name: web, spec: {selector: *web, minAvailable: 1}}
+    - !or
+      - {kind: Service, name: other, spec: {ports: [{port: 80}]}}
+      - {kind: PodDisruptionBudget, name: other, spec: {selector: !or [omit, {matchExpressions: [{key: app, operator: DoesNotExist}]}], minAvailable: 1}}
     - &server {kind: Pod, name: a, labels: {app: web}, spec: {restartPolicy: *policy, containers: [{<<: *c, image: !or ["web:1", "web:1", "web:bad"]}]}}
     - {<<: *server, name: b}
   edits: [{<<: *server, name: c, status: {phase: Running}}]

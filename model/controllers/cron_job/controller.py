@@ -47,9 +47,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         return Reconciled(note="it is gone")
     jobs = view.managed_by(Job, cron.metadata.uid)
     for old in too_old(cron, jobs):
-        cleared: Response = yield view.delete(old)
-        if has_failed(cleared):
-            return again_after(cleared)
+        yield view.delete(old)  # if that fails, it is left to the next sync
     status = yield from _noted(cron, jobs)
     if isinstance(status, Response):
         return again_after(status)

@@ -69,7 +69,7 @@ def node_for(pod: Pod) -> str:
         return pod.spec.node_name
     for term in pod.spec.affinity.node or ():
         for field in term.match_fields:
-            if field.key == _NAME and field.operator == "In":
+            if field.operator == "In":  # the name is the only field that can be asked for
                 return field.values[0]
     return ""
 

@@ -69,3 +69,4 @@ stories:
   second-sunday: due(a, "0 3 8 3 *", America/New_York)
   first-of-summer: due(a, "0 3 4 10 *", Australia/Sydney)
   first-of-winter: due(a, "0 3 25 10 *", Europe/Berlin)
+  clearing-refused: {kinds: *pods, rounds: "tick; long(t) | ends(all, Failed) | REFUSE Job delete times=1; PATCH CronJob t keeps(0, 0)"}

@@ -13,6 +13,7 @@ words:
   up: 'PATCH Pod/status $1 status={phase: Running, conditions: [{type: Ready, status: "True", lastTransitionTime: NOW}]}'
   sick: 'PATCH Pod/status $1 status.conditions=[{type: Ready, status: "False"}]'
   fail: PATCH Pod/status all live status.phase=Failed
+  done: PATCH Pod/status all status.phase=Succeeded
   taint: "PATCH Node STORY-$1 spec.taints=[{key: k, effect: $2}]"
   touch: PATCH DaemonSet web metadata.labels.at=rROUND
   stray: "POST Pod $1 metadata.labels.app=web spec={schedulerName: nobody, terminationGracePeriodSeconds: 0, containers: [{name: c, image: v0}]}"
@@ -72,3 +73,10 @@ stories:
   history: node(a); ds manual spec.revisionHistoryLimit=2 | image(v2) | image(v3) | image(v4) | DELETE Pod all
   history-refused: ds spec.revisionHistoryLimit=0 | REFUSE ControllerRevision delete times=4; image(v2)
   history-lost: ds | DELETE ControllerRevision all
+  tolerations: "node(a); ds spec.template.spec.tolerations=[{key: k, operator: Exists}, {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 500}]"
+  placed-elsewhere: two; stray(s) tied(In, a) at(b); ds manual
+  manual-no-surge: node(a); ds slow manual surge(1) | DELETE Pod all
+  one-missing-of-two: two; ds slow down(2) | up(all); DELETE Pod all ~STORY-a; image(v2)
+  surge-failed: node(a); ds surge(1) | REFUSE Pod delete; fail
+  succeeds-often: node(a); ds | done | done | done | done | done | done | done
+  node-goes-empty: node(a); ds unplaced | DELETE Node STORY-a

@@ -54,3 +54,5 @@ stories:
   endpoints-quiet: {counts: [change Endpoints], rounds: "begin | pod(1) | edit metadata.annotations.a=b"}
   refused: REFUSE EndpointSlice create times=2; REFUSE Endpoints create times=2; begin
   stale: {counts: [create EndpointSlice], rounds: "HOLD EndpointSlice; begin | FREE EndpointSlice; pod(1)"}
+  foreign-leaving: {counts: [delete EndpointSlice], rounds: "node; slice(s) held; DELETE EndpointSlice s; svc"}
+  over-the-limit: begin; pod(1); pod(2); pod(3); narrow; is(1, False); hidden(4) | reveal

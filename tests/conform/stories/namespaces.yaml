@@ -28,3 +28,4 @@ stories:
   quota-refused: {kinds: *quotas, rounds: 'REFUSE ResourceQuota/status change times=2; quota({pods: "2"})'}
   looks-again: pod(p) spec.terminationGracePeriodSeconds=64; pod(q) spec.terminationGracePeriodSeconds=20; drop | | DELETE Pod all gracePeriodSeconds=0 | WAIT | WAIT |
   finalized: "PUT Namespace/finalize STORY metadata={name: STORY, labels: {story: STORY}} held spec.finalizers=[]; map(a); drop"
+  quota-gone: {kinds: *quotas, rounds: 'HOLD ResourceQuota; quota({pods: "2"}); DELETE ResourceQuota q; FREE ResourceQuota'}

@@ -68,3 +68,7 @@ stories:
   other-no-execute: well; node(d); mute(a); mute(b); mute(c); taint(k, NoExecute) | fails(a)
   brief-surplus: {alone: true, kinds: [Pod], rounds: "pod(p, a); pod(q, a); ends(p, Failed) | |"}
   untold: {kinds: [Pod], rounds: "REFUSE Pod/status change; pod(p, a); WAIT | WAIT | WAIT | WAIT | WAIT | WAIT | WAIT | WAIT |"}
+  account-unseen: {kinds: [ServiceAccount], counts: [create ServiceAccount], rounds: "| REFUSE ServiceAccount create; DELETE ServiceAccount default; HOLD ServiceAccount; ALLOW ServiceAccount create | PATCH Namespace STORY metadata.labels.a=b"}
+  account-too-late: {kinds: [ServiceAccount], counts: [create ServiceAccount], rounds: "PATCH Namespace STORY held | DELETE Namespace STORY; DELETE ServiceAccount default"}
+  taint-for-ever: "node(a); pod(p, a) stands(k, null, {key: l, operator: Exists, effect: NoExecute, tolerationSeconds: 3}); taint(k, NoExecute, {key: l, effect: NoExecute})"
+  taint-no-time: node(a); pod(p, a) stands(k, 0); taint(k, NoExecute)
