@@ -111,6 +111,9 @@ def _by_pods(book: Book, target: Any, source: Any, nudge: Fraction) -> int | Non
         ]
         for pod in book.pods
     }
+    for pod in book.pods if "container" not in source else ():
+        if pod.spec.resources is not None and name in pod.spec.resources.requests:
+            requests[pod.metadata.name] = [pod.spec.resources.requests]
     if percent and any(name not in each for of_pod in requests.values() for each in of_pod):
         return None
     measured, silent, unready = [], [], []

@@ -65,7 +65,8 @@ def go_on(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconciling
     assumed = memory.assumed[key]
     node = assumed.node_name
     if assumed.waits_for == VOLUME_BINDING:
-        name, said = VOLUME_BINDING, wait_for_claims(view, pod, profile.config.bind_timeout_seconds)
+        seconds = profile.config.bind_timeout_seconds
+        name, said = VOLUME_BINDING, wait_for_claims(view, pod, assumed, seconds)
     else:
         name, said = _asked("permit", view, memory, profile, pod)
     if isinstance(said, Wait):

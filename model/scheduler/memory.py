@@ -15,7 +15,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import SchedulerConfig
 from wavetank.model.scheduler.plugin import Plugin
-from wavetank.model.sorts import Mark, Moment, NodeName, ObjectKey, Uid
+from wavetank.model.sorts import Mark, Moment, NodeName, ObjectKey, Revision, Uid
 
 DEFAULT = SchedulerConfig()
 
@@ -26,7 +26,8 @@ class Assumed:
 
     ``uid``: the pod's. ``node_name``: where it was bound. ``bound_at``: seconds on the scheduler's
     clock. ``waits_for``: the plugin that holds its binding up, "" for none. ``is_slow``: other
-    things may happen between the decision and the request for its binding.
+    things may happen between the decision and the request for its binding. ``written``: kind, key
+    and new version of the claims and volumes that PreBind has changed for it.
     """
 
     uid: Uid
@@ -34,6 +35,7 @@ class Assumed:
     bound_at: Mark
     waits_for: str = ""
     is_slow: bool = False
+    written: tuple[tuple[str, ObjectKey, Revision], ...] = ()
 
 
 @frozen

@@ -18,6 +18,7 @@ from wavetank.model.api.claims import (
     ZONE,
     can_be_made_for,
     can_be_on,
+    claimant,
     class_of,
     modes_of,
     requested_by,
@@ -28,10 +29,11 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.asks import Recall
+from wavetank.model.client.asks import Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.cache import snapshot_of
+from wavetank.model.scheduler.memory import Assumed, Memory
 from wavetank.model.scheduler.plugin import Binding, Wait
 from wavetank.model.scheduler.refusal import Refusal, never
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
@@ -195,14 +197,28 @@ def ask_for_volumes(view: View, pod: Pod, node: str) -> Binding:
         answer: Response = yield view.update(with_claim(volume, claim) if volume else selecting)
         if not answer.ok:
             return Refusal((f"{answer.reason}: {answer.message}",))
+        memory: Memory = yield Recall()
+        if assumed := memory.assumed.get(key_of(pod)):
+            new = answer.obj.kind, key_of(answer.obj), answer.resource_version
+            assumed = evolve(assumed, written=(*assumed.written, new))
+            yield Remember(evolve(memory, assumed=memory.assumed.set(key_of(pod), assumed)))
     return None
 
 
-def wait_for_claims(view: View, pod: Pod, seconds: int) -> Refusal | Wait | None:
-    """After PreBind: for at most so long, while some are open and none is gone."""
-    for key in claims_of(pod):
-        if view.get(PersistentVolumeClaim, key) is None:
-            return Refusal((f"its claim {key} is gone",))
+def wait_for_claims(view: View, pod: Pod, assumed: Assumed, seconds: int) -> Refusal | Wait | None:
+    """After PreBind: for at most so long, while some are open. Once the cache shows its writes,
+    each of those has to be there still, with its node or with a volume that names it."""
+    for kind, key, version in assumed.written:
+        cached = view.cache(kind).get(key)
+        if cached and cached.resource_version < version:
+            return Wait(seconds)
+    for key in open_claims(view, pod):
+        claim = view.get(PersistentVolumeClaim, key)
+        if claim is None or (
+            claim.metadata.annotations.get(SELECTED_NODE) != assumed.node_name
+            and (key, claim.metadata.uid) not in map(claimant, view.list(PersistentVolume))
+        ):
+            return Refusal((f"its claim {key} is gone, or was given back",))
     return Wait(seconds) if open_claims(view, pod) else None
 
 

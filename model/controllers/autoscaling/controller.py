@@ -181,8 +181,9 @@ def _decided(
 def _is_shared(view: View, hpa: HorizontalPodAutoscaler) -> bool:
     """Whether another one has the same target: since 1.26 neither goes by its metrics then."""
     there = view.list(HorizontalPodAutoscaler, hpa.metadata.namespace)
-    its, targets = hpa.spec.scale_target_ref, (each.spec.scale_target_ref for each in there)
-    return sum((each.kind, each.name) == (its.kind, its.name) for each in targets) > 1
+    its = hpa.spec.scale_target_ref
+    targets = [(e.spec.scale_target_ref.kind, e.spec.scale_target_ref.name) for e in there]
+    return targets.count((its.kind, its.name)) > 1
 
 
 def _ask(hpa: HorizontalPodAutoscaler, target: Any, metric: Any, measured: Measured) -> Asked:

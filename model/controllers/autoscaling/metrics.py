@@ -51,13 +51,16 @@ def usage_of(target: KubeObject, pods: Sequence[Pod], metric: str) -> Mapping[st
 def requests_of(pods: Sequence[Pod], resource: str, container: str) -> Mapping[str, int] | None:
     """What each pod requests of a resource, by name; None when a container requests nothing.
 
-    Sidecars count. ``container``: the only one that does, "" for all.
+    Sidecars count; what the pod requests as a whole stands for all. ``container``: the only one
+    that counts, "" for all.
     """
     unit = 1 if resource == "cpu" else 1000
     found = {}
     for pod in pods:
         sidecars = (each for each in pod.spec.init_containers if each.restart_policy == "Always")
         asked = [e.requests for e in (*pod.spec.containers, *sidecars) if container in ("", e.name)]
+        if not container and pod.spec.resources and resource in pod.spec.resources.requests:
+            asked = [pod.spec.resources.requests]
         if not all(resource in each for each in asked):
             return None
         found[pod.metadata.name] = unit * sum(each[resource] for each in asked)

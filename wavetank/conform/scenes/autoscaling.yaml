@@ -148,8 +148,10 @@ autoscaler:
   requests of nothing: |
     Deployment web replicas=2; web w1 uses=cpu:300m; Pod w1 cpu=0; Scaler h percent=cpu:50 freely; look
   a pod that starts holds growth back: |
-    Deployment web replicas=2; web w{1..2} uses=cpu:80m; Pod w2 started=-5 ready=False:-5; Scaler h average=cpu:50m; look
-    Pod w2 timeless; look
+    Deployment web replicas=3; web w{1..2} uses=cpu:80m; Pod w2 started=-5 ready=False:-5; Scaler h average=cpu:50m; look
+    Pod w2 timeless started=-900; look
+  requests of the pod as a whole: |
+    Deployment web replicas=1; web w1 uses=cpu:200m uses=memory:50 whole=cpu:400m; Scaler h percent=cpu:50 percent=memory:50 container=200; look
   memory to the percent: |
     Deployment web replicas=1; web w1 uses=memory:100; Scaler h percent=memory:50; look
   shared among none, and one: |

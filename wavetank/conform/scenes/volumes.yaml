@@ -154,6 +154,14 @@ scheduler:
   a volume that a scheduler has given before: |
     nodes; Class late; Claim c class=late; Volume v1 class=late size=2 of=c within=HOST:n1; Volume v2 class=late
     Pod a claim=c
+  a selected node is not seen yet: |
+    Node n1; Class late by=disks; Claim c class=late
+    lag Claim; Pod a claim=c; wait 2
+    deliver Claim; Volume v1 of=c class=late; Claim c bound=v1; wait 2
+  a volume is given back: |
+    config backoff=30:30
+    Node n1; Class late; Claim c class=late; Volume v1 class=late; Pod a claim=c
+    Volume v1 free; wait 2
   a limit rises: |
     Node n1; CSINode n1 limit=disks:0; Volume v1 csi=disks; Claim c bound=v1; Pod a claim=c
     Node n1 cpu=3; Service s

@@ -74,6 +74,7 @@ Pod:
   sidecar: "spec.initContainers: [{name: i, restartPolicy: Always}]"
   initport: "spec.initContainers: [{name: i, ports: [{containerPort: 1, hostPort: $1, protocol: TCP}]}]"
   port: "spec.containers: [{name: c, ports: [{containerPort: 1, hostPort: $1, protocol: $2, hostIP: '$3'}]}]"
+  whole: "spec.resources.requests: {$1: '$2'}"
   overhead: "spec.overhead.cpu: '$1'"
   priority: "spec.priority: $1"
   polite: "spec.preemptionPolicy: Never"
