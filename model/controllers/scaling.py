@@ -159,11 +159,7 @@ def _reconcile_old(strategy: Strategy, rollout: Rollout, new: ReplicaSetSize) ->
     cleaned = cleanup_unhealthy(old, budget)
     available = sum(rs.available for rs in (*cleaned, new))
     shrunk = _scale_down(cleaned, available - strategy.least_available)
-    return {
-        after.name: after.replicas
-        for before, after in zip(old, shrunk, strict=True)
-        if after.replicas != before.replicas
-    }
+    return {rs.name: rs.replicas for rs in shrunk if rs not in old}
 
 
 def cleanup_unhealthy(old: Sequence[ReplicaSetSize], budget: int) -> tuple[ReplicaSetSize, ...]:
@@ -223,8 +219,8 @@ def _scale_proportionally(
     active = _active(rollout.everything)
     allowed = strategy.most if strategy.replicas > 0 else 0
     to_add = allowed - _total(active)
-    if to_add == 0 or not active:
-        return {rs.name: rs.replicas for rs in active}
+    if not active:
+        return {}
     # Largest first; among equals the newer grows first and the older shrinks first.
     by_age = sorted(active, key=_age, reverse=to_add > 0)
     ordered = sorted(by_age, key=lambda rs: -rs.replicas)

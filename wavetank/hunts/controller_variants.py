@@ -77,13 +77,22 @@ def histories() -> KubeConfig:
 
 
 def leftovers() -> KubeConfig:
-    """A Deployment finds an empty version of another size, and its own name on a stranger."""
+    """A Deployment finds empty versions of another size, and its own name on a stranger."""
     web = web_deployment(2)
     made = new_replica_set(with_spec(web, replicas=0), [], Strategy(0, 0, 0))
     stranger = with_metadata(made, owner_references=(), labels=FrozenMap())
-    template = with_metadata(made.spec.template, annotations=FrozenMap({"of": "old"}))
-    old = with_metadata(with_spec(made, template=template), name="old", owner_references=())
-    return _busy((*ROLLING, "garbage-collector"), stranger, old, web, scales=(1, 3))
+    older, old = (
+        with_metadata(new_replica_set(version, [], Strategy(0, 0, 0)), owner_references=())
+        for version in (_version(web, "a", 8), _version(web, "b", 9))
+    )
+    return _busy((*ROLLING, "garbage-collector"), stranger, older, old, web, scales=(1, 3))
+
+
+def _version(web: Any, name: str, collisions: int) -> Any:
+    """With another template, whose pods no other version selects."""
+    template = with_metadata(web.spec.template, annotations=FrozenMap({"version": name}))
+    status = evolve(web.status, collision_count=collisions)
+    return evolve(with_spec(web, template=template), status=status)
 
 
 def owners() -> KubeConfig:

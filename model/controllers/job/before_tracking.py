@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.batch import Job
-from wavetank.model.api.meta import Condition, is_deleting
+from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.asks import (
@@ -22,23 +22,22 @@ from wavetank.model.client.asks import (
 from wavetank.model.client.view import View
 from wavetank.model.controllers.deletion_ranking import ranked
 from wavetank.model.controllers.expectations import may_sync_pods
-from wavetank.model.controllers.job.controller import JOB
+from wavetank.model.controllers.job.controller import JOB, sync
 from wavetank.model.controllers.job.failures import past_restarts
-from wavetank.model.controllers.job.memory import forget, known_of, patience
+from wavetank.model.controllers.job.memory import known_of
 from wavetank.model.controllers.job.pods import (
     create_pods,
     delete_active,
     delete_surplus,
+    missing,
     new_pod,
-    wanted_active,
+    parallelism_of,
 )
 from wavetank.model.controllers.job.tally import Tally, tally
 from wavetank.model.controllers.job.verdict import (
     TOO_LATE,
     TOO_OFTEN,
-    is_finished,
     is_too_late,
-    seconds_left,
     with_told,
 )
 from wavetank.model.evolve import evolve
@@ -48,18 +47,12 @@ from wavetank.model.program import Program, program
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Bring one Job further."""
-    return (yield from sync_untracked(view, key))
+    return (yield from sync(view, key, sync_untracked))
 
 
-def sync_untracked(view: View, key: str) -> Program[Ask, Any, Reconciled]:
+def sync_untracked(view: View, job: Job) -> Program[Ask, Any, Reconciled]:
     """Make or delete pods, and count those that there are."""
-    job = view.get(Job, key)
-    if job is None:
-        return Reconciled(note="it is gone")
     uid, now = job.metadata.uid, view.now
-    if is_finished(job):
-        yield from forget(uid)
-        return Reconciled(note="it has come to its end")
     known = yield from known_of(uid)
     of = counted(job, view.managed_by(Pod, uid))
     active, failed = len(of.active), of.failed
@@ -77,12 +70,11 @@ def sync_untracked(view: View, key: str) -> Program[Ask, Any, Reconciled]:
     status = status if over is None else with_told(status, over)
     if evolve(status, start_time=None) != evolve(job.status, start_time=None):
         told: Response = yield view.update_status(evolve(job, status=status))
-        refused = refused if told.ok else told
-        if told.ok and of.failed > job.status.failed and over is None:
-            return try_again(f'failed pod(s) detected for job key "{key}"')
-    if refused is not None:
-        return again_after(refused)
-    return Reconciled((yield from patience(uid, now)) or seconds_left(job, now))
+        if not told.ok:
+            return again_after(told)
+        if of.failed > job.status.failed and over is None:
+            return try_again(f'failed pod(s) detected for job key "{key_of(job)}"')
+    return again_after(refused) if refused else Reconciled()
 
 
 def counted(job: Job, pods: tuple[Pod, ...]) -> Tally:
@@ -105,13 +97,11 @@ def failure(job: Job, of: Tally, now: int) -> Condition | None:
 
 def _resize(view: View, job: Job, of: Tally) -> Program[Ask, Any, tuple[int, Response | None]]:
     """(active pods, the answer that has failed) after some were made or deleted."""
-    active, parallelism = len(of.active), job.spec.parallelism or 0
-    if active > parallelism:
-        gone = ranked(of.active)[: active - parallelism]
-        refused = yield from delete_surplus(view, job, gone)
-        return parallelism, refused
-    count = wanted_active(job, of) - active
-    if count <= 0:
+    active = len(of.active)
+    if gone := ranked(of.active)[: max(0, active - parallelism_of(job))]:
+        return active - len(gone), (yield from delete_surplus(view, job, gone))
+    count = missing(job, of)
+    if not count:
         return active, None
     made = new_pod(job, None, None)
     made = evolve(made, metadata=evolve(made.metadata, finalizers=()))

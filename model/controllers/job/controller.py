@@ -8,12 +8,13 @@ off, then it is a number in the status; so it is counted once, whatever ends in 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
 from attrs import frozen
 
-from wavetank.model.api.batch import CronJob, Job, JobStatus
+from wavetank.model.api.batch import CronJob, Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.meta import (
     Condition,
     condition,
@@ -106,7 +107,7 @@ class Managed:
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Bring one Job further."""
-    return (yield from sync(view, key))
+    return (yield from sync(view, key, bring_further))
 
 
 @program
@@ -115,11 +116,13 @@ def reconcile_1_34(view: View, key: str) -> Reconciling:
 
     That is kubernetes/kubernetes#139428, which later releases have mended.
     """
-    return (yield from sync(view, key, as_of_1_34=True))
+    return (yield from sync(view, key, partial(bring_further, as_of_1_34=True)))
 
 
-def sync(view: View, key: str, *, as_of_1_34: bool = False) -> Program[Ask, Any, Reconciled]:
-    """Make or delete pods, and count those that have ended."""
+def sync(
+    view: View, key: str, work: Callable[[View, Job], Program[Ask, Any, Reconciled]]
+) -> Program[Ask, Any, Reconciled]:
+    """Do the ``work`` of a release for a Job that goes on, and say when to look at it again."""
     job = view.get(Job, key)
     if job is not None and job.spec.rest.get("managedBy", MANAGER) != MANAGER:
         return Reconciled(note="another manages it")
@@ -135,10 +138,21 @@ def sync(view: View, key: str, *, as_of_1_34: bool = False) -> Program[Ask, Any,
         return Reconciled(note="it has come to its end")
     if (yield from known_of(uid)).has_ended:
         return Reconciled(note="it has come to its end, which the cache does not show yet")
+    done = yield from work(view, job)
+    if done.requeue_after == 0:
+        return done
+    waits = done.requeue_after, seconds_left(job, view.now), (yield from patience(uid, view.now))
+    return evolve(done, requeue_after=min(filter(None, waits), default=None))
+
+
+def bring_further(
+    view: View, job: Job, *, as_of_1_34: bool = False
+) -> Program[Ask, Any, Reconciled]:
+    """Make or delete pods, and count those that have ended."""
     pods = yield from claim(view, job, job.spec.selector, Pod, finalizers=(TRACKING,))
     if isinstance(pods, Response):
         return again_after(pods)
-    known = yield from known_of(uid)
+    known = yield from known_of(job.metadata.uid)
     of = tally(job, tuple(pods), known.let_go)
     known = with_ends(known, of)
     managed = yield from _manage(view, job, of, known)
@@ -148,10 +162,8 @@ def sync(view: View, key: str, *, as_of_1_34: bool = False) -> Program[Ask, Any,
     failed = failed or managed.failed
     if failed is not None:
         return again_after(failed)
-    waits = [managed.wait, seconds_left(job, view.now), (yield from patience(uid, view.now))]
-    due = [wait for wait in waits if wait is not None and wait > 0]
     note = f"{managed.active} active, {of.succeeded} succeeded, {of.failed} failed"
-    return Reconciled(min(due, default=None), note)
+    return Reconciled(managed.wait, note)
 
 
 def _uncounted_for_ever(view: View, key: str, job: Job | None) -> Iterator[Pod]:
@@ -198,7 +210,7 @@ def _resize(view: View, job: Job, of: Tally, known: Known) -> Program[Ask, Any, 
         ready -= sum(pod.status.ready for pod in gone)
         return Managed(active - len(gone), ready, of.terminating + len(gone))
     count = missing(job, of)
-    if count <= 0:
+    if not count:
         return as_is
     per_index = job.spec.backoff_limit_per_index is not None
     wait = 0 if per_index else back_off(known.failures, known.last_failure, now)
@@ -254,9 +266,8 @@ def _track(
         failed = answer
         yield Remember(without_let_go((yield Recall()), pod))
     last = _counted(status, kept)
-    uncounted = uncounted_in(last)
-    waits = uncounted.succeeded or uncounted.failed or managed.terminating
-    if over is not None and not waits and failed is None:
+    is_counted = failed is None and uncounted_in(last) == UncountedTerminatedPods()
+    if over is not None and is_counted and not managed.terminating:
         last = with_end(last, over, now)
     if last != status:
         ended: Response = yield UpdateStatus(evolve(job, status=last), version)

@@ -42,8 +42,8 @@ def format_indexes(indexes: Iterable[int]) -> str:
 
 
 def indexes_of(job: Job) -> range:
-    """All that the Job has; none unless it is indexed."""
-    return range(job.spec.completions or 0) if job.spec.is_indexed else range(0)
+    """All that an indexed Job has."""
+    return range(job.spec.completions or 0)
 
 
 def index_of(job: Job, pod: Pod) -> int | None:

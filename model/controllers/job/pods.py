@@ -14,7 +14,7 @@ from typing import Any
 
 from wavetank.model.api.batch import Job
 from wavetank.model.api.kinds import owner_of
-from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of
+from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec, is_terminal
 from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.requests import Get, Response, Update
@@ -41,9 +41,14 @@ MOST_AT_ONCE = 500
 VARIABLE = "JOB_COMPLETION_INDEX"
 
 
+def parallelism_of(job: Job) -> int:
+    """How many pods may run at once."""
+    return 1 if job.spec.parallelism is None else job.spec.parallelism
+
+
 def wanted_active(job: Job, of: Tally) -> int:
     """How many pods should run now."""
-    parallelism = 1 if job.spec.parallelism is None else job.spec.parallelism
+    parallelism = parallelism_of(job)
     if job.spec.suspend:
         return 0
     if job.spec.completions is None:
@@ -58,20 +63,20 @@ def surplus(job: Job, of: Tally) -> list[Pod]:
     best.pop(None, None)
     double = [pod for pod in pods if job.spec.is_indexed and pod not in best.values()]
     count = max(len(double), len(pods) - wanted_active(job, of))
-    return (double + [pod for pod in pods if pod not in double])[: min(count, MOST_AT_ONCE)]
+    return sorted(pods, key=lambda pod: pod not in double)[: min(count, MOST_AT_ONCE)]
 
 
 def missing(job: Job, of: Tally) -> int:
     """How many pods are to be made."""
     terminating = of.terminating if replaces_only_failed(job) else 0
-    return min(wanted_active(job, of) - terminating - len(of.active), MOST_AT_ONCE)
+    return max(0, min(wanted_active(job, of) - terminating - len(of.active), MOST_AT_ONCE))
 
 
 def pending_indexes(job: Job, of: Tally, count: int) -> list[int]:
     """The first indexes for which there is no pod and that are not done."""
     busy = {index_of(job, pod) for pod in of.active}
     if replaces_only_failed(job):
-        busy |= {index_of(job, pod) for pod in of.pods if is_deleting(pod) and not is_terminal(pod)}
+        busy |= {index_of(job, pod) for pod in of.pods if not is_terminal(pod)}
     busy |= {*of.succeeded_indexes, *(of.failed_indexes or ())}
     return list(islice((index for index in indexes_of(job) if index not in busy), count))
 

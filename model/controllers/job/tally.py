@@ -121,7 +121,7 @@ def _with_indexes(job: Job, of: Tally) -> Tally:
         if index is not None and has_failed(job, pod) and index_has_failed(job, pod, limit):
             failed.add(index)
     of = evolve(of, failed_indexes=tuple(sorted(failed)))
-    return evolve(of, replaced=_replaced(job, of))
+    return evolve(of, replaced=_replaced(job, of, {*succeeded, *failed}))
 
 
 def index_has_failed(job: Job, pod: Pod, limit: int) -> bool:
@@ -132,11 +132,10 @@ def index_has_failed(job: Job, pod: Pod, limit: int) -> bool:
     return counts(job, pod) and index_failures(pod)[0] >= limit
 
 
-def _replaced(job: Job, of: Tally) -> FrozenMap[int, Pod]:
+def _replaced(job: Job, of: Tally, done: set[int]) -> FrozenMap[int, Pod]:
     """The last failed pod of each index that has to be tried again: the next takes its counts."""
-    over = {index_of(job, pod) for pod in of.active}
-    over |= {*of.succeeded_indexes, *(of.failed_indexes or ())}
-    failed = (pod for pod in of.pods if is_tracked(pod) and has_failed(job, pod))
+    over = {index_of(job, pod) for pod in of.active} | done
+    failed = filter(is_tracked, of.pods)
     last = {index_of(job, pod): pod for pod in sorted(failed, key=_later)}
     return FrozenMap({i: pod for i, pod in last.items() if i is not None and i not in over})
 

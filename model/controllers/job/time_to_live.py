@@ -25,7 +25,7 @@ def seconds_to_live(job: Job, now: int) -> int | None:
     for type in (COMPLETE, FAILED):
         ended = condition(job.status.conditions, type) if is_true(job, type) else None
         if ended is not None:
-            return (ended.last_transition_time or 0) + keep - now
+            return max(0, (ended.last_transition_time or 0) + keep - now)
     return None
 
 
@@ -34,13 +34,13 @@ def reconcile(view: View, key: str) -> Reconciling:
     """Delete one Job if its time is over."""
     job = view.get(Job, key)
     left = None if job is None else seconds_to_live(job, view.now)
-    if left is None or left > 0:
+    if left != 0:
         return Reconciled(left)
     live: Response = yield Get(Job.kind, key)
     if not live.ok:
         return again_after(live) if has_failed(live) else Reconciled()
     left = seconds_to_live(live.obj, view.now)
-    if left is None or left > 0:
+    if left != 0:
         return Reconciled(left)
     uid = live.obj.metadata.uid
     gone: Response = yield Delete(Job.kind, key, uid=uid, propagation="Foreground")

@@ -7,6 +7,8 @@ SuccessCriteriaMet), and what it has come to (Failed, Complete) once none of its
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.api.meta import Condition, condition
 from wavetank.model.controllers.job.failures import has_failed, matched, past_restarts
@@ -77,8 +79,7 @@ def past_backoff_limit(job: Job, of: Tally) -> bool:
 
 def is_too_late(job: Job, now: int) -> bool:
     """Whether the Job has run for as long as it may."""
-    left = seconds_left(job, now)
-    return left is not None and left <= 0
+    return seconds_left(job, now) == 0
 
 
 def seconds_left(job: Job, now: int) -> int | None:
@@ -86,7 +87,7 @@ def seconds_left(job: Job, now: int) -> int | None:
     deadline, since = job.spec.active_deadline_seconds, job.status.start_time
     if deadline is None or since is None or job.spec.suspend:
         return None
-    return since + deadline - now
+    return max(0, since + deadline - now)
 
 
 def _success_policy(job: Job, of: Tally) -> tuple[str, str] | None:
@@ -94,13 +95,11 @@ def _success_policy(job: Job, of: Tally) -> tuple[str, str] | None:
     if policy is None:
         return None
     for number, rule in enumerate(policy.rules):
-        wanted = set(of.succeeded_indexes)
-        enough = rule.succeeded_count
+        named: Sequence[int] = indexes_of(job)
         if rule.succeeded_indexes is not None:
-            named = parse_indexes(rule.succeeded_indexes, len(indexes_of(job)))
-            wanted &= set(named)
-            enough = len(named) if enough is None else enough
-        if enough is not None and len(wanted) >= enough:
+            named = parse_indexes(rule.succeeded_indexes, len(named))
+        enough = len(named) if rule.succeeded_count is None else rule.succeeded_count
+        if len(set(of.succeeded_indexes).intersection(named)) >= enough:
             return "SuccessPolicy", f"Matched rules at index {number}"
     return None
 

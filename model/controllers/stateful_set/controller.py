@@ -182,13 +182,15 @@ def _tend(sync: Sync, ordinal: int) -> Working:
         return (yield from _make(sync, ordinal))
     if pod.status.phase == "Pending":
         lacks = yield from make_claims(sync.view, sync.owner, ordinal)
-        if lacks is None and sync.in_order:
-            lacks = yield from own_claims(sync.view, sync.owner, pod, ordinal, condemned=False)
         if lacks is not None:
             return lacks
+        if sync.in_order:
+            return (
+                yield from own_claims(sync.view, sync.owner, pod, ordinal, condemned=False)
+            ) or STOP
     if sync.in_order and not sync.is_healthy(pod):
         return STOP
-    if not sync.as_of_1_20 and pod.metadata.labels.get(POD_NAME) != pod.metadata.name:
+    if pod.metadata.labels.get(POD_NAME) != pod.metadata.name:
         labels = pod.metadata.labels.update({POD_NAME: pod.metadata.name, POD_INDEX: str(ordinal)})
         named = evolve(pod, metadata=evolve(pod.metadata, labels=labels))
         told: Response = yield sync.view.update(named)

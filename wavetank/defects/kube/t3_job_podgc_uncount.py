@@ -13,6 +13,8 @@ DEFECT = Defect(
     layer="kube",
     breaks=("what_a_job_has_counted_stays_counted", "a_job_pod_has_work_of_its_own"),
     faults="none: a user deletes a pod that has ended",
-    replaces=(Replacement("wavetank.model.controllers.job.controller", "sync", sync_untracked),),
+    replaces=(
+        Replacement("wavetank.model.controllers.job.controller", "bring_further", sync_untracked),
+    ),
     config=KubeConfig(objects=(batch_job(JobSpec(parallelism=1, completions=2)),)),
 )
