@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from wavetank.model.api.attachment import with_in_use
 from wavetank.model.api.coordination import NODE_LEASES, Lease, LeaseSpec
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of, with_condition
 from wavetank.model.api.node import READY as NODE_READY
@@ -24,14 +25,13 @@ from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.admission import admit_all, known_node, refusal, refused_again
 from wavetank.model.kubelet.containers import Memory, to_start
-from wavetank.model.kubelet.mounting import still_in_use
 from wavetank.model.kubelet.pressure import (
     is_turned_away,
     relieve,
     with_shortages,
 )
 from wavetank.model.kubelet.probing import probe, until_probes_turn
-from wavetank.model.kubelet.references import SYNC_SECONDS, follows, has_references, read_again
+from wavetank.model.kubelet.references import SYNC_SECONDS, follows, read_again
 from wavetank.model.kubelet.reporting import has_a_shut_gate, report
 from wavetank.model.kubelet.starting import has_begun, start_containers, taken_on
 from wavetank.model.kubelet.static_pods import mirrored, static_pod_of
@@ -88,6 +88,7 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """The heartbeat, or one pod."""
+    yield from admit_all(view)
     if key == HEARTBEAT:
         return (yield from heartbeat(view))
     return (yield from sync_pod(view, key))
@@ -95,14 +96,11 @@ def reconcile(view: View, key: str) -> Reconciling:
 
 def heartbeat(view: View) -> Program[Ask, Any, Reconciled]:
     """Clean up (``HandlePodCleanups``), renew the lease, register the node, report it ready."""
-    yield from admit_all(view)
     machine: Machine = yield Inspect()
     name = machine.node.metadata.name
     for static in machine.static:
-        if static.metadata.uid not in machine.pods:
+        if static.metadata.uid not in machine.pods or view.get(Pod, key_of(static)) is None:
             yield Enqueue((key_of(static),))  # one worker a pod, or an old status could win
-        elif view.get(Pod, key_of(static)) is None:  # once it is there, its own key tells the rest
-            yield from mirrored(view, machine, static)
     for sandbox in machine.pods.values():
         if static_pod_of(machine, sandbox.key) is not None:
             continue
@@ -115,26 +113,26 @@ def heartbeat(view: View) -> Program[Ask, Any, Reconciled]:
     renewed: Response = yield Update(lease)
     if renewed.code == 404:
         yield Create(lease)
-    if machine.attaches and (yield from still_in_use(view, (yield Inspect()))):
-        return Reconciled(HEARTBEAT_SECONDS)
+    short = (yield from relieve(view, (yield Inspect()))) if machine.behaviours else None
     node = view.get(Node, name)
-    if machine.behaviours:
-        short = yield from relieve(view, (yield Inspect()))
-        if node is not None and with_shortages(node, short, view.now) is not node:
-            yield view.update_status(with_shortages(node, short, view.now))
-            return Reconciled(HEARTBEAT_SECONDS)
     if node is None:
         yield Create(machine.node)
-    elif node.status.ready != "True":
-        told = with_condition(node.status.conditions, NODE_READY, "True", view.now)
-        yield view.update_status(evolve(node, status=evolve(node.status, conditions=told)))
+        return Reconciled(HEARTBEAT_SECONDS)
+    told = node if short is None else with_shortages(node, short, view.now)
+    if machine.attaches:
+        machine = yield Inspect()
+        told = with_in_use(told, {v for sandbox in machine.pods.values() for v in sandbox.volumes})
+    if node.status.ready != "True":
+        ready = with_condition(told.status.conditions, NODE_READY, "True", view.now)
+        told = evolve(told, status=evolve(told.status, conditions=ready))
+    if told != node:
+        yield view.update_status(told)
     return Reconciled(HEARTBEAT_SECONDS)
 
 
 def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
     """Bring one pod's containers to where its object wants them, and its status up to date."""
     pod = view.get(Pod, key)
-    yield from admit_all(view)
     machine: Machine = yield Inspect()
     static = static_pod_of(machine, key)
     if static is not None:
@@ -190,23 +188,22 @@ def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
             yield Note(sandbox)
     if sandbox.stops_since is not None:
         return (yield from wind_down(pod, sandbox, sandbox.stops_since, now))
-    at_once = uid not in machine.pods and not has_references(pod)
-    return (yield from keep_running(pod, sandbox, now, at_once=at_once))
+    return (yield from keep_running(pod, sandbox, now, is_new=uid not in machine.pods))
 
 
 def keep_running(
-    pod: Pod, sandbox: Sandbox, now: int, *, at_once: bool
+    pod: Pod, sandbox: Sandbox, now: int, *, is_new: bool
 ) -> Program[Ask, Any, Reconciled | None]:
     """Tell what there is, start what is missing, and say when to look again.
 
-    ``at_once``: the pod is new and needs nothing, so it is first told when it has been started.
+    A pod that ``is_new`` and has no volumes to wait for is first told when it has been started.
     """
     waits = [seconds_left(pod, sandbox, now)]
     if follows(pod):
         waits.append(SYNC_SECONDS)
         sandbox = (yield from read_again(pod, sandbox)) if has_begun(sandbox) else sandbox
     is_over = has_done_its_work(pod, sandbox)
-    if is_over or not at_once:
+    if is_over or not is_new or "volumes" in pod.spec.rest:
         pod = yield from report(pod, sandbox)
     if is_over:
         return None

@@ -15,7 +15,6 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Get, Response, UpdateStatus
 from wavetank.model.client.asks import Ask
-from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.commands import Inspect, Note
 from wavetank.model.machines.machine import Machine
@@ -47,13 +46,3 @@ def mount(pod: Pod) -> Program[Ask, Any, str]:
         return f"node {machine.name}: {found.reason}"
     late = [name for name in volumes if name not in attached_to(found.obj)]
     return f"volume {late[0]} is not attached yet" if late else ""
-
-
-def still_in_use(view: View, machine: Machine) -> Program[Ask, Any, bool]:
-    """Say which volumes are in use, where that has changed. Gives whether it has."""
-    node = view.get(Node, machine.name)
-    used = {volume for sandbox in machine.pods.values() for volume in sandbox.volumes}
-    if node is None or used == set(in_use_on(node)):
-        return False
-    yield view.update_status(with_in_use(node, used))
-    return True

@@ -122,15 +122,13 @@ def _is_short(last: BackOff | None, now: int) -> bool:
 
 
 def with_shortages(node: Node, short: Iterable[str], now: int) -> Node:
-    """The node as its conditions say what is short; the same one when they do already."""
+    """The node as its conditions say what is short."""
     conditions = node.status.conditions
     for name in RESOURCE:
         said = condition(conditions, name)
         status = "True" if name in short else "False"
         if status != ("False" if said is None else said.status):
             conditions = with_condition(conditions, name, status, now)
-    if conditions is node.status.conditions:
-        return node
     return evolve(node, status=evolve(node.status, conditions=conditions))
 
 

@@ -62,12 +62,6 @@ class Found:
     missing: str = ""
 
 
-def has_references(pod: Pod) -> bool:
-    """Whether something has to be read before the pod's containers can start."""
-    both = (*pod.spec.init_containers, *pod.spec.containers)
-    return "volumes" in pod.spec.rest or any(any(in_environment(pod, each)) for each in both)
-
-
 def follows(pod: Pod) -> bool:
     """Whether the pod has volumes that change with the objects that they are filled from."""
     return any(in_volumes(pod, that_follow=True))

@@ -74,11 +74,18 @@ def seconds_left(pod: Pod, sandbox: Sandbox, now: int) -> int | None:
 def with_its_end(pod: Pod, sandbox: Sandbox, now: int) -> Sandbox:
     """It stops from now on if only sidecars are left of it, or if its deadline has passed."""
     if has_done_its_work(pod, sandbox):
-        return evolve(sandbox, stops_since=now) if still_runs(sandbox) else sandbox
+        if still_runs(sandbox):
+            return evolve(sandbox, stops_since=now)
+        runs = (  # a sidecar in its back-off waits no longer
+            evolve(run, state="ended") if run.finished_at is not None else run
+            for run in sandbox.containers
+        )
+        return evolve(sandbox, containers=tuple(runs))
     left = seconds_left(pod, sandbox, now)
     if left is None or left > 0:
         return sandbox
-    return evolve(sandbox, stops_since=now, overdue=True, ready_since=now)
+    since = now if sandbox.ready else sandbox.ready_since
+    return evolve(sandbox, stops_since=now, overdue=True, ready_since=since)
 
 
 def wind_down(
@@ -114,7 +121,7 @@ def stop(
     if now >= deadline or sandbox.state == "stopped":
         yield KillPod(uid, "its grace period is over")
         return sandbox
-    if now < since + hook and not sandbox.is_known:
+    if now < since + hook:
         deadline = since + hook
     else:
         yield StopPod(uid)

@@ -62,7 +62,7 @@ class Sandbox:
 def with_containers(sandbox: Sandbox, containers: tuple[ContainerRun, ...], now: int) -> Sandbox:
     """The pod with its containers changed at this time, and ready if all that are to run are."""
     ready = all(each.ready for each in containers if each.stage != "init")
-    since = sandbox.ready_since if ready == sandbox.ready else now
+    since = sandbox.ready_since if ready == sandbox.ready or sandbox.overdue else now
     return evolve(sandbox, containers=containers, ready=ready, ready_since=since)
 
 

@@ -33,7 +33,7 @@ def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
         return datetime.fromisoformat(time).timestamp() - begins if time else None
 
     yield "is there", True
-    if what.startswith("Container"):
+    if what.startswith(("Container", "Lease")):
         yield from ((key, values or None) for key, values in obj.items())
         return
     about, status = obj["metadata"], obj["status"]
@@ -49,29 +49,34 @@ def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
     yield "grace period", about.get("deletionGracePeriodSeconds")
     yield "owners", [each["kind"] for each in about.get("ownerReferences", ())] or None
     yield "phase", f"{status['phase']} {status.get('reason', '')}".strip()
-    yield "has an address", "podIP" in status or status["phase"] in ("Succeeded", "Failed")
+    has_ended = status["phase"] in ("Succeeded", "Failed")
+    yield "has an address", "podIP" in status or has_ended
+    yield "message", status.get("message", "").partition(":")[0] or None
+    yield "conditions told twice", len(status.get("conditions", ())) - len(conditions) or None
     yield "startTime", second(status.get("startTime"))
     for name, each in conditions.items():
         yield name, f"{each['status']} {each.get('reason', '')}".strip()
     if conditions.get("Ready", {}).get("status") == "True":
         yield "Ready since", second(conditions["Ready"].get("lastTransitionTime"))
+    elif status.get("reason") == "DeadlineExceeded":
+        yield "unready since", second(conditions["Ready"].get("lastTransitionTime"))
     for each in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
         for key in ("ready", "started", "restartCount"):
             yield f"{each['name']}.{key}", each.get(key)
-        for key, state, said in _states(each):
+        for key, state, said in _states(each, has_ended):
             yield f"{each['name']}.{key}", _in_words(state, said)
             if said.get("reason") != "Unknown":  # its times are the runtime's guess
                 since = said.get("finishedAt") or said.get("startedAt")
                 yield f"{each['name']}.{key} since", second(since)
 
 
-def _states(container: Any) -> Iterator[tuple[str, str, Any]]:
+def _states(container: Any, has_ended: bool) -> Iterator[tuple[str, str, Any]]:
     """One in CrashLoopBackOff counts as terminated: a real kubelet says it only at its next retry.
 
     Of one that is terminated the run before is left out, which is collected at some time.
     """
     both = {key: container.get(key, {}) for key in ("state", "lastState")}
-    if both["state"].get("waiting", {}).get("reason") == "CrashLoopBackOff":
+    if both["state"].get("waiting", {}).get("reason") == "CrashLoopBackOff" and not has_ended:
         both["state"] = both["lastState"]
     for key in ("state",) if "terminated" in both["state"] else both:
         yield from ((key, state, said) for state, said in both[key].items())

@@ -93,7 +93,7 @@ class Life:
         self.broken: list[str] = []
         self.second, self._uid = 0, ""
         self._readings = _checker().start(self.plane)[0]
-        self._does = stories.behaviours_in(story)
+        self._does, self._kinds = stories.behaviours_in(story), stories.kinds_in(story)
         self._shown: dict[str, Any] = {}
         self._values: dict[int, list[str]] = {}
         self._told_to_stop: dict[str, int] = {}
@@ -162,8 +162,11 @@ class Life:
 
     def look(self) -> None:
         """Note what is not as it was."""
-        kinds = ("Pod",) if self.story["node"] == stories.SHARED else ("Pod", "Node")
-        now = {f"{kind} {o.metadata.name}": o for kind in kinds for o in self.plane.objects(kind)}
+        now: dict[str, Any] = {}
+        for kind in self._kinds:
+            for each in self.plane.objects(kind):
+                shown = {"holder": each.spec.holder_identity} if kind == "Lease" else each
+                now[f"{kind} {each.metadata.name}"] = shown
         for sandbox in self._sandboxes:
             for run in (each for each in sandbox.containers if each.state == "running"):
                 now[f"Container {sandbox.key.partition('/')[2]}/{run.name}"] = {

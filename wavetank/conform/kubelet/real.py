@@ -23,7 +23,7 @@ from typing import Any
 from wavetank.bad_input import BadInput
 from wavetank.conform.kubelet.cri import services_of, serving
 from wavetank.conform.kubelet.real_node import CONFINED, COVER, RealNode
-from wavetank.conform.kubelet.stories import PRIORITIES, SHARED, VOLUME, request_of
+from wavetank.conform.kubelet.stories import PRIORITIES, SHARED, VOLUME, kinds_in, request_of
 from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, running
 from wavetank.conform.kubernetes.record.tape import JSON
 
@@ -88,7 +88,7 @@ class _Recorder:
         }
 
     def lived(self) -> Iterator[Any]:
-        for kind in ("Pod", "Node"):
+        for kind in ("Pod", "Node", "Lease"):
             Thread(target=self._watch, args=(kind,), daemon=True).start()
         for move in PRIORITIES:
             self._send(*request_of(self._stories[0], move))
@@ -126,6 +126,7 @@ class _Recorder:
                 raise BadInput(f"{name}: {answer['message']}")
         yield from _until(begins + story["seconds"])
         seen = [[round(when - begins, 1), *what] for when, *what in self._seen.pop(name)]
+        seen = [each for each in seen if each[1].startswith(("Container", *kinds_in(story)))]
         if node.name != SHARED:
             self._busy.pop(node.name).lose_power()
         self._send("DELETE", f"/api/v1/namespaces/{name}/pods", {"gracePeriodSeconds": 0})
@@ -153,18 +154,24 @@ class _Recorder:
     def _watch(self, kind: str) -> None:
         connection = self._server.connect()
         connection.timeout = None
-        path = f"/api/v1/{kind.lower()}s?watch=true&resourceVersion=0"
+        group = "apis/coordination.k8s.io" if kind == "Lease" else "api"
+        path = f"/{group}/v1/{kind.lower()}s?watch=true&resourceVersion=0"
         connection.request("GET", path, None, self._server.headers)
         with suppress(OSError, HTTPException):
             for event in map(json.loads, connection.getresponse()):
-                about, status = event["object"]["metadata"], event["object"]["status"]
+                about, status = event["object"]["metadata"], event["object"].get("status")
+                name, is_gone = about["name"], event["type"] == "DELETED"
+                if kind == "Lease":
+                    held = {"holder": event["object"]["spec"]["holderIdentity"]}
+                    self._note(name, f"Lease {name}", None if is_gone else held)
+                    continue
                 if kind == "Node":
                     status = {key: status.get(key, []) for key in ("conditions", "volumesInUse")}
                     if any(each.get("reason") == "KubeletReady" for each in status["conditions"]):
-                        self._ready.add(about["name"])
+                        self._ready.add(name)
                 about.pop("managedFields", None)
-                obj = None if event["type"] == "DELETED" else {"metadata": about, "status": status}
-                self._note(about.get("namespace", about["name"]), f"{kind} {about['name']}", obj)
+                obj = None if is_gone else {"metadata": about, "status": status}
+                self._note(about.get("namespace", name), f"{kind} {name}", obj)
 
     def _note(self, story: str, what: str, now: Any) -> None:
         if self._last.get((story, what)) != now:

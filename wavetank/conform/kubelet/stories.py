@@ -17,6 +17,7 @@ import yaml
 from wavetank.bad_input import BadInput
 from wavetank.conform.json_lines import json_lines
 from wavetank.conform.kubernetes.record.client import collection_of
+from wavetank.model.api.coordination import NODE_LEASES
 from wavetank.model.api.rows import KINDS
 from wavetank.model.machines.behaviour import Behaviour
 
@@ -98,12 +99,18 @@ def request_of(
     method, what, name, body = move
     kind, _, part = what.partition("/")
     of = {"kind": kind, "apiVersion": KINDS[kind].api_version}
-    path = collection_of(of, story["name"])
+    path = collection_of(of, NODE_LEASES if kind == "Lease" else story["name"])
     body = json.loads(json.dumps(body).replace("$VOLUME", volume).replace("$UID", uid))
     if method == "POST":
         return method, path, of | {"metadata": {"name": name}} | body, "application/json"
     type = "strategic-merge-patch+json" if method == "PATCH" else "json"
     return method, f"{path}/{name}/{part}".rstrip("/"), body, f"application/{type}"
+
+
+def kinds_in(story: Any) -> list[str]:
+    """Of the objects that are compared: its node if that is its own, the lease if it touches it."""
+    leases = ["Lease"] if any("Lease" in move for move in story["moves"]) else []
+    return ["Pod"] if story["node"] == SHARED else ["Pod", "Node", *leases]
 
 
 def read_stories(path: Path) -> Iterator[Any]:
@@ -136,6 +143,10 @@ def _is_move(move: Any) -> bool:
 
 def _is_seen(seen: Any) -> bool:
     match seen:
-        case [int() | float(), str(), None | {"env": _} | {"metadata": {}, "status": {}}]:
+        case [
+            int() | float(),
+            str(),
+            None | {"env": _} | {"holder": _} | {"metadata": {}, "status": {}},
+        ]:
             return True
     return False

@@ -88,6 +88,7 @@ sidecar-readiness: {seconds: 25, driven: true, 0: {one: {initContainers: {s: {<<
 sidecar-liveness: {seconds: 30, 0: {one: {initContainers: {s: {<<: *side, does: {hangs_after: 14}, readinessProbe: *tcp, livenessProbe: {<<: *tcp, failureThreshold: 5}}}, main: *apart}}}
 sidecar-ends: {drift: 4, seconds: 55, 0: {one: {<<: *never, initContainers: {s: {<<: [*side, *well]}}}}}
 sidecar-fails: {seconds: 30, driven: true, 0: {one: {<<: *never, initContainers: {s: {<<: [*side, *later]}}}}}
+sidecar-ends-with-the-pod: {seconds: 26, 0: {one: {<<: *never, initContainers: {s: {<<: *side, does: {ends_after: 2}}}, main: *well}}}
 sidecar-outlives: {seconds: 25, 0: {one: {<<: *never, initContainers: {s: *side}, main: *well}}}
 sidecar-outlives-slowly: {seconds: 36, 0: {one: {<<: *never, initContainers: {s: {<<: *side, does: {stops_in: 12}}}, main: *well}}}
 sidecar-outlives-deaf: {seconds: 36, driven: true, 0: {one: {<<: *never, terminationGracePeriodSeconds: 12, initContainers: {s: {<<: [*side, *deaf]}}, main: *well}}}
@@ -131,7 +132,7 @@ ready-named-ports:
 ready-at-the-limits:
   seconds: 22
   0:
-    brief: {main: {does: {opens_after: 5, hangs_after: 7}, readinessProbe: {<<: *tcp, successThreshold: 3, failureThreshold: 1}}}
+    brief: {main: {does: {opens_after: 5, hangs_after: 7}, readinessProbe: {<<: *tcp, successThreshold: 3, failureThreshold: 2}}}
     never: {<<: *never, main: {does: {opens_after: 2, hangs_after: 2}, livenessProbe: {<<: *tcp, failureThreshold: 8}}}
     no-port: {main: {startupProbe: {<<: *http, httpGet: {port: web}}}}
 ready-anew: {seconds: 40, driven: true, 0: {one: {main: {does: {ends_after: 22, exit_code: 1}, readinessProbe: {<<: *tcp, initialDelaySeconds: 10}}}}}
@@ -172,6 +173,7 @@ hooks-post-start-command: {seconds: 22, 0: {one: {main: {does: {hook_takes: 10},
 hooks-post-start-of-the-first: {seconds: 22, 0: {one: {containers: {a: *post10, b: {}}}}}
 hooks-sleep: {seconds: 30, driven: true, 0: {one: {main: *pre10}}, 8: {DELETE Pod one}}
 hooks-command-sleeps: {seconds: 30, driven: true, 0: {one: {main: {lifecycle: {preStop: {exec: {command: [sh, -c, sleep 10]}}}}}}, 8: {DELETE Pod one}}
+hooks-quick-command: {seconds: 18, driven: true, 0: {one: {main: {lifecycle: {preStop: {exec: {command: [drain]}}}}}}, 6: {DELETE Pod one}}
 hooks-request: {seconds: 30, 0: {one: {main: {does: {hook_takes: 10}, lifecycle: {preStop: {httpGet: {port: 8080, path: /hook}}}}}}, 8: {DELETE Pod one}}
 hooks-then-slow: {seconds: 38, driven: true, 0: {one: {main: {<<: [*pre10, *slow]}}}, 8: {DELETE Pod one}}
 hooks-of-both: {seconds: 34, 0: {one: {containers: {a: {lifecycle: {preStop: {sleep: {seconds: 2}}}}, b: *pre10}}}, 8: {DELETE Pod one}}
@@ -204,6 +206,7 @@ stop-unready: {seconds: 40, 0: {one: {main: {does: {hangs_after: 14, stops_in: 2
 deadline-passes: {seconds: 36, 0: {one: {activeDeadlineSeconds: 20}}, 22: {PATCH Pod one: *touch}}
 deadline-is-met: {seconds: 30, 0: {one: {<<: *never, activeDeadlineSeconds: 16, main: *well}}}
 deadline-is-set: {seconds: 36, 0: {one: {main: {does: {stops_in: 12}}}}, 10: {PATCH Pod one: {spec: {activeDeadlineSeconds: 5}}}}
+deadline-not-yet: {seconds: 28, 0: {one: {activeDeadlineSeconds: 12, main: {does: {stops_in: 2}}}}, 11: {PATCH Pod one: *touch}}
 deadline-and-hook: {seconds: 34, 0: {one: {activeDeadlineSeconds: 10, main: *pre10}}}
 deadline-deaf: {seconds: 36, driven: true, 0: {one: {activeDeadlineSeconds: 10, terminationGracePeriodSeconds: 12, main: *deaf}}}
 deadline-never-begun: {seconds: 28, driven: true, 0: {one: {activeDeadlineSeconds: 12, main: *env}}}
@@ -317,6 +320,10 @@ again-power-after-restarts: {differs: {in: [s.lastState], why: "a real kubelet f
 again-power-in-init: {pods: 9, seconds: 28, 0: {one: {initContainers: {a: {does: {ends_after: 60}}}}}, 8: {lose_power}, 14: {start}}
 again-in-the-grace-period: {pods: 9, seconds: 36, driven: true, 0: {one: {main: {does: {stops_in: 18}}}}, 6: {DELETE Pod one}, 10: {crash, start}}
 again-power-never-init: {pods: 9, seconds: 32, 0: {one: {<<: *never, initContainers: {a: *well}}, two: {<<: *never, initContainers: {a: {does: {ends_after: 60}}}}}, 15: {lose_power}, 20: {start}}
+again-power-while-held-up: {pods: 9, seconds: 56, slack: 15, 0: {POST ConfigMap a: *v1, one: {main: {<<: *env, does: {ends_after: 6, exit_code: 1}}}}, 3: {DELETE ConfigMap a}, 28: {lose_power, start}}
+again-told-unready: {pods: 9, seconds: 30, driven: true, 0: {one: {}}, 16: {crash, PATCH Pod/status one: {status: {containerStatuses: [{name: main, ready: false, started: true, state: {running: {}}}]}}, start}}
+again-forced: {pods: 9, seconds: 26, slack: 6, 0: {one: {}}, 5: {crash, DELETE Pod one: *now}, 8: {start}}
+node-lease-deleted: {pods: 9, seconds: 36, slack: 11, 11: {crash, DELETE Lease}, 17: {start}}
 node-was-silent: {pods: 9, seconds: 26, 2: {crash, PATCH Node/status: {status: {conditions: [{type: Ready, status: Unknown}]}}}, 12: {start}}
 node-was-deleted: {pods: 9, seconds: 26, 2: {crash, DELETE Node}, 12: {start}}
 
@@ -326,6 +333,7 @@ static-mirror-deleted: {pods: 9, seconds: 50, slack: 10, static: {one: {}}, 22: 
 static-takes-room: {differs: *anew, pods: 9, seconds: 50, slack: 12, static: {one: {main: *half}}, 20: {crash, a: {main: *most}}, 22: {b: {main: *half}}, 24: {start}}
 static-name-is-taken: {differs: *anew, pods: 9, seconds: 50, slack: 12, static: {one: {}}, 6: {crash, DELETE Pod one-static-name-is-taken: {gracePeriodSeconds: 0}, POST Pod one-static-name-is-taken: {metadata: {name: one-static-name-is-taken, annotations: {kubernetes.io/config.mirror: old}}, spec: {nodeName: static-name-is-taken, containers: [{name: old, image: old}]}}}, 22: {start}}
 static-again: {pods: 9, seconds: 30, slack: 12, static: {one: {main: *half}}, 2: {a: {main: *half}}, 6: {crash, start}}
+static-power: {pods: 9, seconds: 44, slack: 12, static: {one: {}}, 4: {lose_power, start}}
 static-ends: {pods: 9, seconds: 40, slack: 6, static: {one: {<<: *never, main: *later}}}
 static-crashes: {pods: 9, seconds: 55, slack: 10, static: {one: {main: {does: {ends_after: 32, exit_code: 1}}}}}
 
