@@ -97,8 +97,7 @@ def _found_good(about: About, obj: Any, now: Moment, terms: Terms) -> Part:
     said = obj.metadata
     if causes:
         return invalid(obj.kind, key_of(obj) + ("" if said.name else said.generate_name), causes)
-    name = said.name or (yield NewName(said.generate_name))
-    obj = as_created(obj, name, (yield NewUid()), now, terms)
+    obj = as_created((yield from _named(obj)), (yield NewUid()), now, terms)
     causes = tuple(new_selector_is_good(obj)) if isinstance(obj, Job) else ()
     if causes:
         return invalid(obj.kind, key_of(obj), causes)
@@ -144,13 +143,12 @@ def exists(obj: Any, there: Any) -> Response:
     return already_exists(obj.kind, key_of(obj), is_going)
 
 
-def as_created(obj: Any, name: str, uid: str, now: Moment, terms: Terms = IN_WORLDS) -> Any:
+def as_created(obj: Any, uid: str, now: Moment, terms: Terms = IN_WORLDS) -> Any:
     """The object as it begins: with what only the server gives."""
     row = kind_named(obj.kind)
     counted = row.has_generation and obj.kind not in terms.release.uncounted
     metadata = evolve(
         obj.metadata,
-        name=name,
         uid=uid,
         generation=1 if counted else obj.metadata.generation * terms.in_full,
         creation_timestamp=now,

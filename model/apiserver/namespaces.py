@@ -10,7 +10,7 @@ from __future__ import annotations
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.admission.chain import weighed_deletion
 from wavetank.model.apiserver.asks import Handler
-from wavetank.model.apiserver.change import may_be_removed
+from wavetank.model.apiserver.change import replaced
 from wavetank.model.apiserver.deletion import (
     deleted,
     finalizers_left,
@@ -20,7 +20,7 @@ from wavetank.model.apiserver.errors import conflict, forbidden
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
 from wavetank.model.apiserver.requests import Delete, Response
 from wavetank.model.apiserver.terms import Terms
-from wavetank.model.apiserver.transaction import Prepared, put_over, remove
+from wavetank.model.apiserver.transaction import Prepared, put_over
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Moment
@@ -62,9 +62,4 @@ def terminated(found: KeyValue, request: Delete, now: Moment) -> Prepared | Resp
 def finalized(found: KeyValue, finalizers: tuple[str, ...]) -> Prepared | Response:
     """The transaction that leaves these finalizers in the spec, and lets go what has none."""
     namespace: Namespace = found.value
-    changed = evolve(namespace, spec=evolve(namespace.spec, finalizers=finalizers))
-    if changed == namespace:
-        return Response(obj=namespace, resource_version=found.mod_revision)
-    if not changed.spec.finalizers and may_be_removed(changed.metadata):
-        return remove(found, changed)
-    return put_over(found, changed)
+    return replaced(found, evolve(namespace, spec=evolve(namespace.spec, finalizers=finalizers)))

@@ -23,7 +23,9 @@ from wavetank.model.api.meta import ObjectMeta, Unread, key_of
 from wavetank.model.api.wire import NOTHING, Rest
 from wavetank.model.apiserver.asks import Handler, NewUid, Part, read
 from wavetank.model.apiserver.errors import conflict
+from wavetank.model.apiserver.guaranteed_update import guaranteed_update
 from wavetank.model.apiserver.requests import Response, Update
+from wavetank.model.apiserver.transaction import Prepared, put_over
 from wavetank.model.etcd.requests import Compare, DeleteRange, KeyValue, Put, Range, Txn, TxnReply
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -191,9 +193,10 @@ def _keep(range_: str, found: KeyValue | None, now: RangeAllocation, writes: Any
 def rewritten(request: Update) -> Handler:
     """A range as a repair loop wants it, which is part of the API server: taken as it is."""
     now, version = request.obj, request.resource_version
-    found = yield from read(store_key(now.kind, key_of(now)))
-    if found is None or version not in (None, found.mod_revision):
-        return conflict(now.kind, key_of(now), "it has changed")
-    if (yield from _keep(now.metadata.name, found, now, ())):
-        return Response(obj=now)
-    return conflict(now.kind, key_of(now), "it has changed")
+
+    def decide(found: KeyValue) -> Prepared | Response:
+        if version not in (None, found.mod_revision):
+            return conflict(now.kind, key_of(now), "it has changed")
+        return put_over(found, now)
+
+    return guaranteed_update(now.kind, key_of(now), decide)

@@ -54,7 +54,7 @@ class Wanted:
     """
 
     obj: Any
-    version: int = 0
+    version: int
     uid: str = ""
 
 

@@ -49,7 +49,7 @@ def selector_text(selector: LabelSelector | None) -> str:
 def scaled(obj: Any, schema: Schema | None) -> Scaled:
     """How far the object is scaled; ``schema``: of a custom kind."""
     if not isinstance(obj, CustomResource):
-        replicas = getattr(obj.status, "replicas", obj.status.rest.get("replicas", 0))
+        replicas = obj.status.replicas
         return Scaled(obj.spec.replicas, replicas, selector_text(obj.spec.selector))
     paths = {} if schema is None else schema.scale
     wanted, replicas, selector = (

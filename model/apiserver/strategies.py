@@ -6,6 +6,7 @@ this file: only what clients over HTTP see and nobody inside a world looks at (`
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 from wavetank.model.api.carried import items_of, text_of
@@ -28,7 +29,7 @@ def prepared_for_create(obj: Any, now: int) -> Any:
         return evolve(obj, spec=evolve(obj.spec, finalizers=(*obj.spec.finalizers, "kubernetes")))
     if obj.kind == "Pod" and obj.spec.termination_grace_period_seconds < 0:
         obj = evolve(obj, spec=evolve(obj.spec, termination_grace_period_seconds=1))
-    if obj.kind == "Pod" and obj.status.conditions:
+    if obj.kind == "Pod":
         told = tuple(evolve(each, last_transition_time=now) for each in obj.status.conditions)
         return evolve(obj, status=evolve(obj.status, conditions=told))
     return obj
@@ -70,7 +71,7 @@ def _with_template_generation(obj: Any, count: int) -> Any:
 
 def _template_generation(obj: Any) -> int:
     said = obj.metadata.annotations.get(TEMPLATE_GENERATION, "")
-    return int(said) if said.isdecimal() and len(said) < 20 else 0
+    return int(said) if re.fullmatch("[0-9]{1,19}", said) else 0
 
 
 def _in_phase_since(obj: Any, time: str) -> Any:

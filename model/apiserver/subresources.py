@@ -198,6 +198,12 @@ def evict_pod(call: Call) -> Part:
         Pod.kind, route.key, options.uid, options.version, options.grace, options.propagation
     )
     answer = yield from evict(Evict(route.key), call.now, terms, how)
+    if answer.message.startswith("PodDisruptionBudget ") and answer.code == 403:
+        name, _, why = answer.message.partition(" ")[2].partition(": ")
+        details = {"name": name, "group": "policy", "kind": "poddisruptionbudget"}
+        return failure(
+            403, f'poddisruptionbudget.policy "{name}" is forbidden: {why}', "Forbidden", details
+        )
     if answer.message == SEVERAL:
         return failure(500, SEVERAL)
     return success(201) if answer.ok else refusal(route, answer, of_kind=answer.code == 409)

@@ -332,7 +332,7 @@ def _with_nulls(before: Any, after: Any, patch: Any) -> Any:
 
     A label that is null becomes one without a value.
     """
-    if not isinstance(patch, dict) or not isinstance(after, dict) or "$patch" in patch:
+    if not isinstance(after, dict) or "$patch" in patch:
         return after
     out = dict(after)
     for key, value in patch.items():
@@ -389,11 +389,11 @@ def delete_collection(call: Call) -> Part:
         return found
     for kv in found.found:
         metadata = kv.value.metadata
-        one = evolve(route, namespace=metadata.namespace, name=metadata.name)
+        one = evolve(route, name=metadata.name)
         answer = yield from _deleted(call, one, options)
         if not answer.ok and answer.code != 404:
             return answer
-        if call.release.shares_grace and route.row.grace is not None and answer.ok:
+        if call.release.shares_grace and answer.ok:
             before = metadata.deletion_grace_period_seconds
             if before is None or (before and options.grace is None):
                 given = answer.body["metadata"].get("deletionGracePeriodSeconds")

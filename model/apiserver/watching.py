@@ -131,7 +131,7 @@ def next_events(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEven
     if watch.is_over:
         return watch, ()
     further, events = _what_is_there(watch, cache)
-    if events and not further.is_over and _is_unconverted(watch.route, cache, watch.admission):
+    if events and _is_unconverted(watch.route, cache, watch.admission):
         return evolve(watch, is_over=True), ()
     return further, events
 

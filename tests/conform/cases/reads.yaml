@@ -25,7 +25,9 @@ paths:
   - [!each [GET configmaps/x, DELETE configmaps/none], null, xml]
   - [["GET configmaps?", !each [watch=false, watch=0, watch=FALSE, dryRun=No]]]
   - ["PUT configmaps/x?watch=true", {metadata: *x}]
+  - ["POST configmaps?watch=true", {metadata: *x}]
 no-paths:
+  - GET /other?watch=true
   - [["GET ", !each [/other/v1/pods, /other/apps/v1/deployments, /apis/policy/v1beta1/poddisruptionbudgets, /apis/none.e.com/v1/ships, /api/v2/pods]]]
 write-options:
   - *map
@@ -91,6 +93,11 @@ versions:
   - GET configmaps/x?resourceVersion=new
   - [["GET configmaps", !each ["", /x], "?resourceVersion=99999"]]
   - [["GET configmaps?resourceVersionMatch=Exact&resourceVersion=", !each [<a.rv>, <b.rv>, 99999]]]
+lagging-lists:
+  - LAG
+  - *map
+  - [["GET configmaps", !each ["?resourceVersion=0", ""]]]
+  - FOLLOW
 watches:
   - *map
   - AS a
@@ -103,6 +110,17 @@ watches:
   - [POST secrets, {metadata: *x}]
   - DELETE configmaps
   - [PATCH configmaps/a, {metadata: {finalizers: null, labels: null}}, *m]
+informers:
+  - *map
+  - AS a
+  - [POST nodes, {metadata: {name: !each [n1, n2]}}]
+  - [POST pods, !each [{metadata: {name: a}, spec: {containers: *c}}, {metadata: {name: b}, spec: {containers: *c, nodeName: n2}}]]
+  - [POST pods/a/binding, {metadata: {name: a}, target: {name: n1}}]
+  - DELETE configmaps/x
+  - [PATCH pods/b, {metadata: {labels: {a: b}}}, *m]
+  - AS b
+  - TYPED
+  - [["WATCH ", !each ["pods?", "configmaps?", "secrets?", "pods?fieldSelector=spec.nodeName=n1", "nodes?fieldSelector=metadata.name=n1", "nodes?fieldSelector=metadata.name=n3"], !each ["", "&resourceVersion=<a.rv>", "&resourceVersion=<b.rv>"]]]
 watch-options:
   - *map
   - AS a
@@ -125,13 +143,23 @@ watches-of-ships:
   - [["GET ", *ships, "?fieldSelector=spec.", !each [flag=de, flag=nl, other=a]]]
 unconverted:
   - [POST customresourcedefinitions, {metadata: {name: ships.NAMESPACE.e.com}, spec: {<<: *kind, versions: [*version, {<<: *version, name: v2, storage: false}],
-      conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"}}}}}]
+      conversion: &nobody {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"}}}}}]
   - OTHERS
-  - [["GET ", *ships]]
+  - [["GET ", *ships, /x]]
   - WAIT 1
   - &in-both [["OPEN /apis/NAMESPACE.e.com/", !each [v1, v2], /namespaces/NAMESPACE/ships]]
   - [["POST ", *ships], *ship]
   - WAIT 2
+  - *in-both
+  - [["DELETE ", *ships, /x]]
+never-converted:
+  - [POST customresourcedefinitions, {metadata: {name: ships.NAMESPACE.e.com}, spec: {<<: *kind, versions: [*version, {<<: *version, name: v2, storage: false}]}}]
+  - OTHERS
+  - [["POST ", *ships], *ship]
+  - [PATCH customresourcedefinitions/ships.NAMESPACE.e.com, {spec: {conversion: *nobody}}, *m]
+  - OTHERS
+  - [["GET /apis/NAMESPACE.e.com/", !each [v1, v2], /namespaces/NAMESPACE/ships/x]]
+  - WAIT 1
   - *in-both
   - [["DELETE ", *ships, /x]]
 compacted:  # Events are read from etcd itself
@@ -143,8 +171,9 @@ compacted:  # Events are read from etcd itself
   - GET events
   - AS b
   - COMPACT
-  - [["GET events?resourceVersionMatch=Exact&resourceVersion=", !each [<a.rv>, <b.rv>]]]
+  - [["GET events?resourceVersionMatch=Exact&resourceVersion=", !each [<a.rv>, <b.rv>, 99999]]]
   - GET events?continue=<a.continue>
   - GET events?continue=<last.continue>
   - [["OPEN events?resourceVersion=", !each [<a.rv>, <b.rv>]]]
   - DELETE events/c
+  - [["WATCH events?resourceVersion=", !each [<a.rv>, <b.rv>]]]

@@ -137,6 +137,25 @@ refused-updates:
   - *count
   - [PUT services/x, {metadata: !each [{name: x, uid: other}, {name: x, resourceVersion: "99999"}], spec: {<<: *web, type: NodePort}}]
   - *count
+refused-and-not-taken:
+  - *again
+  - [POST services, {metadata: *x, spec: {type: LoadBalancer, externalTrafficPolicy: Local, ports: *one}}]
+  - [PATCH services/x, {spec: !each [{healthCheckNodePort: 30003}, {type: ClusterIP, ports: *fixed}]}, *m]
+  - [POST services, {metadata: {name: z}, spec: !each [{ports: *fixed}, {<<: *away, clusterIP: 10.0.0.5}, {type: NodePort, ports: [{name: a, port: 80}, {name: b, port: 80}]}]}]
+  - ["POST services?dryRun=All", {metadata: {name: z}, spec: {type: NodePort, ports: [{name: a, port: 80, nodePort: !each [30009, -1]}, {name: b, port: 81, protocol: UDP, nodePort: !each [30009, omit]}]}}]
+  - *count
+released: [*make, [PATCH services/x, {spec: *away}, *m], *again]
+never-taken:
+  - *headless
+  - [PATCH services/x, {spec: {clusterIP: 10.0.0.5}}, *m]
+  - *count
+typed-services:
+  - *single
+  - [POST limitranges, {metadata: *x, spec: {limits: [{type: Container, max: {cpu: "1"}}]}}]
+  - WAIT
+  - TYPED
+  - [POST services, {metadata: *y, spec: {<<: *web, clusterIP: !each [10.0.0.5, 10.0.0.6]}}]
+  - [POST pods, {metadata: *x, spec: {containers: [{name: c, image: i}]}}]
 held-by-a-finalizer:
   - [POST services, {metadata: {name: x, finalizers: [e.com/f]}, spec: *all}]
   - DELETE services/x

@@ -133,7 +133,31 @@ told-in-warnings:
   - [["PUT configmaps/x?fieldValidation=", *validations], {metadata: *x, more: 1}]
   - [["PATCH configmaps/x?fieldValidation=", *validations], {more: 1}, *m]
 
+told-of-new-ones:
+  - WARNINGS
+  - [POST pods, {metadata: *x, spec: {containers: [{name: c, image: i, env: [{name: A}, {name: A}]}]}}]
+  - GET pods/x
+  - [POST serviceaccounts, {metadata: *x, secrets: [{name: s, uid: u}, {kind: Secret}]}]
+  - [PATCH serviceaccounts/x, {secrets: [{name: t, uid: u}]}, *m]
+unchanged:
+  - [POST configmaps, {metadata: {name: x, annotations: {deprecated.daemonset.template.generation: "1"}}}]
+  - [PATCH configmaps/x, !each [{}, {metadata: {labels: {a: null}}}, {metadata: {ownerReferences: [{apiVersion: a/b/c, kind: K, name: p, uid: u}]}}], strategic-merge-patch+json]
+  - [PATCH configmaps/none, {}]
+  - *pod
+  - [PATCH pods/x/ephemeralcontainers, {spec: {ephemeralContainers: [{name: e, image: e}]}}, *m]
+  - [DELETE pods/x, {orphanDependents: false}]
+definitions:
+  - ["POST customresourcedefinitions?dryRun=All", &definition {metadata: *defined, spec: {<<: *kind, versions: [{<<: *version, subresources: {status: {}}}]}}]
+  - [POST customresourcedefinitions, *definition]
+  - OTHERS
+  - [POST customresourcedefinitions, *definition]
+  - [["POST ", *ships], {<<: *ship, status: {a: 1}, secrets: [{uid: u}]}]
+  - [PATCH customresourcedefinitions/ships.NAMESPACE.e.com, {metadata: {labels: {a: b}}}, *m]
+
 # -- deletion
+held-job:
+  - [POST jobs, {metadata: *held, spec: *once}]
+  - DELETE jobs/x
 graces: [*bound, &try-graces [DELETE pods/x, {dryRun: [All], gracePeriodSeconds: *graces}], DELETE pods/x, *try-graces, [DELETE pods/x, {gracePeriodSeconds: !each [7200, 3600, 0, 0], propagationPolicy: Foreground}], *try-graces, [DELETE pods/x, {propagationPolicy: Background}], GET pods]
 graces-unbound: [OPEN pods, *pod, *try-graces, DELETE pods/x, *bound, [PATCH pods/x/status, {status: {phase: Failed}}, *m], *try-graces, DELETE pods/x, GET pods]
 graces-shortened: [OPEN pods, *bound, [["DELETE pods/x?gracePeriodSeconds=", !each [10800, 3600, 0, 0]]], [POST pods, {metadata: *x, spec: {<<: *on-node, terminationGracePeriodSeconds: 0}}], DELETE pods/x]
@@ -206,6 +230,13 @@ bindings:
   - [PATCH pods/x/status, {status: {conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, lastTransitionTime: *then}, {type: Other, status: "False"}]}}, *m]
   - [POST pods/x/binding, {metadata: {name: x, uid: !each [other, <a.uid>, omit]}, target: {name: n1}}]
   - GET pods/x
+bindings-made:
+  - *pod
+  - ["POST bindings?dryRun=All", {metadata: {name: x, uid: other}, target: {name: n1}}]
+  - [PATCH pods/x/status, {status: {conditions: [{type: PodScheduled, status: "False"}, {type: Other, status: "False"}]}}, *m]
+  - TYPED
+  - *bind
+  - GET pods/x
 bindings-odd:
   - *pod
   - [!each ["POST pods/x/binding?dryRun=All", "POST bindings?dryRun=All"], !each [[], {}, {metadata: 1}, {kind: Pod, metadata: *x}, {metadata: *x, target: !each [omit, 1, {kind: !each [Node, Pod, ""], name: n1}]},
@@ -248,6 +279,14 @@ evict-unready:
   - [PATCH poddisruptionbudgets/b, {spec: {unhealthyPodEvictionPolicy: AlwaysAllow}}, *m]
   - [POST pods/x/eviction, {<<: *eviction, deleteOptions: {preconditions: !each [{uid: other}, {resourceVersion: "99999"}, omit]}}]
   - *look
+evict-crowded:
+  - *bound
+  - *ready
+  - *budget
+  - [*counted, {status: {observedGeneration: 1, disruptedPods: !numbered [2000, *then]}}, *m]
+  - *evict
+  - [*counted, {status: {disruptedPods: {z: *then}}}, *m]
+  - *evict
 evict-options:
   - *bound
   - [POST pods/x/eviction, {<<: *eviction, deleteOptions: !each [1, {dryRun: [All]}, {preconditions: !each [{uid: other}, {resourceVersion: "99999"}]}]}]
@@ -331,6 +370,7 @@ lagging:
   - [PUT configmaps/x, {metadata: {name: x, resourceVersion: !each [<a.rv>, omit]}, data: {k: a}}]
   - DELETE configmaps/x
   - *change
+  - [PATCH configmaps/x, {}, *m]
   - [POST namespaces, {metadata: {name: NAMESPACE-2}}]
   - [POST /api/v1/namespaces/NAMESPACE-2/configmaps, {metadata: *x}]
   - FOLLOW
@@ -345,6 +385,32 @@ typed-workloads:
   - DELETE deployments/x
   - [EDIT deployments/x, {metadata: {finalizers: !each [[e.com/g], null]}}]
   - GET deployments
+typed-pods:
+  - TYPED
+  - [POST configmaps, {metadata: {generateName: a-}}]
+  - *bound
+  - DELETE pods/x
+  - GET pods/x
+  - [DELETE pods/x, {gracePeriodSeconds: 0}]
+  - GET pods/x
+  - *bound
+  - *evict
+  - GET pods/x
+typed-elsewhere:
+  - [POST limitranges, {metadata: *x, spec: {limits: [{type: Container, max: {cpu: "1"}}]}}]
+  - [POST namespaces, {metadata: {name: NAMESPACE-2}}]
+  - WAIT
+  - TYPED
+  - [POST /api/v1/namespaces/NAMESPACE-2/pods, {metadata: *x, spec: {containers: *c}}]
+typed-accounts:
+  - PLUGINS +ServiceAccount
+  - [POST serviceaccounts, {metadata: {name: default}, automountServiceAccountToken: false}]
+  - [POST customresourcedefinitions, {metadata: *defined, spec: {<<: *kind, versions: [{<<: *version, schema: {openAPIV3Schema: {type: object, required: [spec], properties: {spec: {type: object}}}}}]}}]
+  - OTHERS
+  - TYPED
+  - [POST pods, {metadata: *x, spec: {containers: *c, serviceAccountName: !each [none, omit]}}]
+  - GET pods/x
+  - [["POST ", *ships], *ship]
 typed-governed:
   - [POST limitranges, {metadata: *x, spec: {limits: [{type: Container, max: {cpu: "1"}}]}}]
   - WAIT

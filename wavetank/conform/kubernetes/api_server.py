@@ -7,11 +7,12 @@ from typing import Any
 from attrs import define, field
 
 from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.api_server import ApiServer, follow
 from wavetank.model.apiserver.atomic import Handled, Running, ask_itself, to_the_end
 from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, HttpResponse, serve
 from wavetank.model.apiserver.release import CURRENT, Release
 from wavetank.model.apiserver.transaction import Mint
-from wavetank.model.apiserver.watch_cache import WatchCache, fill, receive
+from wavetank.model.apiserver.watch_cache import WatchCache, fill
 from wavetank.model.apiserver.watching import Watch, WatchEvent, next_events, open_watch
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import Txn
@@ -71,8 +72,9 @@ class OneApiServer:
 
     def follow(self) -> None:
         """The cache and the open watches receive what has happened."""
-        for event in () if self.lags else self.store.events_after(self.cache.revision):
-            self.cache = receive(self.cache, event, EVENTS_KEPT)
+        while not self.lags and self.store.events_after(self.cache.revision):
+            followed: Any = follow(ApiServer("", self.cache), self.store, EVENTS_KEPT)
+            self.cache = followed.cache
         for place, (watch, received) in enumerate(self._open):
             further, events = next_events(watch, self.cache)
             received.extend(events)

@@ -37,7 +37,7 @@ from wavetank.conform.kubernetes.recording import (
     text_of_body,
     warned_of,
 )
-from wavetank.conform.kubernetes.typed import gist, typed_gist
+from wavetank.conform.kubernetes.typed import TypedClient
 from wavetank.conform.kubernetes.webhooks import WEBHOOKS
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.admission.config import Admission
@@ -127,7 +127,7 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
         names.left_out = ("selfLink",)
     for address in () if sequence.release else _taken_by_others(sequence):
         _take(server, address)
-    outcomes, watches, held, is_typed = [], [], [], False
+    outcomes, watches, held, client = [], [], [], None
     for number, step in enumerate(sequence.steps):
         if number == others:
             server.answer(_ANOTHERS_WRITE)
@@ -149,8 +149,9 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
         if step.method in (LAG, FOLLOW):
             _within(server).lags = step.method == LAG
             _within(server).follow()
+        if step.method == TYPED and isinstance(server, OneApiServer):
+            client = TypedClient(server)
         if step.method in (HOLD, RELEASE, LAG, FOLLOW, TYPED):
-            is_typed |= step.method == TYPED and isinstance(server, OneApiServer)
             continue
         request = _request(step, names)
         if step.method == OPEN:
@@ -158,9 +159,12 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             continue
         if is_watch(request):
             expected, ours = _watched(step, server.watch(request), names)
+            if client:
+                expected["typed"], heard = client.heard(request, step)
+                ours["typed"] = names.to_recorded(heard)
         else:
             is_held = held and sequence.steps[number - 1].method == RELEASE
-            typed = typed_gist(_within(server), request) if is_typed and not is_held else None
+            typed = client.gists(request, step) if client and not is_held else None
             response = _within(server).finish(held.pop()) if is_held else server.answer(request)
             if not number:
                 names.base = server.revision
@@ -172,9 +176,7 @@ def _asked(sequence: Sequence, server: Server, others: int | None) -> tuple[Outc
             if step.answer is None:  # which was no JSON
                 ours["body"] = None
             if typed is not None:
-                is_done = typed == "done" and step.code < 400
-                expected["typed"] = "done" if is_done else gist(step.code, step.answer)
-                ours["typed"] = names.to_recorded(typed)
+                expected["typed"], ours["typed"] = typed[0], names.to_recorded(typed[1])
             if step.verbatim:
                 expected["message"] = (step.answer or {}).get("message")
                 ours["message"] = (response.body or {}).get("message")
@@ -288,7 +290,7 @@ def _comparable(body: Any) -> Any:
             "kind": "Status",
             "status": body.get("status"),
             "reason": body.get("reason"),
-            "details": {key: value for key, value in said.items() if value},
+            "details": {key: value for key, value in said.items() if value or value == ""},
         }
     if body.get("metadata", {}).get("continue"):
         return body | {"metadata": body["metadata"] | {"continue": "<token>"}}
@@ -315,7 +317,7 @@ def verb_and_kind(method: str, path: str) -> tuple[str, str]:
         parts = parts[2:]
     kind = "/".join([parts[0], *parts[2:3]]) if parts else path
     is_one = len(parts) > 1
-    words = {"POST": "create", "PUT": "update", "PATCH": "patch", "WATCH": "watch"}
+    words = {"POST": "create", "PUT": "update", "PATCH": "patch", "WATCH": "watch", OPEN: "watch"}
     words |= (
         {"GET": "get", "DELETE": "delete"}
         if is_one

@@ -14,7 +14,16 @@ from attrs import evolve
 
 from wavetank.bad_input import BadInput
 from wavetank.conform.kubernetes.apiserver import verb_and_kind
-from wavetank.conform.kubernetes.recording import COMPACT, Step, read_recording
+from wavetank.conform.kubernetes.recording import (
+    COMPACT,
+    FOLLOW,
+    HOLD,
+    LAG,
+    RELEASE,
+    TYPED,
+    Step,
+    read_recording,
+)
 from wavetank.conform.kubernetes.storage_states import Exchange
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.model.api.wire import thaw
@@ -46,7 +55,7 @@ def _is_trace(path: Path) -> bool:
 
 
 def _recorded(step: Step) -> Exchange | None:
-    if step.method == COMPACT:
+    if step.method in (COMPACT, FOLLOW, HOLD, LAG, RELEASE, TYPED):
         return None
     exchange = Exchange(
         "",

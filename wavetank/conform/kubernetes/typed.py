@@ -1,15 +1,19 @@
 """A recorded request as the model's own controllers would ask it: is it decided the same?
 
 Rules of this file: they are told less (``Terms.in_full``), so only the gist of an answer is
-compared; what such a request would write is dropped.
+compared; what such a request writes is seen by a GET right after it, and then dropped.
 """
 
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable, Iterator
 from typing import Any
 
+from attrs import define
+
 from wavetank.conform.kubernetes.api_server import OneApiServer
+from wavetank.conform.kubernetes.recording import Step
 from wavetank.model.apiserver import requests
 from wavetank.model.apiserver.atomic import Handled, handle, to_the_end
 from wavetank.model.apiserver.http import HttpRequest, find_route
@@ -17,41 +21,125 @@ from wavetank.model.apiserver.options import delete_options, query_of
 from wavetank.model.apiserver.reading import read_object
 from wavetank.model.apiserver.rendering import object_data
 from wavetank.model.apiserver.routes import Route
-from wavetank.model.apiserver.verbs import in_namespace
+from wavetank.model.apiserver.verbs import in_namespace, with_managers
+from wavetank.model.apiserver.watch_cache import EVERYTHING, Change, WatchCache, kind_and_key
+from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.program import begin, program
 
 _METADATA = ("labels", "annotations", "finalizers", "generation", "deletionGracePeriodSeconds")
 
 
-def gist(code: int, body: Any) -> Any:
+_UNTOLD = (["PodScheduled", "True"], ["DisruptionTarget", "True"])
+
+
+def gist(code: int, body: Any, is_update: bool = False) -> Any:
     """Of a refusal why, of a list the names, of an object what controllers go by."""
     if code >= 400:
         causes = (body.get("details") or {}).get("causes", ()) if code == 422 else ()
         return [code, body.get("reason") or "InternalError", sorted({c["field"] for c in causes})]
+    if body["kind"] == "Status":
+        return "done"
     if "items" in body:
         return [each["metadata"]["name"] for each in body["items"]]
     about = {key: body["metadata"].get(key) for key in _METADATA}
     spec = {key: value for key, value in body.get("spec", {}).items() if key != "tolerations"}
     spec = {key: value for key, value in spec.items() if value and key != "preemptionPolicy"}
-    return [code, about, spec, body.get("status"), body.get("data")]
+    if "deletionTimestamp" not in body["metadata"] and is_update:
+        about["resourceVersion"] = body["metadata"].get("resourceVersion")
+    status = dict(body.get("status") or {})
+    told = [[each["type"], each["status"]] for each in status.get("conditions", ())]
+    status["conditions"] = [each for each in told if each not in _UNTOLD]
+    return [code, about, spec, status, body.get("data")]
 
 
-def typed_gist(server: OneApiServer, request: HttpRequest) -> Any:
-    """The gist of the answer; ``"done"`` where nothing is shown, None if nobody can ask so."""
-    finding = Handled(begin(_routed, request.path, server.release), server.mint)
-    route: Route | None = to_the_end(server.store, server.cache, finding)[2]
-    if route is None or (asked := _typed(request, route)) is None:
-        return None
-    answer = handle(server.store, server.mint, asked, server.now, server.cache)[2]
-    if not answer.ok:
-        causes = [{"field": each.field} for each in answer.causes]
-        return gist(answer.code, {"reason": answer.reason, "details": {"causes": causes}})
-    if isinstance(asked, requests.Delete | requests.Bind | requests.Evict):
-        return "done"
-    if isinstance(asked, requests.List):
-        return [each.value.metadata.name for each in answer.obj]
-    return gist(answer.code, object_data(answer.obj, 0, route.api_version, server.release))
+@define
+class TypedClient:
+    """Asks beside the clients of a ``server``."""
+
+    server: OneApiServer
+    _written: Store | None = None
+
+    def gists(self, request: HttpRequest, step: Step) -> tuple[Any, Any] | None:
+        """Of the recorded answer and of ours; None if no controller can ask so."""
+        server, written, self._written = self.server, self._written, None
+        route = self._route(request)
+        if route is None or (asked := _typed(request, route)) is None:
+            return None
+        if isinstance(asked, requests.Update) and (
+            there := server.cache.list(route.row.name).get(route.key)
+        ):
+            managers = there.obj.metadata.rest.get("managedFields")  # which no recording sends back
+            asked = evolve(asked, obj=with_managers(asked.obj, managers))
+        store = written if written and isinstance(asked, requests.Get) else server.store
+        self._written, _, answer = handle(store, server.mint, asked, server.now, server.cache)
+        is_update = request.method == "PUT"
+        recorded = gist(step.code, step.answer, is_update)
+        if not answer.ok:
+            causes = [{"field": each.field} for each in answer.causes]
+            return recorded, gist(
+                answer.code, {"reason": answer.reason, "details": {"causes": causes}}
+            )
+        if isinstance(asked, requests.Delete | requests.Bind | requests.Evict):
+            return "done" if step.code < 400 else recorded, "done"
+        if isinstance(asked, requests.List):
+            return recorded, [each.value.metadata.name for each in answer.obj]
+        data = object_data(answer.obj, answer.resource_version, route.api_version, server.release)
+        return recorded, gist(answer.code, data, is_update)
+
+    def heard(self, request: HttpRequest, step: Step) -> tuple[Any, Any]:
+        """Of a recorded watch, and of each way in which informers hear the same from the cache."""
+        route, query, cache = self._route(request), query_of(request.query), self.server.cache
+        if route is None:
+            return None, None
+        node = query.get("fieldSelector", "").partition("=")[2]
+        streams = [f"{route.row.name}@{node}"] if node else [route.row.name, EVERYTHING]
+        since = query.get("resourceVersion")
+        ours = [each for stream in streams for each in _ways(cache, stream, since, route)]
+        told = [(each["type"], each["object"].get("metadata", {})) for each in step.events]
+        recorded = [
+            _event(type == "DELETED", about["name"], about["resourceVersion"]) if about else type
+            for type, about in told
+        ]
+        return [recorded] * len(ours), ours
+
+    def _route(self, request: HttpRequest) -> Route | None:
+        server = self.server
+        finding = Handled(begin(_routed, request.path, server.release), server.mint)
+        route: Route | None = to_the_end(server.store, server.cache, finding)[2]
+        return route
+
+
+def _event(is_gone: bool, name: str, version: int | str) -> dict[str, Any]:
+    return {"gone": is_gone, "name": name, "resourceVersion": str(version)}
+
+
+def _ways(cache: WatchCache, stream: str, since: str | None, route: Route) -> Iterator[list[Any]]:
+    """What is there; or the changes since then, one by one, all at once, and by their number."""
+
+    def of_route(changes: Iterable[Change]) -> list[Any]:
+        named = ((*kind_and_key(stream, each.key), each) for each in changes)
+        return [
+            _event(each.deleted, key.removeprefix(route.key), each.resource_version)
+            for kind, key, each in named
+            if kind == route.row.name and key.startswith(route.key)
+        ]
+
+    if since is None:
+        there = cache.list(stream).items()
+        yield of_route(Change(False, key, each.obj, each.resource_version) for key, each in there)
+        return
+    position, received = int(since), []
+    while change := cache.next_change(stream, position):
+        received.append(change)
+        position = change.resource_version
+    if cache.is_too_old(stream, int(since)):
+        yield [*of_route(received), "ERROR"]
+        return
+    yield of_route(received)
+    yield of_route(cache.pending(stream, int(since)))
+    count = cache.behind(stream, int(since))
+    yield of_route(received) if count == len(received) else [f"{count} changes"]
 
 
 @program

@@ -67,11 +67,15 @@ class _Loader(yaml.SafeLoader):
 def _tagged(loader: Any, node: Any) -> Any:
     if node.tag == "!text":
         return {TEXT: loader.construct_scalar(node)}
+    if node.tag == "!numbered":
+        count, value = loader.construct_sequence(node, deep=True)
+        return {f"k{number}": value for number in range(int(str(count)))}
     return _Each(loader.construct_sequence(node, deep=True))
 
 
 _Loader.add_constructor("!each", _tagged)
 _Loader.add_constructor("!text", _tagged)
+_Loader.add_constructor("!numbered", _tagged)
 
 
 def read_cases(path: Path) -> dict[str, list[list[Any]]]:
