@@ -65,6 +65,11 @@ def node_ports(spec: ServiceSpec) -> tuple[int, ...]:
     return tuple(filter(None, (*map(node_port, spec.ports), *checked)))
 
 
+def _named_ports(spec: ServiceSpec) -> set[int]:
+    """An update takes these for the Service's own, even where its type was never given them."""
+    return set(filter(None, map(node_port, spec.ports)))
+
+
 def _own(service: Service | None) -> tuple[str, ...]:
     """The addresses that a Service has got."""
     if service is None or not has_address(service.spec):
@@ -140,7 +145,7 @@ def _with_ports(service: Service, before: Service | None, fresh: list[int], term
     Of a new Service, ports that differ in their protocol alone share one.
     """
     spec, ports = service.spec, list(service.spec.ports)
-    own = () if before is None else node_ports(before.spec)
+    own = () if before is None else _named_ports(before.spec)
     shared: dict[int, int] = {}
     for place, port in enumerate(spec.ports):
         number = node_port(port)
@@ -208,7 +213,7 @@ def give_back(service: Service, terms: Terms, after: Service | None = None) -> P
     """
     ports = set(node_ports(service.spec))
     if after is not None:
-        ports -= set(node_ports(after.spec))
+        ports -= {*node_ports(after.spec), *_named_ports(after.spec)}
         if is_health_checked(after.spec) and is_health_checked(service.spec):
             ports.discard(health_check_port(service.spec))
     yield from _give_back(service, after, sorted(ports), terms)

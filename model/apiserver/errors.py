@@ -9,7 +9,7 @@ from wavetank.model.api.causes import Cause
 from wavetank.model.apiserver.requests import Response
 
 
-def already_exists(kind: str, key: str, is_going: bool = False) -> Response:
+def already_exists(kind: str, key: str, is_going: bool) -> Response:
     """Somebody has created an object of that name; ``is_going``: it is being deleted."""
     going = "object is being deleted: " if is_going else ""
     return Response(409, "AlreadyExists", f"{going}{kind} {key} already exists")

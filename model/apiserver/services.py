@@ -62,7 +62,8 @@ def without_needless(old: Service, new: Service) -> Service:
         if (spec.cluster_ip, spec.rest.get(IPS)) == (was.cluster_ip, was.rest.get(IPS)):
             spec = saying(evolve(spec, cluster_ip=""), IPS, None)
     if not has_node_ports(spec):
-        if {0, *map(node_port, was.ports)}.issuperset(map(node_port, spec.ports)):
+        had = {0, *map(node_port, was.ports)}
+        if has_node_ports(was) and had.issuperset(map(node_port, spec.ports)):
             spec = evolve(spec, ports=tuple(_through(port, None) for port in spec.ports))
         if not (has_address(spec) and spec.rest.get("externalIPs")):
             needless += ["externalTrafficPolicy"]

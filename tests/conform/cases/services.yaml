@@ -144,6 +144,14 @@ refused-and-not-taken:
   - [POST services, {metadata: {name: z}, spec: !each [{ports: *fixed}, {<<: *away, clusterIP: 10.0.0.5}, {type: NodePort, ports: [{name: a, port: 80}, {name: b, port: 80}]}]}]
   - ["POST services?dryRun=All", {metadata: {name: z}, spec: {type: NodePort, ports: [{name: a, port: 80, nodePort: !each [30009, -1]}, {name: b, port: 81, protocol: UDP, nodePort: !each [30009, omit]}]}}]
   - *count
+ports-never-taken:
+  - &idle [POST services, {metadata: *x, spec: {<<: *away, ports: *fixed}}]
+  - [PATCH services/x, {spec: !each [{}, {type: ClusterIP}, {type: NodePort}]}, *m]
+  - DELETE services/x
+  - *count
+  - *idle
+  - DELETE services/x
+  - *count
 released: [*make, [PATCH services/x, {spec: *away}, *m], *again]
 never-taken:
   - *headless

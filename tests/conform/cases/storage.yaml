@@ -313,6 +313,13 @@ scales-of-others:
   - [["GET ", &scaled !each [replicationcontrollers, replicasets, statefulsets], /x/scale]]
   - [["PATCH ", *scaled, /x/status], {status: {replicas: 2}}, *m]
   - [["PUT ", *scaled, /x/scale], *scale]
+scales-owned:
+  - MANAGED
+  - [POST customresourcedefinitions, {metadata: *defined, spec: {<<: *kind, versions: [{<<: *version, subresources: {scale: {specReplicasPath: .spec.size, statusReplicasPath: .status.size}}}]}}]
+  - OTHERS
+  - [["POST ", *ships], {<<: *ship, spec: {size: 1}}]
+  - [["PUT ", *ships, "/x/scale?fieldManager=b"], !each [{<<: *scale, metadata: {name: z}}, *scale]]
+  - [["GET ", *ships, /x]]
 scales-of-ships:
   - MANAGED
   - [POST customresourcedefinitions, {metadata: *defined, spec: {<<: *kind, versions: [{<<: *version, subresources: {scale: {specReplicasPath: .spec.crew.size, statusReplicasPath: .status.size, labelSelectorPath: .status.by}}}]}}]
@@ -385,6 +392,15 @@ typed-workloads:
   - DELETE deployments/x
   - [EDIT deployments/x, {metadata: {finalizers: !each [[e.com/g], null]}}]
   - GET deployments
+raced-twice:  # the cache is old, and then the race is lost
+  - *map
+  - LAG
+  - *change
+  - *hold
+  - [PATCH configmaps/x, {data: {l: null}}, *m]
+  - *back
+  - RELEASE
+  - FOLLOW
 typed-pods:
   - TYPED
   - [POST configmaps, {metadata: {generateName: a-}}]

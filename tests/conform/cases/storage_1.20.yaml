@@ -25,6 +25,9 @@ old-nulls:
   - ["PATCH configmaps/x?dryRun=All", !each [{metadata: {labels: {a: null}}}, {data: {k: null, l: b}}], !each [*m, strategic-merge-patch+json]]
   - ["PATCH configmaps/x?dryRun=All", !each [{data: {$patch: replace, l: b}}, {metadata: {$patch: replace, name: x, labels: {a: b}}}, {metadata: {finalizers: [e.com/f]}}], strategic-merge-patch+json]
   - [PATCH configmaps/x, {metadata: {ownerReferences: [{kind: Pod, name: p, apiVersion: v1}]}}, *m]
+old-directives:
+  - [POST configmaps, {metadata: {name: x, labels: {a: b}}, data: {k: a}}]
+  - ["PATCH configmaps/x?dryRun=All", !each [{data: {$patch: delete}}, {metadata: {$patch: replace, name: x, annotations: {a: null}}}], strategic-merge-patch+json]
 old-graces:
   - [POST pods, !each [{metadata: {name: a}, spec: {<<: *on-node, terminationGracePeriodSeconds: 10}}, {metadata: {name: b}, spec: *on-node}]]
   - &all !each [DELETE pods, GET pods]

@@ -1,6 +1,6 @@
 """Cases: sequences of requests that somebody has written down in YAML, without their answers.
 
-The form is told in docs/conform.md. Rules of this file: nothing is left to chance, and nothing is
+The form is told in docs/request_cases.md. Rules of this file: nothing is left to chance, and nothing is
 expected of the server.
 """
 
@@ -105,6 +105,8 @@ def _step(data: Any, at: str) -> list[Any]:
         raise BadInput(f"{at}: expected [METHOD target, body, type], found {shown(data)}")
     if line.startswith("PLUGINS"):
         plugins_in(line.partition(" ")[2], at)
+    if line.startswith("WAIT ") and not re.fullmatch(r"WAIT \d{1,3}(\.\d+)?", line):
+        raise BadInput(f"{at}: expected WAIT and a number of seconds, found {shown(line)}")
     return [line, *step[1:]]
 
 
