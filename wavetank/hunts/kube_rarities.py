@@ -302,6 +302,17 @@ def addresses() -> KubeConfig:
     )
 
 
+def upgrades() -> KubeConfig:
+    """API servers of two releases give out addresses, and keep hardly any changes for watches."""
+    return evolve(
+        addresses(),
+        api_servers=2,
+        upgraded_api_servers=("api-2",),
+        watch_window=2,
+        faults=_faults(reconnect=4),
+    )
+
+
 def operators() -> KubeConfig:
     """An operator looks after databases, which are scaled, deleted and made again."""
     return KubeConfig(
@@ -385,6 +396,7 @@ RARITIES: Mapping[str, KubeConfig] = {
         clocks,
         updates,
         addresses,
+        upgrades,
         operators,
         successors,
         garbage,

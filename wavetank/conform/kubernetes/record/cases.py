@@ -1,7 +1,7 @@
 """Cases: sequences of requests that somebody has written down in YAML, without their answers.
 
-The form is told in docs/request_cases.md. Rules of this file: nothing is left to chance, and nothing is
-expected of the server.
+The form is told in docs/request_cases.md. Rules of this file: nothing is left to chance, and
+nothing is expected of the server.
 """
 
 from __future__ import annotations
