@@ -117,7 +117,7 @@ def _not_for_its_node(seen: Asked, volume: PersistentVolume, claim: Any) -> Iter
     """A claim that waits for its first pod gets a volume for that pod's node; one that is made for
     it is in that zone alone."""
     view = seen.view
-    users = [pod.spec.node_name for pod in view.list(Pod) if seen.key in _named_by(pod)]
+    users = [pod.spec.node_name for pod in view.list(Pod) if key_of(claim) in _named_by(pod)]
     name = claim.metadata.annotations.get(SELECTED) or next(filter(None, users), "")
     node = view.get(Node, name)
     if not name:

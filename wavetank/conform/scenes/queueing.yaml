@@ -7,6 +7,9 @@ queues:
     refuse bind e 500; Pod e
     Pod e note=1; Node n2 cpu=1
     delete Pod b
+  assumed after a refusal: |
+    Node n1 cpu=1; Pod a cpu=2; hold bind a
+    Node n1 cpu=2
   a wait for a volume: |
     Node n1; Class late by=disks; Claim c class=late; Pod a claim=c
 scheduler:
@@ -37,6 +40,9 @@ scheduler:
     Node n1; Pod r on=n1 cpu=2; hold status r; refuse status r 403; refuse status r 403
     Pod a cpu=2 priority=5
     release; wait 4
+  an assumed pod is to be deleted: |
+    Node n1; hold bind a; Pod a cpu=2
+    Pod a deleting; Pod b cpu=2
   a first backoff by default: |
     Node n1; refuse bind a 500; hold bind a; Pod a
     release; next 5

@@ -321,6 +321,10 @@ claim protection:
   pods cannot be listed: |
     Claim c
     refuse list Pod 500; Claim c deleting; wait 1
+  its own write is not seen yet: |
+    Claim c; Pod a on=n1 claim=c
+    Claim c deleting; lag Claim; hold update c; delete Pod a
+    refuse list Pod 500; release; wait 1
   a write fails: |
     refuse update c 500
     Claim c; wait 1
