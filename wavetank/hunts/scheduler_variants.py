@@ -12,7 +12,7 @@ from wavetank.model.api.claims import ZONE
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, ContainerPort, Pod, TopologySpreadConstraint
 from wavetank.model.api.workloads import Deployment
-from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
 from wavetank.model.scheduler.spread import HOSTNAME
@@ -63,12 +63,20 @@ def neighbours() -> KubeConfig:
 
 
 def queues() -> KubeConfig:
-    """The scheduler alone with pods that wait for each other's node, and are labelled anew."""
-    pods = [web_pod(name, affinity=APART) for name in "abc"]
+    """The scheduler alone with pods that wait for each other's node, end, and are labelled anew."""
+    pods = [web_pod(name, affinity=APART, restart_policy="Never") for name in "abc"]
     labels = pods[0].metadata.labels.set("tier", "front")
     edits = tuple(evolve(pod, metadata=evolve(pod.metadata, labels=labels)) for pod in pods)
-    faults = FrozenMap({"refuse write": 2, "break watch": 1})
-    return in_zones("ab", *pods, edits=edits, wishes=6, faults=faults, controllers=("scheduler",))
+    faults = DEFAULT_FAULTS.set("refuse write", 2)
+    return in_zones(
+        "ab",
+        *pods,
+        edits=edits,
+        wishes=6,
+        rare_wishes=True,
+        faults=faults,
+        controllers=("scheduler",),
+    )
 
 
 VARIANTS: Mapping[str, KubeConfig] = {"neighbours": neighbours(), "queues": queues()}
