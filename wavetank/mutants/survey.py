@@ -139,6 +139,8 @@ def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list
         each.id: 1 / (NEAR + min(abs(each.line - line) for line in lines))
         for each in all_of(mutation.file, root)
     }
+    if is_in_a_table:
+        weights |= dict.fromkeys(_where_it_is_read(mutation, root), 1.0)
     passing = [each for each in surveyed[1:] if not each.alarm]
     trials = [each for each in passing if is_in_a_table or mutation.id in each.infected]
     by_ways: dict[frozenset[str], list[Seen]] = {}
@@ -171,3 +173,14 @@ def _uses(mutation: Mutation, root: Path) -> list[int]:
     names = re.findall(r"^(?:def |class )?(\w+)", text[: mutation.start], re.MULTILINE)
     lines = enumerate(text.splitlines(), 1)
     return [mutation.line, *(number for number, line in lines if names and names[-1] in line)]
+
+
+def _where_it_is_read(mutation: Mutation, root: Path) -> Iterator[str]:
+    """For a mistake in a field's value: the mistakes on the lines of its folder that read that."""
+    path = root / mutation.file
+    before = path.read_text(encoding="utf-8")[: mutation.start].rpartition("\n")[2]
+    field = re.search(r"(\w+)(: [\w |]+ )?= ?$", before)
+    for other in sorted(path.parent.glob("*.py")) if field else ():
+        if field and f".{field[1]}" in other.read_text(encoding="utf-8"):
+            there = all_of(str(other.relative_to(root)), root)
+            yield from (each.id for each in there if f".{field[1]}" in each.source)
