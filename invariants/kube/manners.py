@@ -52,6 +52,8 @@ def a_write_tells_something_new(nothing: None, seen: Asked) -> Iterator[str]:
     if isinstance(request, UpdateStatus):
         before = {each.type: each for each in getattr(was.status, "conditions", ())}
         for each in getattr(obj.status, "conditions", ()):
+            if (obj.kind, each.type) == ("Deployment", "ReplicaFailure"):
+                continue  # a ReplicaSet's, with its time
             old, since = before.get(each.type), each.last_transition_time
             if (old is None or old.status != each.status) and since != view.now:
                 yield f"{seen.sentence()}: {each.type} turns at {view.now}, and it says {since}"

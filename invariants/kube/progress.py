@@ -30,7 +30,7 @@ from wavetank.model.world import Action
 
 DEPLOYMENTS = ProcessName("deployment-controller")
 QUOTAS = ProcessName("resourcequota-controller")
-CREATED = "NewReplicaSetCreated"
+CREATED, NOT_CREATED = "NewReplicaSetCreated", "ReplicaSetCreateError"
 DONE, TOO_LATE, PAUSED = "NewReplicaSetAvailable", "ProgressDeadlineExceeded", "DeploymentPaused"
 
 
@@ -74,11 +74,11 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
     before = _told(was.status)
     if now.status.collision_count != was.status.collision_count:
         return  # nothing else is told with that
-    if told.reason == CREATED:
+    if told.reason in (CREATED, NOT_CREATED):
         sets = owned_by(was, seen.view.list(ReplicaSet))
         if not any(is_of_its_template(rs, was) and not is_deleting(rs) for rs in sets):
             return
-        if before is None or before.reason != CREATED:
+        if before is None or before.reason != told.reason:
             yield f"{said}, and its ReplicaSet was there before"
     if now.spec.paused:
         if told.reason != (TOO_LATE if before and before.reason == TOO_LATE else PAUSED):
@@ -99,7 +99,7 @@ def a_deployment_tells_of_its_progress(nothing: None, seen: Asked) -> Generator[
     is_late = waited > now.spec.progress_deadline_seconds and not moves
     if (told.reason == TOO_LATE) is not (is_late or (before.reason == TOO_LATE and not moves)):
         yield f"{said}; it {'moves' if moves else f'has not moved for {waited} s'}"
-    if (told.status == "False") is not (told.reason in (TOO_LATE, "ReplicaSetCreateError")):
+    if (told.status == "False") is not (told.reason in (TOO_LATE, NOT_CREATED)):
         yield f"{said}, which do not go together"
     if moves and parse_time(str(told.rest.get("lastUpdateTime", ""))) != seen.view.now:
         yield f"{said}: it moves, and does not tell since when"
