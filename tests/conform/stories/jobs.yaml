@@ -186,3 +186,5 @@ stories:
   index-is-taken-over: pod(a) nr(0) tries(1); each(1, 1, 5) patient | leave(a) | loses(a, -500)
   tells-no-refused-pod: job(0, 5) | REFUSE Pod create; size(1)
   deleted-at-once: pod(a); job(1, 1) | kill(a) |
+  disruption-fails-it: lost(a) disrupted(True); job(1, 1) disruptions(FailJob)
+  no-disruption: lost(a) disrupted(False); job(1, 1) disruptions(FailJob)
