@@ -52,9 +52,13 @@ class Ended:
     badly: frozenset[tuple[str, str]] = frozenset()
 
 
-@ghost("kube", start=lambda plane: Ended(), sees=(ApiEvent,))
-def ended_pods(known: Ended, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Ended:
+@ghost("kube", start=lambda plane: Ended(), sees=(ApiEvent, ReconcileBegan))
+def ended_pods(
+    known: Ended, before: ControlPlane, seen: ApiEvent | ReconcileBegan, after: ControlPlane
+) -> Ended:
     """The pods of Jobs that have ended, or that were deleted."""
+    if isinstance(seen, ReconcileBegan):
+        return _with_the_past(known, seen, before) if seen.process.startswith(JOBS) else known
     if seen.kind != Pod.kind:
         return known
     owner = controller_of(seen.obj)
@@ -71,6 +75,26 @@ def ended_pods(known: Ended, before: ControlPlane, seen: ApiEvent, after: Contro
     if not has_failed or entry in known.badly:
         return known
     return evolve(known, badly=known.badly | {entry})
+
+
+def _with_the_past(known: Ended, seen: ReconcileBegan, plane: ControlPlane) -> Ended:
+    """A controller that starts from an old list counts again what its predecessor has let go.
+
+    The real one cannot know better either (kubernetes/kubernetes issue 59848).
+    """
+    job = seen.view.get(Job, str(seen.key))
+    if job is None or job.metadata.uid in seen.memory:
+        return known
+    held = {p.metadata.uid for p in plane.objects(Pod.kind) if TRACKING in p.metadata.finalizers}
+    for pod in seen.view.managed_by(Pod, job.metadata.uid):
+        if TRACKING in pod.metadata.finalizers and pod.metadata.uid not in held:
+            was = job.metadata.uid, pod.metadata.uid
+            again = {(was[0], f"{was[1]} again")}
+            well, badly = (
+                each | again if was in each else each for each in (known.well, known.badly)
+            )
+            known = Ended(well, badly)
+    return known
 
 
 def _written(observed: tuple[ApiEvent, ...]) -> Iterator[tuple[str, Job, JobStatus]]:
