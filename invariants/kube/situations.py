@@ -6,6 +6,8 @@ Random walks go on from where one was reached.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import sometimes
 from wavetank.invariants.kube.owners import COLLECTORS
@@ -21,6 +23,7 @@ from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.etcd.requests import KeyValue
+from wavetank.model.sorts import ProcessName
 
 
 def _nothing(plane: ControlPlane) -> None:
@@ -154,3 +157,34 @@ def room_is_taken_by_an_assumed_pod_alone(name: str, process: Process) -> bool:
     if not is_scheduler(name) or not process.up or process.running:
         return False
     return bool(process.memory.assumed and (process.queue or process.memory.failed))
+
+
+def _may_make_pods_again(plane: ControlPlane) -> bool:
+    return "scheduler" in plane.processes and any(each.kind == "Pod" for each in plane.config.edits)
+
+
+def _late_bindings(plane: ControlPlane) -> Iterator[tuple[str | None, str | None]]:
+    """Of each binding that is not yet sent: for which uid, and that of the pod of its name now."""
+    scheduler = plane.processes.get(ProcessName("scheduler"))
+    for each in () if scheduler is None else scheduler.running.values():
+        if isinstance(each.request, Bind) and not each.sent:
+            pod = plane.object("Pod", each.request.key)
+            yield each.request.uid, None if pod is None else pod.metadata.uid
+
+
+@sometimes("kube", source="API server: binding, preconditions [DEL-1]", needs=_may_make_pods_again)
+def a_binding_is_under_way(plane: ControlPlane) -> bool:
+    """The scheduler has chosen a node, and not yet told the API server."""
+    return any(_late_bindings(plane))
+
+
+@sometimes("kube", source="API server: binding, preconditions [DEL-1]", needs=_may_make_pods_again)
+def a_binding_outlives_its_pod(plane: ControlPlane) -> bool:
+    """The scheduler is about to bind a pod that is gone."""
+    return any(now is None for _, now in _late_bindings(plane))
+
+
+@sometimes("kube", source="API server: binding, preconditions [DEL-1]", needs=_may_make_pods_again)
+def a_binding_meets_a_successor(plane: ControlPlane) -> bool:
+    """The scheduler is about to bind a pod whose name another one bears by now."""
+    return any(now not in (None, meant) for meant, now in _late_bindings(plane))

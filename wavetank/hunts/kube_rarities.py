@@ -329,7 +329,15 @@ def successors() -> KubeConfig:
     """A pod is deleted and made again under its name, while the scheduler is at it."""
     pod = Pod(ObjectMeta("web"), web_deployment(1).spec.template.spec)
     nodes = (example_node("n1", "zone-a"),)
-    return KubeConfig(nodes, objects=(), edits=(pod,), controllers=("scheduler",), wishes=12)
+    return KubeConfig(
+        nodes,
+        objects=(pod,),
+        edits=(pod,),
+        controllers=("scheduler",),
+        faults=FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0)),
+        wishes=40,
+        warm_up=0,
+    )
 
 
 def garbage() -> KubeConfig:
