@@ -43,3 +43,11 @@ def test_webhooks_are_called_and_clients_warned_as_by_a_real_server() -> None:
     for sequence in read_recording(RECORDED / "requests_1.34.jsonl.gz"):
         if sequence.name.startswith(("webhooks", "warnings-31-1")):
             assert all(each.agrees for each in run_sequence(sequence, RELEASES["1.34"]))
+
+
+def test_nodes_daemons_and_the_others_live_through_written_stories_alike() -> None:
+    """Every tenth, but for those that docs/stories.md names as different."""
+    page = (Path(__file__).parents[2] / "docs" / "stories.md").read_text()
+    for story in list(read_stories(RECORDED / "infrastructure_1.34.jsonl.gz"))[::10]:
+        name = story["name"].partition("-")[2].rpartition("-")[0]
+        assert f"-{name}`" in page or first_difference(story) == {}, story["name"]
