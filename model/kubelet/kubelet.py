@@ -203,7 +203,7 @@ def keep_running(
         waits.append(SYNC_SECONDS)
         sandbox = (yield from read_again(pod, sandbox)) if has_begun(sandbox) else sandbox
     is_over = has_done_its_work(pod, sandbox)
-    if is_over or not is_new or "volumes" in pod.spec.rest:
+    if is_over or not is_new or ("volumes" in pod.spec.rest and pod.status.start_time is None):
         pod = yield from report(pod, sandbox)
     if is_over:
         return None

@@ -166,13 +166,13 @@ def found_again(pod: Pod, run: ContainerRun, now: int) -> ContainerRun:
     told = next((each for each in statuses if each.name == run.name), None)
     if told is None:
         return run
+    run = evolve(run, restarts=told.restart_count)
     lost = Terminated(LOST, "Unknown") if told.state.running else None
     last = lost or told.state.terminated or told.last_state.terminated
     if last is None:
         return run
     if run.stage == "init" and pod.spec.restart_policy != "Never":
         return evolve(run, restarts=told.restart_count + 1)
-    run = evolve(run, restarts=told.restart_count)
     return ended(run, last.exit_code, last.finished_at or now, last.reason)
 
 
