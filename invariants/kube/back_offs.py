@@ -130,7 +130,8 @@ def containers_are_started_in_their_turn(
         if not goes_on(pod, last):
             yield f"{name} has ended with {last.exit_code}, and runs again"
         if was is None:
-            yield from _after_a_loss(pod, run, name)
+            on_disk = after.machines[node].restarts.get(sandbox.uid, FrozenMap[str, int]())
+            yield from _after_a_loss(pod, run, name, on_disk.get(run.name, 0))
         early = known.get(f"{sandbox.uid}/{run.name}", (0, 0, 0))[2]
         if early and not forgets and was is not None and was.finished_at is not None:
             yield f"{name} runs again {early} seconds before its time"
@@ -152,13 +153,13 @@ def is_up(run: ContainerRun) -> bool:
     return run.state == "running" and not run.starting
 
 
-def _after_a_loss(pod: Pod, run: ContainerRun, name: str) -> Iterator[str]:
+def _after_a_loss(pod: Pod, run: ContainerRun, name: str, on_disk: int) -> Iterator[str]:
     """A container that the machine has lost has failed, and is counted."""
     for told in pod.status.container_statuses:
         if told.name == run.name and told.state.running is not None:
             if pod.spec.restart_policy == "Never":
                 yield f"{name} was lost, is never to be restarted, and runs again"
-            elif run.restarts != told.restart_count + 1:
+            elif run.restarts != max(on_disk, told.restart_count) + 1:
                 yield f"{name} was lost after {told.restart_count} restarts, and has {run.restarts}"
 
 

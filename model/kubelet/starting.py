@@ -147,13 +147,15 @@ def taken_on(machine: Machine, pod: Pod, now: int) -> Sandbox:
     spec, since = pod.spec, pod.status.start_time
     stages = [(c, stage_of(c, is_init=True)) for c in spec.init_containers]
     stages += [(c, "main") for c in spec.containers]
+    counts = machine.restarts.get(pod.metadata.uid, FrozenMap[str, int]())  # a status may be old
+    runs = (ContainerRun(c.name, at, restarts=counts.get(c.name, 0)) for c, at in stages)
     return Sandbox(
         key=key_of(pod),
         uid=pod.metadata.uid,
         requests=requests_of(spec),
         healthy=all(c.image not in machine.bad_images for c, _ in stages),
         start_time=now if since is None else since,
-        containers=tuple(found_again(pod, ContainerRun(c.name, at), now) for c, at in stages),
+        containers=tuple(found_again(pod, run, now) for run in runs),
     )
 
 
@@ -166,13 +168,13 @@ def found_again(pod: Pod, run: ContainerRun, now: int) -> ContainerRun:
     told = next((each for each in statuses if each.name == run.name), None)
     if told is None:
         return run
-    run = evolve(run, restarts=told.restart_count)
+    run = evolve(run, restarts=max(run.restarts, told.restart_count))
     lost = Terminated(LOST, "Unknown") if told.state.running else None
     last = lost or told.state.terminated or told.last_state.terminated
     if last is None:
         return run
     if run.stage == "init" and pod.spec.restart_policy != "Never":
-        return evolve(run, restarts=told.restart_count + 1)
+        return evolve(run, restarts=run.restarts + 1)
     return ended(run, last.exit_code, last.finished_at or now, last.reason)
 
 

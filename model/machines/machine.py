@@ -17,7 +17,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.forwarding import NO_RULES, Forwarding
-from wavetank.model.sorts import Mark, Moment, ObjectKey, Revision, Since, Uid
+from wavetank.model.sorts import Count, Mark, Moment, ObjectKey, Revision, Since, Uid
 
 PODS = "pods"
 
@@ -77,7 +77,8 @@ class Machine:
     and readiness gates that count as open, ``ReadinessGate example.com/a``.
     ``static``: the pods that its own files say. ``attaches``: the volumes of claims have to be
     attached to it before a pod starts. ``forwarding``: where connections to Services end, as its
-    proxy has written it. ``gone``: it was taken away, and never comes back.
+    proxy has written it. ``gone``: it was taken away, and never comes back. ``restarts``: by pod
+    and container, what its disk still tells of them after a power failure.
     """
 
     node: Node
@@ -90,6 +91,7 @@ class Machine:
     granted: tuple[str, ...] = ()
     static: tuple[Pod, ...] = ()
     attaches: bool = False
+    restarts: FrozenMap[Uid, FrozenMap[str, Count]] = FrozenMap()
 
     @property
     def name(self) -> str:
@@ -111,7 +113,11 @@ class Machine:
 
     def powered_off(self) -> Machine:
         """The machine after a power failure: nothing runs, and its kernel knows no Services."""
-        return evolve(self, pods=FrozenMap(), forwarding=NO_RULES)
+        kept = self.restarts
+        for sandbox in self.pods.values():
+            if counts := {run.name: run.restarts for run in sandbox.containers if run.restarts}:
+                kept = kept.set(sandbox.uid, FrozenMap(counts))
+        return evolve(self, pods=FrozenMap(), forwarding=NO_RULES, restarts=kept)
 
     def in_use(self) -> dict[str, int]:
         """What its pods were promised, those that are still stopping included."""
