@@ -27,6 +27,7 @@ from wavetank.model.cluster.clock import PassTime, due_in
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.failures import Crash, CrashNode
+from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.work import CatchUp, Restart
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -137,6 +138,8 @@ class Life:
 
     def _move(self, move: list[Any]) -> None:
         if len(move) == 1:
+            while any(self.take(ServerReceives(each)) for each in self.plane.servers):
+                pass  # a kubelet that starts lists what there is now
             actions = Crash(self.kubelet), Restart(self.kubelet), CrashNode(self.story["node"])
             self.take(actions[stories.OF_THE_NODE.index(move[0])])
             return
