@@ -57,7 +57,7 @@ SLOW = "slow"
 
 
 UNSTREAMED = "unstreamed"
-"""Something before the server drops ``sendInitialEvents``, so no bookmark ends the first events."""
+"""Something before the server does not know ``sendInitialEvents``: no bookmark ends the first."""
 
 
 @frozen
@@ -91,7 +91,7 @@ class Call(Action):
         """What the API server sees of it: who does not say who manages fields is named so."""
         path, _, query = self.path.partition("?")
         if self.fault == UNSTREAMED:
-            dropped = ("sendInitialEvents=", "resourceVersionMatch=")
+            dropped = ("sendInitialEvents=", "resourceVersionMatch=", "allowWatchBookmarks=")
             query = "&".join(each for each in query.split("&") if not each.startswith(dropped))
         is_named = "fieldManager=" in query or "apply-patch" in self.content_type
         if self.method != "GET" and not is_named:

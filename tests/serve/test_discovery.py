@@ -29,7 +29,7 @@ def asked(version: str, resource: str, verb: str, *, namespaced: bool) -> HttpRe
     elif verb in ("get", "update", "patch", "delete"):
         path += "/x"
     kind = "application/merge-patch+json" if verb == "patch" else "application/json"
-    body = "{}" if verb in ("create", "update", "patch") else ""
+    body = '{"metadata": {"generateName": "y"}}' if verb in ("create", "update", "patch") else ""
     return HttpRequest(METHODS.get(verb, "GET"), path, content_type=kind, body=body)
 
 

@@ -126,7 +126,7 @@ def test_a_namespace_goes_when_it_is_empty(client: Client) -> None:
     client.ask("DELETE", "/api/v1/namespaces/x")
     namespace = client.session.plane.object("Namespace", "x")
     told = [(each.type, each.message) for each in namespace.status.conditions]
-    assert ("NamespaceFinalizersRemaining", "finalizers are left: example.com/held in 1") in told
+    assert ("NamespaceFinalizersRemaining", "left: example.com/held in 1") in told
     free = {"metadata": {"finalizers": None}}
     client.ask("PATCH", "/api/v1/namespaces/x/configmaps/a", free)
     client.session.pass_time(10)

@@ -159,16 +159,17 @@ class Seeding:
             yield from members
             return
         above: tuple[OwnerReference, ...] = ()
-        if groups and owner.kind != Job.kind and (len(groups) > 1 or scale != len(pods)):
+        is_job = owner.kind == Job.kind or scale is None  # it replaces pods, and has no scale
+        if groups and not is_job and (len(groups) > 1 or scale != len(pods)):
             wanted = DeploymentSpec(scale or 0, own, next(iter(groups)))
             deployment = Deployment(self._meta(self._name(owner), owner.namespace), wanted)
             above = (owner_of(deployment),)
-            yield from () if scale is None else (deployment,)
+            yield deployment
         for template, shapes in groups.items():
             meta = self._meta(self._name(owner), owner.namespace, owner_references=above)
             number = sum(len(alike) for _, alike in shapes)
             workload: Any = ReplicaSet(meta, ReplicaSetSpec(number, own, template))
-            if owner.kind == Job.kind:
+            if is_job:
                 workload = Job(meta, JobSpec(number, None, RETRIES, own, _at_work(template)))
             yield workload
             for spec, alike in shapes:
