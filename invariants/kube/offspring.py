@@ -185,7 +185,10 @@ def a_job_pod_has_work_of_its_own(nothing: None, seen: Asked) -> Generator[str, 
         if other.metadata.annotations.get(INDEX) != number:
             continue
         phase = other.status.phase
-        if phase == "Succeeded" or (phase not in _ENDED and not is_deleting(other)):
+        was_given_up = is_deleting(other) and TRACKING not in other.metadata.finalizers
+        if (phase == "Succeeded" and not was_given_up) or (
+            phase not in _ENDED and not is_deleting(other)
+        ):
             yield f"{said}: {other.metadata.name} has number {number}, and is {phase}"
 
 

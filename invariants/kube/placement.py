@@ -17,7 +17,9 @@ from wavetank.invariants.kube.objects import bound_unawares, missed_at_a_restart
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.scheduling import is_owed_a_node
+from wavetank.model.api.kinds import store_key, store_key_of
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 
@@ -69,6 +71,7 @@ def what_is_bound_is_a_placement(
         for pod in plane.objects("Pod")
         if pod.spec.node_name in names
         and not has_ended(pod)
+        and not _is_older_than_its_node(plane, pod)
         and pod.metadata.uid not in unawares | missed
     ]
     open_nodes = [
@@ -85,3 +88,10 @@ def _has_indirect_terms(plane: ControlPlane) -> bool:
     said = (pod.spec.affinity for pod in plane.objects("Pod"))
     keys = ("namespaceSelector", "matchLabelKeys", "mismatchLabelKeys")
     return any(k in t.rest for each in said if each for t in each.pod + each.pod_anti for k in keys)
+
+
+def _is_older_than_its_node(plane: ControlPlane, pod: Pod) -> bool:
+    """While the object of its node was gone it was in no zone, and kept nobody away."""
+    keys = plane.store.keys
+    node = keys[store_key("Node", pod.spec.node_name)]
+    return keys[store_key_of(pod)].create_revision < node.create_revision

@@ -140,8 +140,9 @@ def no_pod_has_to_wait_for_the_flush(
     """A scheduler that has seen all and has nothing to do has refused no pod that fits by now:
     what makes room wakes the pod, minutes before all of them are tried again.
 
-    As in Kubernetes two things wake nobody: a pod that only begins to stop, and so counts no longer
-    for a spread; and the end of a nomination that no status has told.
+    As in Kubernetes three things wake nobody: a pod that only begins to stop, and so counts no
+    longer for a spread; one that loses its labels while it is being bound; and the end of a
+    nomination that no status has told.
     """
     process = before.processes.get(SCHEDULER.name) if before.config.rare_wishes else None
     if process is None or not process.memory.failed or not _is_idle(before, SCHEDULER):
@@ -159,5 +160,7 @@ def no_pod_has_to_wait_for_the_flush(
         pod = before.object("Pod", key)
         is_plain = pod is not None and wants_a_node(pod) and not pod.spec.rest.get("volumes")
         is_plain = is_plain and not (some_stop and pod.spec.topology_spread_constraints)
+        if is_plain and not all(each.metadata.labels for each in pods):
+            is_plain = not (pod.spec.topology_spread_constraints or pod.spec.affinity)
         if is_plain and (fitting := nodes_for(before, pod)):
             yield f"pod {key} fits on {fitting[0]}, and nothing has woken it"

@@ -26,6 +26,7 @@ from wavetank.model.api.claims import (
     with_claim,
 )
 from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.apiserver.requests import Response
@@ -207,7 +208,8 @@ def ask_for_volumes(view: View, pod: Pod, node: str) -> Binding:
 
 def wait_for_claims(view: View, pod: Pod, assumed: Assumed, seconds: int) -> Refusal | Wait | None:
     """After PreBind: for at most so long, while some are open. Once the cache shows its writes,
-    each of those has to be there still, with its node or with a volume that names it."""
+    each of those has to be there still, with its node or with a volume that names it. In the
+    end the node has to reach the volumes that they have got (``checkBindings``)."""
     for kind, key, version in assumed.written:
         cached = view.cache(kind).get(key)
         if cached and cached.resource_version < version:
@@ -219,7 +221,16 @@ def wait_for_claims(view: View, pod: Pod, assumed: Assumed, seconds: int) -> Ref
             and (key, claim.metadata.uid) not in map(claimant, view.list(PersistentVolume))
         ):
             return Refusal((f"its claim {key} is gone, or was given back",))
-    return Wait(seconds) if open_claims(view, pod) else None
+    if open_claims(view, pod):
+        return Wait(seconds)
+    node = view.get(Node, assumed.node_name)
+    for claim in filter(None, (view.get(PersistentVolumeClaim, key) for key in claims_of(pod))):
+        volume = view.get(PersistentVolume, claim.spec.rest.get("volumeName", ""))
+        if volume is None:
+            return Wait(seconds)
+        if node is None or not can_be_on(volume, node):
+            return Refusal((f"{assumed.node_name} cannot have its volume {volume.metadata.name}",))
+    return None
 
 
 def zones_of(pod: Pod, snapshot: Snapshot) -> list[tuple[str, str, list[str]]] | None:
