@@ -211,4 +211,4 @@ def an_autoscaler_is_cautious(
     is_new = all(count < wanted for count, _ in earlier)
     if known and is_new and max(known) < 1.1 and (None in shares or min(known) > 0.9):
         yield f"{said}, though no pod is known to use more than {max(known):.0%} of its target"
-    return evolve(looks, raised=looks.raised.set(uid, (wanted, now)))
+    return evolve(looks, raised=looks.raised.set(uid, (wanted, now))) if is_new else looks
