@@ -2,9 +2,12 @@
 
 from wavetank.defects.defect import Anomaly
 from wavetank.defects.kube.h13_multi_attach import with_volume
+from wavetank.hunts.small_worlds import with_template
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 
@@ -12,6 +15,11 @@ def settings(colour: str) -> ConfigMap:
     """The ConfigMap ``web``."""
     return ConfigMap(ObjectMeta("web"), data=FrozenMap({"colour": colour}))
 
+
+_WEB = with_volume(web_deployment(2), {"configMap": {"name": "web"}})
+_POD = _WEB.spec.template.spec
+_MOUNTS = freeze([{"name": _POD.rest["volumes"][0]["name"], "mountPath": "/etc/web"}])
+_MOUNTING = tuple(evolve(c, rest=c.rest.set("volumeMounts", _MOUNTS)) for c in _POD.containers)
 
 DEFECT = Anomaly(
     id="H14",
@@ -24,11 +32,12 @@ DEFECT = Anomaly(
     faults="none: kubelets that do not look at the same time",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
-        objects=(settings("blue"), with_volume(web_deployment(2), {"configMap": {"name": "web"}})),
+        objects=(settings("blue"), with_template(_WEB, containers=_MOUNTING)),
         edits=(settings("green"),),
         images=(),
         scales=(),
         faults=FrozenMap(),
+        wishes=1,
         warm_up=4,
     ),
 )
