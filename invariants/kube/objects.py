@@ -13,6 +13,7 @@ from typing import Any
 from wavetank.invariants.counted import counted
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, sometimes, transition
+from wavetank.invariants.kube.back_offs import has_struck
 from wavetank.invariants.kube.letting_in import is_let_in
 from wavetank.invariants.kube.patience import is_waited_for, rounds_to_rest
 from wavetank.invariants.kube.pods import counts, has_ended, in_all
@@ -23,11 +24,11 @@ from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.watch_cache import EVERYTHING
+from wavetank.model.client.observed import ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import KeyValue
-from wavetank.model.machines.observed import PodStopped
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
@@ -158,16 +159,17 @@ def deletion_is_not_taken_back(
                 yield f"{kind} {key_of(now)}: deletion_timestamp went from {old} to {new}"
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(PodStopped,))
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))
 def ends_that_were_forgotten(
-    uids: frozenset[str], before: ControlPlane, seen: PodStopped, after: ControlPlane
+    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:
-    """The uids of pods whose node lost power after their end, before all API servers knew of it."""
-    if after.processes[ProcessName(f"kubelet-{seen.node}")].up:
+    """The uids of pods whose end a kubelet does not see, after a node has lost power."""
+    if not seen.process.startswith("kubelet-") or not has_struck(after, "crash node"):
         return uids
-    pod = after.object(Pod.kind, seen.pod)
-    is_news = pod is not None and has_ended(pod) and any(map(after.is_behind, after.servers))
-    return uids | {seen.uid} if is_news else uids
+    key = str(seen.key)
+    pod, shown = after.object(Pod.kind, key), seen.view.get(Pod, key)
+    is_news = pod is not None and shown is not None and has_ended(pod) and not has_ended(shown)
+    return uids | {pod.metadata.uid} if is_news else uids
 
 
 @transition(

@@ -17,7 +17,7 @@ from wavetank.invariants.kube.objects import bound_unawares, missed_at_a_restart
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.scheduling import is_owed_a_node
-from wavetank.model.api.kinds import store_key, store_key_of
+from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
@@ -94,4 +94,4 @@ def _is_older_than_its_node(plane: ControlPlane, pod: Pod) -> bool:
     """While the object of its node was gone it was in no zone, and kept nobody away."""
     keys = plane.store.keys
     node = keys[store_key("Node", pod.spec.node_name)]
-    return keys[store_key_of(pod)].create_revision < node.create_revision
+    return keys[store_key("Pod", key_of(pod))].create_revision < node.create_revision
