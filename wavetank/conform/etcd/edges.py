@@ -10,7 +10,17 @@ from wavetank.model.etcd import auth_requests as auth
 from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseRevoke, LeaseTimeToLive
 from wavetank.model.etcd.maintenance_requests import Defragment, HashKV
 from wavetank.model.etcd.member_requests import MemberAdd, Peer
-from wavetank.model.etcd.requests import Compact, Compare, DeleteRange, Operation, Put, Range, Txn
+from wavetank.model.etcd.requests import (
+    ORDERS,
+    SORTED_BY,
+    Compact,
+    Compare,
+    DeleteRange,
+    Operation,
+    Put,
+    Range,
+    Txn,
+)
 from wavetank.model.etcd.watch_stream import WatchCancel, WatchCreate
 from wavetank.model.raft.node import NONE
 
@@ -31,13 +41,30 @@ def _writes_twice() -> Iterator[Step]:
         yield Txn((), pair)
 
 
+def _orders() -> Iterator[Step]:
+    yield from (Put(key, value) for key, value in zip("bcaccb", "123415", strict=True))
+    for order, by, limit in product(ORDERS, SORTED_BY, (0, 2)):
+        if order != ORDERS[0] or not limit:
+            yield Range("a", "z", limit=limit, order=order, sorted_by=by)
+
+
+def _sessions() -> Iterator[Step]:
+    yield from (auth.UserAdd("root"), auth.UserGrantRole("root", "root"), auth.RoleAdd("some"))
+    for granted in (("read", "a"), ("read", "b"), ("read", "c"), ("write", "b"), ("write", "a")):
+        yield auth.RoleGrantPermission("some", auth.Permission(*granted))
+        yield auth.RoleGet("some")
+    yield from (auth.UserAdd("bob"), auth.UserGrantRole("bob", "root"), auth.AuthEnable())
+    yield from (auth.Authenticate("bob"), auth.UserDelete("bob"), Range("a"))
+    yield from (auth.Authenticate("root"), auth.UserChangePassword("root", "other"), Range("a"))
+
+
 def _hashes() -> Iterator[Step]:
-    yield LeaseGrant(600, 300)
+    yield from (LeaseGrant(600, 300), LeaseGrant(600, -5), Put("g", "", lease=-5))
     yield Txn((), tuple(Put(key, "x" * size) for size, key in enumerate("abcd", 126)))
     yield Txn((), (Put("d", "1", lease=300), DeleteRange("b"), Put("e", "x" * 20_000)))
     yield from (Put("b", "2"), DeleteRange("d", "f"), Put("e", "3"), Put("f", ""), HashKV())
-    for revision in range(2, 7):
-        yield from (Compact(revision), HashKV(), Range("a", "z", revision=revision))
+    for revision in range(2, 8):
+        yield from (Compact(revision), HashKV(), HashKV(1), Range("a", "z", revision=revision))
     yield from (Defragment(), HashKV())
 
 
@@ -74,6 +101,8 @@ def _watches() -> Iterator[Step]:
 EDGES: Mapping[str, tuple[Step, ...]] = {
     "a transaction has 128 operations at most": tuple(_limits()),
     "a transaction writes no key twice": tuple(_writes_twice()),
+    "ranges in every order": tuple(_orders()),
+    "permissions are changed, and tokens end": tuple(_sessions()),
     "hashes after compactions": tuple(_hashes()),
     "a user may do a part": tuple(_permissions()),
     "watches are numbered, refused and compacted": tuple(_watches()),
