@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator, Mapping
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.letting_in import bounds
 from wavetank.invariants.kube.patience import rounds_to_rest
@@ -23,6 +24,7 @@ from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 
 CONTROLLER = "statefulset-controller"
 
@@ -295,16 +297,30 @@ def _what_is_missing(plane: ControlPlane, owner: StatefulSet) -> Iterator[str]:
         yield f"StatefulSet {key_of(owner)} tells of {owner.status.replicas} pods, not {len(pods)}"
 
 
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
+def gone_with_a_set(
+    keys: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The claims that were a StatefulSet's when they were deleted, and were not made again."""
+    if seen.kind != PersistentVolumeClaim.kind:
+        return keys
+    owners = seen.before.metadata.owner_references if seen.verb == "deleted" else ()
+    was_of_a_set = any(each.kind == StatefulSet.kind for each in owners)
+    return keys | {seen.key} if was_of_a_set else keys - {seen.key}
+
+
 @eventually(
     "kube",
     source="kubernetes/kubernetes issues 74374 and 89910; StatefulSet documentation: stable "
     "storage [STS-4, STS-LIVE]",
     within=rounds_to_rest,
+    ghosts=(gone_with_a_set,),
 )
-def stateful_pods_have_their_claims(plane: ControlPlane) -> Iterator[str]:
+def stateful_pods_have_their_claims(plane: ControlPlane, gone: frozenset[str]) -> Iterator[str]:
     """The claims that a StatefulSet's pod has been given are there.
 
-    Who deletes one of a pod that runs takes it away until the pod is made anew.
+    Who deletes one of a pod that runs takes it away until the pod is made anew. So does the
+    collector, with the claims of an earlier set of the same name.
     """
     configured = {key_of(obj) for obj in (*plane.config.objects, *plane.config.edits)}
     for owner in plane.objects(StatefulSet.kind):
@@ -313,5 +329,5 @@ def stateful_pods_have_their_claims(plane: ControlPlane) -> Iterator[str]:
             for name in names:
                 key = f"{pod.metadata.namespace}/{name}-{pod.metadata.name}"
                 is_there = plane.object(PersistentVolumeClaim.kind, key) is not None
-                if not is_there and key not in configured and not is_deleting(pod):
+                if not is_there and key not in configured | gone and not is_deleting(pod):
                     yield f"pod {key_of(pod)} is there, and its claim {key} is not"
