@@ -7,7 +7,7 @@ BIN := $(VENV)/bin
 LAID_OUT := build/checked
 READY := $(VENV)/.ready
 
-.PHONY: hunt test check clean
+.PHONY: mutants hunt test check clean
 
 hunt: $(READY)  ## hunt the shipped worlds, clean and with real bugs put back (about a minute)
 	$(BIN)/wavetank hunt --tour
@@ -15,6 +15,11 @@ hunt: $(READY)  ## hunt the shipped worlds, clean and with real bugs put back (a
 test: export PYTHONDONTWRITEBYTECODE =  # else each process of the suite compiles the model anew
 test: $(READY)  ## the whole test suite, saved traces included, on all cores
 	$(BIN)/python -m pytest -n auto --dist worksteal
+
+mutants: $(READY)  ## how many small mistakes in the Kubernetes half are noticed; a quarter of an hour
+	$(BIN)/wavetank bench mutants --sample 600 --seed 2612 --seconds 4 --until-noticed \
+	  --files model/apiserver model/controllers model/kubelet model/scheduler \
+	  --recordings tests/conform/recorded tests/conform/requests/recorded_1.20_and_1.34.jsonl.gz $(RECORDINGS)
 
 check: $(READY)  ## format, lint, types, import directions
 	$(BIN)/ruff format --check .
