@@ -96,7 +96,7 @@ def woken(memory: Memory, view: View, event: WatchEvent) -> tuple[str, ...]:
     """The pods that wait on their nodes, and the unschedulable ones that the event may help."""
     found = list(waiting_pods(memory))
     was, now = (each and each.metadata.uid for each in sides(event, Pod.kind))
-    if event.key in memory.assumed and was not in (None, now):
+    if event.key in memory.assumed and was and (was != now or is_terminal(event.obj)):
         event = _leaving(event.old, memory.assumed[event.key].node_name)
     for key, failed in memory.failed.items():
         pod = None if failed.is_error else view.get(Pod, key)
