@@ -163,11 +163,15 @@ def _lost(job: Job, pods: list[Pod]) -> set[int]:
     return lost
 
 
-@ghost("kube", start=lambda plane: -1, sees=(ReconcileBegan,))
+@ghost("kube", start=lambda plane: -1, sees=(ReconcileBegan, Answered))
 def jobs_known_since(
-    since: int, before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+    since: int, before: ControlPlane, seen: ReconcileBegan | Answered, after: ControlPlane
 ) -> int:
-    """When the controller of Jobs has last begun without a memory, in which alone back-offs are."""
+    """When the controller of Jobs has last begun without a memory, in which alone back-offs are;
+    or has lost an answer, after which it notes none."""
+    if isinstance(seen, Answered):
+        is_lost = seen.process.startswith(JOBS) and seen.response.code == 504
+        return after.clock if is_lost else since
     return seen.view.now if seen.process.startswith(JOBS) and not seen.memory else since
 
 

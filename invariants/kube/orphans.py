@@ -111,15 +111,19 @@ def deletions_come_to_their_end(plane: ControlPlane) -> Iterator[str]:
             continue
         if any(each not in HELD_BY_THE_COLLECTOR for each in finalizers):
             continue
-        if not any(_keeps(each, obj) for each in every):
+        if not any(_keeps(each, obj, every) for each in every):
             yield f"{obj.kind} {key_of(obj)} is still there, and nothing holds it: {finalizers}"
 
 
-def _keeps(obj: Any, owner: Any) -> bool:
+def _keeps(obj: Any, owner: Any, every: tuple[Any, ...]) -> bool:
     """Whether the owner waits for the object, which waits for somebody else."""
     mine = any(
         each.uid == owner.metadata.uid and each.block_owner_deletion
         for each in obj.metadata.owner_references
     )
     others = [each for each in obj.metadata.finalizers if each not in HELD_BY_THE_COLLECTOR]
+    if mine and is_deleting(obj):
+        rest = tuple(each for each in every if each is not obj)
+        if any(_keeps(each, obj, rest) for each in rest):
+            return True
     return mine and bool(others or (isinstance(obj, Pod) and is_deleting(obj)))
