@@ -38,14 +38,19 @@ def rounds_to_rest(plane: ControlPlane) -> int:
         if not is_deleting(each) and is_waited_for(each)
     ]
     rollouts += [
-        _rounds(owner.spec.replicas, owner.spec.min_ready_seconds)
+        _rounds(owner.spec.replicas, _as_it_seems(plane, owner.spec.min_ready_seconds))
         for owner in plane.objects(StatefulSet.kind)
     ]
     rollouts += [
-        _rounds(len(plane.nodes), owner.spec.min_ready_seconds)
+        _rounds(len(plane.nodes), _as_it_seems(plane, owner.spec.min_ready_seconds))
         for owner in plane.objects(DaemonSet.kind)
     ]
     return ROUNDS + min(max(rollouts, default=0), LONGEST) + _rounds_to_stop(plane)
+
+
+def _as_it_seems(plane: ControlPlane, min_ready_seconds: int) -> int:
+    """A kubelet whose clock is ahead tells of a readiness that begins so much later."""
+    return min_ready_seconds and min_ready_seconds + max(p.skew for p in plane.processes.values())
 
 
 @once

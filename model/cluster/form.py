@@ -30,6 +30,7 @@ from wavetank.model.canonical import (
     values_of,
 )
 from wavetank.model.cluster.cluster import ControlPlane, Informer
+from wavetank.model.controllers.autoscaling.replicas import WINDOW
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -78,6 +79,8 @@ def treatments_of(plane: ControlPlane) -> dict[Any, Treatment]:
     """What is told of the sorts in the control plane."""
     waited = max((LONGEST_WAIT, *values_of(plane.store.keys, Seconds)))
     steady = max((0, *values_of(plane.store.keys, Steady)))
+    if plane.objects("HorizontalPodAutoscaler"):
+        steady = max(steady, WINDOW)  # it does not count a pod that has just become ready
     return {
         Revision: in_order,
         Version: left_out,
