@@ -92,6 +92,7 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Program[Ask, Any, Reconc
     if hpa is None:
         return Reconciled(note="it is gone")
     reference, namespace = hpa.spec.scale_target_ref, hpa.metadata.namespace
+    known: Memory = yield Recall()  # it may be deleted, and forgotten, during the read
     found = Response(404, "NotFound", f"no kind {reference.kind}")
     if reference.kind in KINDS:
         found = yield Get(reference.kind, f"{namespace}/{reference.name}")
@@ -100,7 +101,7 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Program[Ask, Any, Reconc
         why = f"the HPA controller was unable to get the target's current scale: {found.message}"
         return (yield from _say(view, hpa, hpa.status, {ABLE: ("False", "FailedGetScale", why)}))
     target = found.obj
-    history = (yield Recall()).get(hpa.metadata.uid, History(((current, now),)))
+    history = known.get(hpa.metadata.uid, History(((current, now),)))
     wanted, said, metrics, history = _decided(view, hpa, target, history, as_of_1_20)
     status = evolve(hpa.status, current_replicas=current, current_metrics=metrics)
     if wanted == current:
