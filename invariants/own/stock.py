@@ -146,7 +146,15 @@ def a_second_look_changes_nothing(
 
 
 def _deeds(changes: Iterable[ApiEvent]) -> str:
-    return _counted(f"{each.kind} {each.key} {each.verb}" for each in changes)
+    return _counted(f"{each.kind} {each.key} {each.verb}{_wherein(each)}" for each in changes)
+
+
+def _wherein(change: ApiEvent) -> str:
+    """The first field that an update has changed, but for the metadata."""
+    if change.verb != "updated":
+        return ""
+    was, now = ({**encode_object(each), "metadata": {}} for each in (change.before, change.obj))
+    return next((f" ({clause})" for clause in differences(was, now)), "")
 
 
 @eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))

@@ -57,8 +57,8 @@ class Continue(Action):
 
 
 def _names(plane: ControlPlane) -> tuple[str, ...]:
-    """The Services; a single pod is not asked for here."""
-    return tuple(to for to in asked_for(plane) if to.count(".") == 1)
+    """The Services over TCP; a single pod is not asked for here."""
+    return tuple(to for to in asked_for(plane) if to.count(".") == 1 and "/" not in to)
 
 
 def _may_connect(plane: ControlPlane) -> bool:

@@ -46,8 +46,6 @@ Domains = tuple[Sequence[object], ...]
 CHANCES = (0, 1, 2)
 """Which of the pods it is that chance chooses."""
 
-ON_TCP = "TCP"
-
 
 @frozen
 class Ask(Action):
@@ -96,17 +94,19 @@ class Browse(Action):
 
 @frozen
 class _Door:
-    """What a name that clients know leads to: the Service of this ``key``, and its ``port``."""
+    """What a name that clients know leads to: the Service of this ``key``, and a port of it."""
 
     key: ObjectKey
     port: int
+    protocol: str
 
 
 @lru_cache(maxsize=16)
 def _doors(config: Same[KubeConfig]) -> dict[str, _Door]:
-    """What can be asked for: the TCP ports of all Services that there may be, by name and port.
+    """What can be asked for: the ports of all Services that there may be, by name and port.
 
     ``web.default:80``, and of a StatefulSet with a Service of its own ``db-0.db.default:5432`` too.
+    Another protocol than TCP is said: ``dns.default:53/UDP``.
     """
     objects = (*config.it.objects, *config.it.edits)
     found: dict[str, _Door] = {}
@@ -117,9 +117,8 @@ def _doors(config: Same[KubeConfig]) -> dict[str, _Door]:
         hosts = [f"{name}.{namespace}"]
         hosts += [f"{host}.{name}.{namespace}" for host in _members(objects, each)]
         for port in each.spec.ports:
-            if port.protocol == ON_TCP:
-                door = _Door(key_of(each), port.port)
-                found |= {f"{host}:{port.port}": door for host in hosts}
+            door = _Door(key_of(each), port.port, port.protocol)
+            found |= {destination(host, port.port, port.protocol): door for host in hosts}
     return found
 
 
@@ -179,7 +178,7 @@ def door_now(plane: ControlPlane, to: str) -> tuple[Service, ServicePort] | None
     service: Service | None = None if door is None else plane.object(Service.kind, door.key)
     if door is None or service is None:
         return None
-    port = next((port for port in service.spec.ports if port.port == door.port), None)
+    port = {(p.port, p.protocol): p for p in service.spec.ports}.get((door.port, door.protocol))
     return None if port is None else (service, port)
 
 
@@ -221,7 +220,9 @@ def _why_not_from_outside(plane: ControlPlane, action: AskFromOutside) -> str | 
 def _on_nodes(port: ServicePort) -> str:
     """Where the port is reached on all nodes, "" for nowhere."""
     number = port.rest.get("nodePort")
-    return destination(AT_NODES, number) if isinstance(number, int) and number else ""
+    return (
+        destination(AT_NODES, number, port.protocol) if isinstance(number, int) and number else ""
+    )
 
 
 def ask(plane: ControlPlane, action: Ask) -> Moved:
@@ -239,7 +240,7 @@ def ask(plane: ControlPlane, action: Ask) -> Moved:
         if records.are_pods:
             moved = _ends(plane, way, reached(plane, Backend(address, door.port)))
         else:
-            at = destination(address, door.port)
+            at = destination(address, door.port, door.protocol)
             moved = _through(plane, evolve(way, entry=action.node), at, action.nth)
     return Transition(moved.world, (told, *moved.observed))
 

@@ -62,6 +62,11 @@ SHOWN = [
         "that it wants is taken",
     ),
     ("a service selects nobody", "", "knows of no pod that could answer"),
+    (
+        "a service names a port that nobody has",
+        shop() + SERVICE.replace("port: 80", "port: 80, protocol: UDP, targetPort: dns"),
+        "80/UDP: refused",
+    ),
     ("an ingress leads nowhere", "", "(503)"),
     ("an autoscaler scales nothing", "", "unable to get the target's current scale"),
     ("an autoscaler never scales", "", "adds no pod under full load"),

@@ -13,7 +13,7 @@ from attrs import field, frozen
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.service import Service
+from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.cluster.calm import calm_round
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
@@ -21,6 +21,7 @@ from wavetank.model.cluster.traffic import Ask, Browse, url_of
 from wavetank.model.cluster.users import Drain, RollOut
 from wavetank.model.cluster.work import CatchUp
 from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.machines.forwarding import destination
 from wavetank.model.services.ingress import ways_of
 from wavetank.model.world import Action
 
@@ -86,9 +87,10 @@ def drain(plane: ControlPlane) -> list[Action]:
     return [Drain(node) for node in nodes[:1]]
 
 
-def asking(service: Service, port: int) -> Step:
+def asking(service: Service, port: ServicePort) -> Step:
     """A client asks the Service, often enough to come to each of its pods."""
-    to = f"{service.metadata.name}.{service.metadata.namespace}:{port}"
+    meta = service.metadata
+    to = destination(f"{meta.name}.{meta.namespace}", port.port, port.protocol)
     return lambda plane: [Ask(plane.nodes[0], to, nth) for nth in range(len(plane.pods) or 1)]
 
 

@@ -159,15 +159,15 @@ def _service(
         is_open = target in probed or any(_is_told_of(manifests, each, target) for each in serving)
         if is_open or service.spec.cluster_ip == "None" or not all(c.ports for c in containers):
             return
-    listed = ", ".join(map(str, _listed(*serving))) or "none"
+    listed = ", ".join(sorted({f"{p.container_port}/{p.protocol} {p.name}".strip() for p in ports}))
     yield Cause(
         "a service names a port that nobody has",
         (
             f"{named('Service', meta.namespace, meta.name)} sends its requests to the port "
             f"{target!r} ({port.protocol}), which no container of {serving[0].title} lists; "
-            f"they list {listed}",
+            f"they list {listed or 'none'}",
         ),
-        "let targetPort be the name or the number of a container's port",
+        "let targetPort be the name or the number of a container's port of that protocol",
         Weight.WARNING if isinstance(target, int) else Weight.WRONG,
         about=about(service),
         experiment=asked_at(service, port, serving[0]),
@@ -181,6 +181,6 @@ def asked_at(service: Service, port: ServicePort, *some: Workload) -> Experiment
     return Experiment(
         whoever_asks_is_answered,
         (service, *(each.template_of for each in some)),
-        (*(waiting(delay) if delay else ()), asking(service, port.port)),
+        (*(waiting(delay) if delay else ()), asking(service, port)),
         settings=as_listed(*some),
     )

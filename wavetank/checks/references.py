@@ -67,7 +67,7 @@ def _services(manifests: Manifests) -> Iterator[Cause]:
             continue
         labels = ", ".join(f"{key}={value}" for key, value in service.spec.selector.items())
         near = nearest_to(manifests, service, service.spec.selector)
-        asks = tuple(asking(service, port.port) for port in service.spec.ports)
+        asks = tuple(asking(service, port) for port in service.spec.ports)
         yield Cause(
             "a service selects nobody",
             (

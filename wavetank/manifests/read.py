@@ -45,13 +45,14 @@ _LOOKED_INTO = (CustomResourceDefinition, LimitRange, PodDisruptionBudget, Resou
 
 _OF_PODS = re.compile(
     r"\b(volumes|hostNetwork|serviceAccount(Name)?|(priority|runtime)ClassName)$"
+    r"|\b((mis)?matchLabelKeys|preemptionPolicy)$"
     r"|^spec\.((ex|in)ternalTrafficPolicy|sessionAffinity(Config)?|trafficDistribution)$"
     r"|\b(containers|initContainers)\."
     r"(env|envFrom|lifecycle|startupProbe|volumeMounts"
     r"|(liveness|readiness)Probe\.(exec|grpc|httpGet|tcpSocket|timeoutSeconds"
     r"|terminationGracePeriodSeconds))$"
 )
-"""Fields that a kubelet, a proxy or admission reads from what is carried untyped."""
+"""Fields that a kubelet, a proxy, the scheduler or admission reads from what is carried untyped."""
 
 _SHARED = (
     *("Namespace", "ServiceAccount", "ConfigMap", "Secret", "CustomResourceDefinition"),
