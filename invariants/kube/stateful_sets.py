@@ -16,6 +16,7 @@ from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_been_ready_for, is_ready
 from wavetank.invariants.kube.room import can_be_ready
 from wavetank.invariants.kube.wellness import stay_well
+from wavetank.invariants.selection import selects
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
@@ -74,7 +75,8 @@ def stateful_pods_come_and_go_in_order(nothing: None, seen: Asked) -> Generator[
                 yield f"{seen.sentence()}, though {owner.metadata.name}-{before} is not up"
     elif seen.request.kind == Pod.kind:
         number = _number(seen.request.key)
-        own = seen.view.managed_by(Pod, owner.metadata.uid)
+        owned = seen.view.managed_by(Pod, owner.metadata.uid)
+        own = [pod for pod in owned if selects(owner.spec.selector, pod.metadata.labels)]
         behind = [each for each, pod in pods.items() if each > number and pod in own]
         if behind and number >= first + owner.spec.replicas:
             yield f"{seen.sentence()}, though {owner.metadata.name}-{max(behind)} is still there"
