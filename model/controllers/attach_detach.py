@@ -5,6 +5,8 @@ this file: what is attached stands in the status of its node (``volumesAttached`
 what its kubelet has mounted (``volumesInUse``), which alone keeps a volume there. One that a single
 node may have is attached nowhere else before it is detached. A node that is not ready and does not
 let go for six minutes has it taken away, whatever still writes there (``maxWaitForUnmount``).
+A real controller keeps its own record of what it has attached (``ActualStateOfWorld``), which no
+cache lets lag; this one asks the API server before it attaches.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ from wavetank.model.api.claims import modes_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from wavetank.model.apiserver.requests import Response
+from wavetank.model.apiserver.requests import List, Response
 from wavetank.model.client.asks import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
@@ -59,6 +61,10 @@ def reconcile(view: View, key: str) -> Reconciling:
                 has[name].add(volume)
                 taken.add(volume)
     yield Remember(FrozenMap(unwanted))
+    if fresh := taken.difference(*map(attached_to, nodes.values())):
+        listed: Response = yield List(Node.kind)
+        if not listed.ok or any(fresh.intersection(attached_to(e.value)) for e in listed.obj):
+            return Reconciled(1)
     for name, node in nodes.items():
         if has[name] != set(attached_to(node)):
             answer: Response = yield view.update_status(with_attached(node, has[name]))
