@@ -80,7 +80,7 @@ def allowed_by_claims(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]) -> l
         if claim is None or is_deleting(claim) or _is_taken(plane, pod, key, claim):
             return []
         if claim.status.phase != "Bound":
-            if not _is_for_later(plane, claim):
+            if claim.spec.rest.get("volumeName") or not _is_for_later(plane, claim):
                 return []
             continue
         volume = plane.object(VOLUME, claim.spec.rest.get("volumeName", ""))

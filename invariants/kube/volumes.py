@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator, Mapping
 from typing import Any
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.claims import is_out_of_reach
 from wavetank.invariants.kube.patience import rounds_to_rest
@@ -30,6 +31,8 @@ DEFAULT = "storageclass.kubernetes.io/is-default-class"
 SELECTED, ZONE = "volume.kubernetes.io/selected-node", "topology.kubernetes.io/zone"
 SHARED = ("ReadOnlyMany", "ReadWriteMany")
 
+Lost = frozenset[tuple[str, str]]
+
 
 def _claimant(volume: PersistentVolume) -> str:
     """The uid of the claim that the volume is for, "" for none."""
@@ -48,14 +51,33 @@ def _named_by(pod: Pod) -> Iterator[str]:
             yield f"{pod.metadata.namespace}/{each['persistentVolumeClaim']['claimName']}"
 
 
+@ghost("kube", start=lambda plane: frozenset[tuple[str, str]](), sees=(ApiEvent,))
+def lost_volumes(lost: Lost, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Lost:
+    """The volumes that another than their controller has deleted, each with its claim's uid."""
+    if seen.kind != PersistentVolume.kind or seen.by == BINDER:
+        return lost
+    goes = seen.verb == "deleted" or is_deleting(seen.obj)
+    return lost | {(seen.key, _claimant(seen.obj))} if goes else lost
+
+
+def _is_lost(claim: PersistentVolumeClaim, lost: Lost) -> bool:
+    """Such a claim names its volume for ever, and gets no other."""
+    return (claim.spec.rest.get("volumeName"), claim.metadata.uid) in lost
+
+
 @transition(
     "kube",
     source=f"{DOCS}, binding: one to one",
     sees=(ApiEvent,),
     of=(PersistentVolume.kind, PersistentVolumeClaim.kind),
+    ghosts=(lost_volumes,),
 )
 def a_volume_has_one_claim(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    lost: Lost = frozenset(),
 ) -> Iterator[str]:
     """A volume that is a claim's never becomes another's, and no two claims are bound to one."""
     for seen in observed:
@@ -69,6 +91,8 @@ def a_volume_has_one_claim(
         if seen.before is not None and seen.before.spec.rest.get("volumeName") == name:
             continue
         for other in after.objects(PersistentVolumeClaim.kind) if name else ():
+            if _is_lost(other, lost) or _is_lost(seen.obj, lost):
+                continue
             if other.spec.rest.get("volumeName") == name and key_of(other) != seen.key:
                 yield f"claims {seen.key} and {key_of(other)} have the same volume, {name}"
 
@@ -231,8 +255,10 @@ class _There:
         return self.plane.object(kind.kind, key)
 
 
-@eventually("kube", source=f"{DOCS}, lifecycle [VOL-1]", within=rounds_to_rest)
-def volumes_find_their_places(plane: ControlPlane) -> Iterator[str]:
+@eventually(
+    "kube", source=f"{DOCS}, lifecycle [VOL-1]", within=rounds_to_rest, ghosts=(lost_volumes,)
+)
+def volumes_find_their_places(plane: ControlPlane, lost: Lost = frozenset()) -> Iterator[str]:
     """Claims that can have a volume are bound; it is where its pods are; without a claim it goes.
 
     A claim of a class that waits for its first consumer is bound when a pod that names it has a
@@ -247,6 +273,8 @@ def volumes_find_their_places(plane: ControlPlane) -> Iterator[str]:
     for claim in claims.values():
         of = classes.get(_class_of(claim, classes))
         if claim.status.phase == "Bound" or is_deleting(claim) or "selector" in claim.spec.rest:
+            continue
+        if _is_lost(claim, lost):
             continue
         if of is None:
             free = (v for v in plane.objects(PersistentVolume.kind) if not _claimant(v))
