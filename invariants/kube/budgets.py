@@ -148,30 +148,6 @@ def budgets_are_counted(plane: ControlPlane) -> Iterator[str]:
             yield f"{name}: {wrong}"
 
 
-@transition(
-    "kube",
-    source="disruption.go: buildDisruptedPodMap [PDB-3, PDB-4]",
-    sees=(ApiEvent,),
-    of=(PodDisruptionBudget.kind,),
-)
-def evictions_are_not_forgotten(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
-) -> Iterator[str]:
-    """A budget remembers an evicted pod until it is on its way out, or two minutes have passed."""
-    for seen in observed:
-        if seen.kind != PodDisruptionBudget.kind or seen.verb != "updated":
-            continue
-        kept, writer = seen.obj.status.disrupted_pods, after.processes.get(ProcessName(seen.by))
-        now = seen.at + (0 if writer is None else writer.skew)
-        for name, at in seen.before.status.disrupted_pods.items():
-            pod = after.object(Pod.kind, f"{seen.obj.metadata.namespace}/{name}")
-            if name in kept or pod is None or is_deleting(pod) or now - at >= AWAITED_SECONDS:
-                continue
-            is_its = selects(seen.obj.spec.selector, pod.metadata.labels)
-            if is_its and pod.metadata.creation_timestamp <= at:
-                yield f"{seen.sentence()}, and forgets that {name} was evicted {now - at} s ago"
-
-
 def _nobody(plane: ControlPlane) -> frozenset[str]:
     return frozenset()
 
@@ -185,6 +161,35 @@ def paid_for(
         return pods | {seen.request.key}
     is_gone = seen.kind == Pod.kind and seen.verb == "deleted" and seen.key in pods
     return pods - {seen.key} if is_gone else pods
+
+
+@transition(
+    "kube",
+    source="disruption.go: buildDisruptedPodMap [PDB-3, PDB-4]",
+    sees=(ApiEvent,),
+    of=(PodDisruptionBudget.kind,),
+    ghosts=(paid_for,),
+)
+def evictions_are_not_forgotten(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    paid: frozenset[str],
+) -> Iterator[str]:
+    """A budget remembers an evicted pod until it is on its way out, or two minutes have passed."""
+    for seen in observed:
+        if seen.kind != PodDisruptionBudget.kind or seen.verb != "updated":
+            continue
+        kept, writer = seen.obj.status.disrupted_pods, after.processes.get(ProcessName(seen.by))
+        now = seen.at + (0 if writer is None else writer.skew)
+        for name, at in seen.before.status.disrupted_pods.items():
+            pod = after.object(Pod.kind, f"{seen.obj.metadata.namespace}/{name}")
+            if name in kept or pod is None or is_deleting(pod) or now - at >= AWAITED_SECONDS:
+                continue
+            is_its = selects(seen.obj.spec.selector, pod.metadata.labels)
+            if is_its and key_of(pod) in paid and pod.metadata.creation_timestamp <= at:
+                yield f"{seen.sentence()}, and forgets that {name} was evicted {now - at} s ago"
 
 
 @transition(

@@ -144,7 +144,8 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         return (event.key,)
     obj, old, namespace = event.obj, event.old, event.obj.metadata.namespace
     if event.kind == "ReplicaSet":
-        if event.type != "ADDED":  # where a real one asks the API server, this waits for its cache
+        # Where a real one asks the API server, this waits for its cache to show a new one.
+        if old is not None and old.metadata.uid == obj.metadata.uid:
             return ()
         return tuple(map(key_of, view.list(PodDisruptionBudget, namespace)))
     budgets = view.list(PodDisruptionBudget, namespace)

@@ -62,10 +62,11 @@ def test_an_evicted_pod_is_remembered_until_it_goes() -> None:
     name, by = POD.metadata.name, "disruption-controller"
     evicted = status(disrupted_pods=FrozenMap({name: 90}))
     wrote = event("updated", evicted, BUDGET, by, UpdateStatus(BUDGET))
-    (said,) = budgets.evictions_are_not_forgotten(PLANE, STEP, PLANE, (wrote,))
+    paid = frozenset({f"default/{name}"})
+    (said,) = budgets.evictions_are_not_forgotten(PLANE, STEP, PLANE, (wrote,), paid)
     assert f"forgets that {name} was evicted 10 s ago" in said
     going = with_object(PLANE, evolve(POD, metadata=evolve(POD.metadata, deletion_timestamp=130)))
-    assert list(budgets.evictions_are_not_forgotten(PLANE, STEP, going, (wrote,))) == []
+    assert list(budgets.evictions_are_not_forgotten(PLANE, STEP, going, (wrote,), paid)) == []
 
 
 def test_an_eviction_takes_one_disruption() -> None:
