@@ -45,12 +45,20 @@ def rounds_to_rest(plane: ControlPlane) -> int:
         _rounds(len(plane.nodes), _as_it_seems(plane, owner.spec.min_ready_seconds))
         for owner in plane.objects(DaemonSet.kind)
     ]
+    rollouts += [  # the cpu of the pods that one step adds counts when they seem ready
+        scaler.spec.max_replicas * _skew(plane) // SECONDS_A_ROUND
+        for scaler in plane.objects("HorizontalPodAutoscaler")
+    ]
     return ROUNDS + min(max(rollouts, default=0), LONGEST) + _rounds_to_stop(plane)
 
 
 def _as_it_seems(plane: ControlPlane, min_ready_seconds: int) -> int:
     """A kubelet whose clock is ahead tells of a readiness that begins so much later."""
-    return min_ready_seconds and min_ready_seconds + max(p.skew for p in plane.processes.values())
+    return min_ready_seconds and min_ready_seconds + _skew(plane)
+
+
+def _skew(plane: ControlPlane) -> int:
+    return max(each.skew for each in plane.processes.values())
 
 
 @once
