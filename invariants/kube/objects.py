@@ -103,6 +103,20 @@ def bound_unawares(
     return uids | {seen.uid} if is_lost else uids
 
 
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
+def unlabelled_on_the_way(
+    uids: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> frozenset[str]:
+    """The uids of the pods that have lost their labels before the scheduler saw them bound."""
+    if seen.kind != Pod.kind or seen.verb != "updated" or seen.obj.metadata.labels:
+        return uids
+    if not seen.before.metadata.labels or _SCHEDULER not in after.processes:
+        return uids
+    shown = after.informers[Pod.kind][_SCHEDULER].objects.get(seen.key)
+    is_there = shown is not None and shown.obj.metadata.uid == seen.uid and shown.obj.spec.node_name
+    return uids if is_there else uids | {seen.uid}
+
+
 @transition(
     "kube",
     source="Kubernetes documentation: Kubernetes Scheduler, PodFitsResources; Assigning Pods to "

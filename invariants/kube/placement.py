@@ -13,7 +13,11 @@ from wavetank.invariants.feasibility import Feasible, feasible, problem_of
 from wavetank.invariants.feasibility.solve import first_fit
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.claims import allowed_by_claims
-from wavetank.invariants.kube.objects import bound_unawares, missed_at_a_restart
+from wavetank.invariants.kube.objects import (
+    bound_unawares,
+    missed_at_a_restart,
+    unlabelled_on_the_way,
+)
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.scheduling import is_owed_a_node
@@ -47,14 +51,18 @@ def a_pending_pod_has_no_placement(plane: ControlPlane) -> Iterator[str]:
     "kube",
     source="Kubernetes scheduler filters; z3 [NODE-1, AFF-1, AFF-2]",
     within=rounds_to_rest,
-    ghosts=(bound_unawares, missed_at_a_restart),
+    ghosts=(bound_unawares, missed_at_a_restart, unlabelled_on_the_way),
 )
 def what_is_bound_is_a_placement(
     plane: ControlPlane,
     unawares: frozenset[str] = frozenset(),
     missed: frozenset[str] = frozenset(),
+    unlabelled: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
-    """The pods that the scheduler has bound could be placed together: z3 finds a placement."""
+    """The pods that the scheduler has bound could be placed together: z3 finds a placement.
+
+    One that has got its labels back may have been placed without them.
+    """
     if plane.config.controller_replicas > 1 or len(plane.config.schedulers) > 1:
         return  # each knows only what it has bound itself
     if _has_indirect_terms(plane):
@@ -73,6 +81,7 @@ def what_is_bound_is_a_placement(
         and not has_ended(pod)
         and not _is_older_than_its_node(plane, pod)
         and pod.metadata.uid not in unawares | missed
+        and not (pod.metadata.uid in unlabelled and pod.metadata.labels)
     ]
     open_nodes = [
         evolve(node, spec=evolve(node.spec, unschedulable=False, taints=())) for node in nodes

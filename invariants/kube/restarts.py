@@ -15,6 +15,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.daemon_sets import may_have_missed_a_node
+from wavetank.invariants.kube.objects import unlabelled_on_the_way
 from wavetank.invariants.kube.scheduling import nodes_for, wants_a_node
 from wavetank.invariants.own.alone import started_anew
 from wavetank.model.client.controller import Controller
@@ -132,10 +133,13 @@ def a_restart_finds_nothing_undone(
 
 
 @transition(
-    "kube", source="scheduling_queue.go: queueing hints [SCHED-LIVE]", when=attrgetter("clock")
+    "kube",
+    source="scheduling_queue.go: queueing hints [SCHED-LIVE]",
+    when=attrgetter("clock"),
+    ghosts=(unlabelled_on_the_way,),
 )
 def no_pod_has_to_wait_for_the_flush(
-    before: ControlPlane, action: Action, after: ControlPlane
+    before: ControlPlane, action: Action, after: ControlPlane, unlabelled: frozenset[str]
 ) -> Iterator[str]:
     """A scheduler that has seen all and has nothing to do has refused no pod that fits by now:
     what makes room wakes the pod, minutes before all of them are tried again.
@@ -160,7 +164,7 @@ def no_pod_has_to_wait_for_the_flush(
         pod = before.object("Pod", key)
         is_plain = pod is not None and wants_a_node(pod) and not pod.spec.rest.get("volumes")
         is_plain = is_plain and not (some_stop and pod.spec.topology_spread_constraints)
-        if is_plain and not all(each.metadata.labels for each in pods):
+        if is_plain and unlabelled:
             is_plain = not (pod.spec.topology_spread_constraints or pod.spec.affinity)
         if is_plain and (fitting := nodes_for(before, pod)):
             yield f"pod {key} fits on {fitting[0]}, and nothing has woken it"
