@@ -15,6 +15,7 @@ from typing import Any, TypeAlias
 
 from attrs import frozen
 
+from wavetank.model.api.batch import Job
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -208,7 +209,14 @@ def applied(there: Any, wanted: Any) -> Any:
 
 
 def _with_what_others_set(there: Any, wanted: Any) -> Any:
-    """The manifest with the volume of a claim, or the claim of a volume, that is there."""
+    """The manifest with the volume of a claim, or the claim of a volume, that is there; with
+    the selector that the API server has made for a Job."""
+    if isinstance(wanted, Job) and wanted.spec.selector is None:
+        template = wanted.spec.template
+        labels = there.spec.template.labels.update(template.labels)
+        template = evolve(template, metadata=evolve(template.metadata, labels=labels))
+        spec = evolve(wanted.spec, selector=there.spec.selector, template=template)
+        return evolve(wanted, spec=spec)
     said = getattr(getattr(there, "spec", None), "rest", None) or FrozenMap()
     kept = {name: said[name] for name in SET_BY_CONTROLLERS if name in said}
     if not kept:
