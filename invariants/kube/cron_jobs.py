@@ -72,8 +72,8 @@ def a_time_has_one_job(
 ) -> Iterator[str]:
     """A CronJob starts no second Job for the same time, not even when the first is gone.
 
-    Of one that is gone itself, and still shown, a controller knows no better. Nor of one that keeps
-    no history, where its cache shows the end of a Job before its own note of the start.
+    Of one that is deleted itself, and still shown, a controller knows no better. Nor of one that
+    keeps no history, where its cache shows the end of a Job before its own note of the start.
     """
     for seen in observed:
         time = _time_of(seen)
@@ -83,12 +83,12 @@ def a_time_has_one_job(
 
 
 def _keeps_history(plane: ControlPlane, seen: ApiEvent) -> bool:
-    """Whether the CronJob of a new Job is there, and keeps some that have ended, well or not."""
+    """Whether the CronJob of a new Job stays, and keeps some that have ended, well or not."""
     owner = controller_of(seen.obj)
     return owner is not None and any(
         each.spec.successful_jobs_history_limit and each.spec.failed_jobs_history_limit
         for each in plane.objects(CronJob.kind)
-        if each.metadata.uid == owner.uid
+        if each.metadata.uid == owner.uid and not is_deleting(each)
     )
 
 

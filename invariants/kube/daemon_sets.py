@@ -234,8 +234,11 @@ def failed_daemons_are_replaced_ever_more_slowly(
     if pod is None or owner is None or pod.status.phase != "Failed":
         return gone
     wanted = seen.view.get(DaemonSet, str(seen.key))
-    if wanted is None or _images(wanted.spec.template) != _images(pod):
+    if wanted is None or _runs(wanted.spec.template) != _runs(pod):
         return gone  # an update replaces it at once
+    node = seen.view.get(Node, node_of(pod))
+    if node is not None and not wants(wanted, node)[1]:
+        return gone  # no other comes in its place
     place, now = f"{seen.process} {owner.uid} {node_of(pod)}", seen.view.now
     last, times = gone.get(place, (0, 0))
     if now - last > FORGOTTEN_AFTER:
@@ -246,8 +249,9 @@ def failed_daemons_are_replaced_ever_more_slowly(
     return gone.set(place, (now, times + 1))
 
 
-def _images(of: Pod | PodTemplate) -> list[str]:
-    return [each.image for each in of.spec.containers]
+def _runs(of: Pod | PodTemplate) -> tuple[list[str], FrozenMap[str, str]]:
+    """What, and where: as much of a version as admission leaves alone."""
+    return [each.image for each in of.spec.containers], of.spec.node_selector
 
 
 def _count(pods: Iterable[Pod], node: str) -> int:

@@ -11,6 +11,7 @@ from collections.abc import Generator, Iterator
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
+from wavetank.invariants.kube.unwoken import ACCOUNTS, Unwoken, unwoken
 from wavetank.invariants.kube.wellness import stay_well
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
@@ -81,13 +82,20 @@ def no_pod_is_left_over(plane: ControlPlane) -> Iterator[str]:
         yield f"{ended} pods that have ended are kept"
 
 
-@eventually("kube", source="Kubernetes documentation: Service Accounts", within=rounds_to_rest)
-def every_namespace_has_its_account(plane: ControlPlane) -> Iterator[str]:
+@eventually(
+    "kube",
+    source="Kubernetes documentation: Service Accounts",
+    within=rounds_to_rest,
+    ghosts=(unwoken,),
+)
+def every_namespace_has_its_account(plane: ControlPlane, asleep: Unwoken) -> Iterator[str]:
     """A namespace has the ServiceAccount default, also after somebody has deleted it."""
-    if "serviceaccount-controller" in plane.processes:
+    if ACCOUNTS in plane.processes:
         for each in plane.objects(Namespace.kind):
             name = each.metadata.name
-            if not is_deleting(each) and plane.object("ServiceAccount", f"{name}/default") is None:
+            if is_deleting(each) or (ACCOUNTS, name) in asleep:
+                continue
+            if plane.object("ServiceAccount", f"{name}/default") is None:
                 yield f"namespace {name} has no account"
 
 

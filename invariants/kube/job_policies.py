@@ -10,16 +10,16 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
 
-from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.jobs import JOBS, TRACKING, told
 from wavetank.invariants.kube.statuses import has_orphans, own_of
-from wavetank.model.api.batch import Job, JobStatus, PodFailurePolicyRule
+from wavetank.model.api.batch import Job, JobStatus, PodFailurePolicyRule, UncountedTerminatedPods
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 
 DOCS = "Kubernetes documentation: Jobs"
@@ -39,6 +39,18 @@ def numbers(text: str | None) -> set[int]:
 
 def _failures(pods: Iterable[Pod]) -> list[Pod]:
     return [pod for pod in pods if pod.status.phase == "Failed"]
+
+
+def _tracked(pods: Iterable[Pod]) -> list[Pod]:
+    """The others are in the status already, or were given up and count for nothing."""
+    return [pod for pod in pods if TRACKING in pod.metadata.finalizers]
+
+
+def _has_failed(job: Job, pod: Pod) -> bool:
+    """Or is deleted, where the Job does not wait for its end."""
+    waits = job.spec.pod_failure_policy or job.spec.pod_replacement_policy == "Failed"
+    phase = pod.status.phase
+    return phase == "Failed" or (is_deleting(pod) and phase != "Succeeded" and not waits)
 
 
 def _fits(rule: PodFailurePolicyRule, pod: Pod) -> bool:
@@ -87,9 +99,14 @@ def a_job_is_over_by_its_policies(
 ) -> Generator[str, None, frozenset[str]]:
     """A Job tells that it is over for a reason that is so, and does not go on when it is.
 
-    Who could not delete one of its pods tells that at the next look (``syncJob``).
+    Who could not delete one of its pods, or waits to see what it has asked for, tells that at the
+    next look (``syncJob``).
     """
     if isinstance(seen, ReconcileBegan):
+        job = seen.view.get(Job, str(seen.key))
+        expected = None if job is None else seen.memory.get(job.metadata.uid)
+        if expected is not None and (expected.creations > 0 or expected.deletions):
+            return refused | {seen.process}
         return refused - {seen.process} if refused else refused
     if isinstance(seen, Asked):
         yield from _wrong_ends(seen, may_go_on=seen.process in refused)
@@ -132,7 +149,7 @@ def _reasons(job: Job, pods: list[Pod], now: int) -> Iterator[tuple[str, str]]:
     if not spec.is_indexed:
         return
     done = numbers(status.completed_indexes)
-    done |= {_number(pod) for pod in pods if pod.status.phase == "Succeeded"}
+    done |= {_number(pod) for pod in _tracked(pods) if pod.status.phase == "Succeeded"}
     lost = numbers(status.failed_indexes) | _lost(job, pods)
     if spec.max_failed_indexes is not None and len(lost) > spec.max_failed_indexes:
         yield "MaxFailedIndexesExceeded", f"{len(lost)} numbers have failed"
@@ -153,9 +170,8 @@ def _lost(job: Job, pods: list[Pod]) -> set[int]:
     most = job.spec.backoff_limit_per_index
     if most is None:
         return set()
-    lost, waits = set(), job.spec.pod_failure_policy or job.spec.pod_replacement_policy == "Failed"
-    given_up = (p for p in pods if is_deleting(p) and p.status.phase != "Succeeded" and not waits)
-    for pod in (*_failures(pods), *given_up):
+    lost = set()
+    for pod in (each for each in _tracked(pods) if _has_failed(job, each)):
         action = action_for(job, pod)
         before = pod.metadata.annotations.get("batch.kubernetes.io/job-index-failure-count", "0")
         if action == "FailIndex" or (action != "Ignore" and int(before) >= most):
@@ -163,29 +179,53 @@ def _lost(job: Job, pods: list[Pod]) -> set[int]:
     return lost
 
 
-@ghost("kube", start=lambda plane: -1, sees=(ReconcileBegan, Answered))
-def jobs_known_since(
-    since: int, before: ControlPlane, seen: ReconcileBegan | Answered, after: ControlPlane
-) -> int:
-    """When the controller of Jobs has last begun without a memory, in which alone back-offs are;
-    or has lost an answer, after which it notes none."""
-    if isinstance(seen, Answered):
-        is_lost = seen.process.startswith(JOBS) and seen.response.code == 504
-        return after.clock if is_lost else since
-    return seen.view.now if seen.process.startswith(JOBS) and not seen.memory else since
+Failures = FrozenMap[str, frozenset[str]]
+"""By uid of a Job: the uids of the failed pods from which its back-off counts."""
+
+
+def _with_news(known: Failures, seen: ReconcileBegan) -> Failures:
+    """The ends that a sync is the first to see replace those before, however old they are
+    (``newBackoffRecord``). What was counted before a restart is forgotten."""
+    known = known if seen.memory else Failures()
+    job = seen.view.get(Job, str(seen.key))
+    if job is None:
+        return known
+    noted = job.status.uncounted_terminated_pods or UncountedTerminatedPods()
+    let_go = getattr(seen.memory.get(job.metadata.uid), "let_go", ())
+    pods = [p for p in _tracked(own_of(seen.view, job, Pod)) if p.metadata.uid not in let_go]
+    well = [
+        _ended_at(pod)
+        for pod in pods
+        if pod.status.phase == "Succeeded" and pod.metadata.uid not in noted.succeeded
+    ]
+    badly = [p for p in pods if _has_failed(job, p) and p.metadata.uid not in noted.failed]
+    if not well and not badly:
+        return known
+    since = (p.metadata.uid for p in _failures(badly) if _ended_at(p) > max(well, default=-1))
+    return known.set(job.metadata.uid, frozenset(since))
 
 
 @history(
     "kube",
     source=f"{DOCS}, pod backoff failure policy, backoff limit per index [JOB-6, HOT-1]",
-    sees=(Asked,),
+    start=Failures(),
+    sees=(ReconcileBegan, Asked, Answered),
     by=(JOBS,),
-    ghosts=(jobs_known_since,),
 )
 def a_failed_pod_is_made_again_later(
-    nothing: None, seen: Asked, known_since: int = -1
-) -> Generator[str, None, None]:
+    known: Failures, seen: ReconcileBegan | Asked | Answered
+) -> Generator[str, None, Failures]:
     """After a failure a Job waits before it makes a pod, and never tries again what is lost."""
+    if isinstance(seen, ReconcileBegan):
+        return _with_news(known, seen)
+    if isinstance(seen, Answered):  # it notes failures only once it knows that it has told them
+        is_about_a_pod = isinstance(seen.request, Create | Delete)
+        return known if seen.response.ok or is_about_a_pod else Failures()
+    yield from _too_soon(known, seen)
+    return known
+
+
+def _too_soon(known: Failures, seen: Asked) -> Iterator[str]:
     request = seen.request
     if not isinstance(request, Create) or not isinstance(request.obj, Pod):
         return
@@ -196,18 +236,12 @@ def a_failed_pod_is_made_again_later(
     number = _number(request.obj)
     if number in numbers(job.status.failed_indexes) | _lost(job, pods):
         yield f"{said}: number {number} has failed for good"
-    per_index = job.spec.backoff_limit_per_index is not None
-    failed = [pod for pod in _failures(pods) if not per_index or _number(pod) == number]
-    if not per_index:  # what was counted before a restart is forgotten (backoff_utils.go)
-        uncounted = job.status.uncounted_terminated_pods
-        noted = () if uncounted is None else uncounted.failed
-        new = [
-            p for p in failed if TRACKING in p.metadata.finalizers and p.metadata.uid not in noted
-        ]
-        failed = [p for p in failed if p in new or _ended_at(p) > known_since]
+    if job.spec.backoff_limit_per_index is None:
+        failed = [pod for pod in pods if pod.metadata.uid in known.get(job.metadata.uid, ())]
+    else:
+        failed = [pod for pod in _failures(_tracked(pods)) if _number(pod) == number]
     last = max((_ended_at(pod) for pod in failed), default=None)
-    well = (_ended_at(pod) for pod in pods if pod.status.phase == "Succeeded")
-    if last is not None and max(well, default=-1) < last and 0 <= now - last < FIRST_BACK_OFF:
+    if last is not None and 0 <= now - last < FIRST_BACK_OFF:
         yield f"{said} {now - last} s after a failure, not {FIRST_BACK_OFF}"
 
 

@@ -221,7 +221,7 @@ def a_job_has_no_pods_too_many(
     after five minutes it gives up waiting. ``hidden``: the uid of the Job of each such pod.
     """
     if isinstance(seen, ApiEvent):
-        if seen.kind != Pod.kind or seen.by != JOBS:
+        if seen.kind != Pod.kind or seen.by != JOBS or seen.verb == "deleted":
             return hidden.discard(seen.key) if seen.verb == "deleted" else hidden
         owner = controller_of(seen.obj)
         made = seen.verb == "created" and owner is not None
@@ -236,12 +236,11 @@ def a_job_has_no_pods_too_many(
     if job is None:
         return hidden
     uid = job.metadata.uid
-    shown = {key_of(pod): pod for pod in seen.view.managed_by(Pod, uid)}
     expected = seen.memory.get(uid)
     waited = 0 if expected is None else seen.view.now - expected.since
     if waited > GIVEN_UP_AFTER:
         return FrozenMap()
-    hidden = FrozenMap({key: of for key, of in hidden.items() if key not in shown})
+    hidden = FrozenMap({key: of for key, of in hidden.items() if seen.view.get(Pod, key) is None})
     if isinstance(seen, Asked) and isinstance(seen.request, Create):
         ended = ("Succeeded", "Failed")
         run = [

@@ -19,6 +19,7 @@ from wavetank.invariants.kube.patience import is_waited_for, rounds_to_rest
 from wavetank.invariants.kube.pods import counts, has_ended, in_all
 from wavetank.invariants.kube.rollouts import is_of_its_template, owned_by
 from wavetank.invariants.kube.room import can_be_ready
+from wavetank.invariants.kube.unwoken import DEPLOYMENTS, Unwoken, unwoken
 from wavetank.invariants.kube.views import stored, stored_keys
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -232,14 +233,21 @@ def _is_owned(obj: Any, uid: str) -> bool:
     return bool(owner is not None and owner.uid == uid)
 
 
-@eventually("kube", source="Deployment documentation: rollouts [DEP-LIVE]", within=rounds_to_rest)
-def rollout_completes(plane: ControlPlane) -> Iterator[str]:
+@eventually(
+    "kube",
+    source="Deployment documentation: rollouts [DEP-LIVE]",
+    within=rounds_to_rest,
+    ghosts=(unwoken,),
+)
+def rollout_completes(plane: ControlPlane, asleep: Unwoken = frozenset()) -> Iterator[str]:
     """A Deployment whose pods can run and become ready comes to its new version alone.
 
     A rolling update gets its ReplicaSet also where they cannot.
     """
     for deployment in plane.objects("Deployment"):
         if is_deleting(deployment) or deployment.spec.paused or not is_waited_for(deployment):
+            continue
+        if (DEPLOYMENTS, key_of(deployment)) in asleep:
             continue
         owned = owned_by(deployment, plane.objects("ReplicaSet"))
         new = [rs for rs in owned if is_of_its_template(rs, deployment)]

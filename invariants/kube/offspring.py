@@ -11,7 +11,8 @@ from collections.abc import Generator, Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.statuses import own_of
+from wavetank.invariants.kube.job_policies import numbers
+from wavetank.invariants.kube.statuses import is_kept, own_of
 from wavetank.invariants.selection import selects
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.daemon_set import DaemonSet
@@ -22,6 +23,7 @@ from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Create, Update
 from wavetank.model.client.observed import Asked
+from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 
 MAKERS: dict[str, tuple[Any, Any]] = {
@@ -139,17 +141,20 @@ def a_stateful_pod_has_its_identity(nothing: None, seen: Asked) -> Generator[str
         there = seen.view.get(PersistentVolumeClaim, f"{owner.metadata.namespace}/{claim}")
         if there is not None and is_deleting(there):
             yield f"{said}, though its claim {claim} is being deleted"
-    yield from _of_the_wrong_version(owner, pod, said)
+    yield from _of_the_wrong_version(seen.view, owner, pod, said)
 
 
-def _of_the_wrong_version(owner: StatefulSet, pod: Pod, said: str) -> Iterator[str]:
+def _of_the_wrong_version(view: View, owner: StatefulSet, pod: Pod, said: str) -> Iterator[str]:
     update, status = owner.spec.update_strategy.rolling_update, owner.status
     same = status.observed_generation == owner.metadata.generation
     if update is None or not status.current_revision or not same:
         return
     number = int(pod.metadata.name.rpartition("-")[2])
-    is_kept = number < owner.spec.start + update.partition
-    wanted = status.current_revision if is_kept else status.update_revision
+    is_below = number < owner.spec.start + update.partition
+    wanted = status.current_revision if is_below else status.update_revision
+    is_new = pod.metadata.labels.get(VERSION) == status.update_revision
+    if is_new and not is_kept(view, owner, wanted):
+        return  # the version before is lost
     if pod.metadata.labels.get(VERSION) != wanted:
         yield f"{said} of version {pod.metadata.labels.get(VERSION)}, not {wanted}"
 
@@ -181,11 +186,12 @@ def a_job_pod_has_work_of_its_own(nothing: None, seen: Asked) -> Generator[str, 
         return
     if pod.metadata.generate_name != f"{job.metadata.name}-{number}-":
         yield f"{said}: it is not called by its number, {number}"
+    is_done = int(number) in numbers(job.status.completed_indexes)
     for other in own_of(seen.view, job, Pod):
         if other.metadata.annotations.get(INDEX) != number:
             continue
         phase = other.status.phase
-        was_given_up = is_deleting(other) and TRACKING not in other.metadata.finalizers
+        was_given_up = TRACKING not in other.metadata.finalizers and not is_done
         if (phase == "Succeeded" and not was_given_up) or (
             phase not in _ENDED and not is_deleting(other)
         ):

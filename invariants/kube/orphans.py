@@ -14,6 +14,7 @@ from wavetank.invariants.invariant import eventually, sometimes
 from wavetank.invariants.kube.owners import COLLECTORS, all_objects
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
+from wavetank.invariants.kube.unwoken import Unwoken, unwoken
 from wavetank.invariants.kube.views import stored_keys
 from wavetank.invariants.selection import selects
 from wavetank.model.api.daemon_set import DaemonSet
@@ -37,8 +38,9 @@ TAKES: tuple[tuple[str, type[Any], type[Any]], ...] = (
     "kube",
     source="controller_ref_manager.go: ClaimObject [OWN-1]",
     within=rounds_to_rest,
+    ghosts=(unwoken,),
 )
-def orphans_find_their_owner(plane: ControlPlane) -> Iterator[str]:
+def orphans_find_their_owner(plane: ControlPlane, asleep: Unwoken = frozenset()) -> Iterator[str]:
     """What nobody manages is taken in by a workload that selects it, and the others are let go."""
     for process, of, kind in TAKES:
         if process not in plane.processes:
@@ -52,7 +54,7 @@ def orphans_find_their_owner(plane: ControlPlane) -> Iterator[str]:
             manager = controller_of(obj)
             if manager is None:
                 for owner in owners.values():
-                    if _finds(owner, obj):
+                    if _finds(owner, obj) and (process, key_of(owner)) not in asleep:
                         what = f"{kind.kind} {key_of(obj)}"
                         yield f"{what} is an orphan that {_called(owner)} selects"
             elif manager.uid in owners and not _finds(owners[manager.uid], obj):

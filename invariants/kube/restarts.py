@@ -17,6 +17,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.daemon_sets import may_have_missed_a_node
 from wavetank.invariants.kube.objects import unlabelled_on_the_way
 from wavetank.invariants.kube.scheduling import nodes_for, wants_a_node
+from wavetank.invariants.kube.unwoken import Unwoken, unwoken
 from wavetank.invariants.own.alone import started_anew
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import Process
@@ -108,10 +109,13 @@ def _is_idle(plane: ControlPlane, controller: Controller) -> bool:
 
 
 @transition(
-    "kube", source="Sieve, OSDI 2022, section 4.3 [LVL-1, CRASH-1]", when=attrgetter("clock")
+    "kube",
+    source="Sieve, OSDI 2022, section 4.3 [LVL-1, CRASH-1]",
+    when=attrgetter("clock"),
+    ghosts=(unwoken,),
 )
 def a_restart_finds_nothing_undone(
-    before: ControlPlane, action: Action, after: ControlPlane
+    before: ControlPlane, action: Action, after: ControlPlane, asleep: Unwoken
 ) -> Iterator[str]:
     """What a controller leaves at rest is what it would leave had it crashed, or missed events."""
     if not before.config.rare_wishes or before.clock // SECONDS == after.clock // SECONDS:
@@ -123,6 +127,7 @@ def a_restart_finds_nothing_undone(
             each.name in LEVEL_TRIGGERED
             and each.name in before.processes
             and _is_idle(before, each)
+            and all(name != each.name for name, _ in asleep)
         ):
             changes = started_anew(each, before, turns=1).changes
             for seen in changes[:1] if all(c.kind != WAKES_NOBODY for c in changes) else ():

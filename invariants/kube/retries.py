@@ -12,7 +12,7 @@ from collections.abc import Generator
 from attrs import frozen
 
 from wavetank.invariants.invariant import history
-from wavetank.model.apiserver.requests import Delete, Request
+from wavetank.model.apiserver.requests import Delete, Finalize, Request, UpdateStatus
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
@@ -90,6 +90,9 @@ def who_was_refused_tries_again(
             return syncs  # an old Job that it cannot clear away is left to whatever sync is next
         if response.code >= SERVER_ERROR:
             return syncs.set(process, Sync(seen.request, seen.sentence(), refused=True))
+        if isinstance(seen.request, Finalize) and isinstance(sync.vain, UpdateStatus):
+            sync = Sync(refused=True)  # the conditions of a namespace that is let go do not matter
+            syncs = syncs.set(process, sync)
         if (
             response.code == 404
             and process in TAKE_GONE_FOR_DONE

@@ -211,6 +211,9 @@ def jobs_that_run_are_kept(nothing: None, seen: Asked) -> Generator[str, None, N
     if cron is None or job is None:
         return
     owner = controller_of(job)
+    is_listed = any(each.name == job.metadata.name for each in cron.status.active)
+    if is_listed and cron.spec.concurrency_policy == "Replace" and not _is_of(job, cron):
+        return  # it goes by the names in its status, whoever has those Jobs by now
     if owner is None or owner.uid != cron.metadata.uid:
         yield f"{seen.sentence()}, which is not its own"
     for type in ("Complete", "Failed"):
@@ -258,7 +261,11 @@ def no_time_of_a_schedule_is_missed(plane: ControlPlane) -> Iterator[str]:
             continue
         since = status.last_schedule_time or cron.metadata.creation_timestamp
         due = latest(spec.schedule, spec.time_zone, since, now - SOON)
-        if due is not None and not _may_be_overlooked(cron, since, due):
+        if due is None:
+            continue
+        namesake = plane.object(Job.kind, f"{key_of(cron)}-{due // 60}")
+        is_taken = namesake is not None and not _is_of(namesake, cron)
+        if not is_taken and not _may_be_overlooked(cron, since, due):
             yield f"CronJob {key_of(cron)} has started nothing for {format_time(due)}"
 
 

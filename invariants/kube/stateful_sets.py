@@ -11,13 +11,15 @@ from collections.abc import Generator, Iterator, Mapping
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history
+from wavetank.invariants.kube.claims import claimed_by
 from wavetank.invariants.kube.letting_in import bounds
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_been_ready_for, is_ready
 from wavetank.invariants.kube.room import can_be_ready
+from wavetank.invariants.kube.unwoken import Unwoken, unwoken
 from wavetank.invariants.kube.wellness import stay_well
 from wavetank.invariants.selection import selects
-from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
@@ -115,7 +117,9 @@ def stateful_pods_are_replaced_from_the_top(
     version = "controller-revision-hash"
     for other, there in pods.items():
         same = there.metadata.labels.get(version) == pod.metadata.labels.get(version)
-        stays = other not in gone and not is_deleting(there)
+        manager = controller_of(there)
+        is_its = manager is None or manager.uid == owner.metadata.uid
+        stays = is_its and other not in gone and not is_deleting(there)
         if other in wanted and other > number and same and stays:
             yield f"{seen.sentence()}, though {there.metadata.name} is as old"
     now = seen.view.now
@@ -135,8 +139,10 @@ def _most_down(owner: StatefulSet) -> int:
     return max(said or 1, 1)
 
 
-@eventually("kube", source="StatefulSet documentation [STS-LIVE]", within=rounds_to_rest)
-def stateful_sets_converge(plane: ControlPlane) -> Iterator[str]:
+@eventually(
+    "kube", source="StatefulSet documentation [STS-LIVE]", within=rounds_to_rest, ghosts=(unwoken,)
+)
+def stateful_sets_converge(plane: ControlPlane, asleep: Unwoken = frozenset()) -> Iterator[str]:
     """A StatefulSet has one pod of each number, of its template, and no others.
 
     Where a version that never becomes ready was in between, users have to delete its pods
@@ -144,6 +150,8 @@ def stateful_sets_converge(plane: ControlPlane) -> Iterator[str]:
     (anomaly C10).
     """
     for owner in plane.objects(StatefulSet.kind):
+        if (CONTROLLER, key_of(owner)) in asleep:
+            continue
         pods, space = _of(plane, owner), owner.metadata.namespace
         if owner.spec.volume_claim_templates and bounds(plane, space, ".storage", "claims"):
             continue
@@ -299,16 +307,33 @@ def _what_is_missing(plane: ControlPlane, owner: StatefulSet) -> Iterator[str]:
         yield f"StatefulSet {key_of(owner)} tells of {owner.status.replicas} pods, not {len(pods)}"
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
-def gone_with_a_set(
-    keys: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent, Asked))
+def lost_claims(
+    keys: frozenset[str], before: ControlPlane, seen: ApiEvent | Asked, after: ControlPlane
 ) -> frozenset[str]:
-    """The claims that were a StatefulSet's when they were deleted, and were not made again."""
+    """The claims that were not made again since they went with a StatefulSet, or with a pod of
+    which the controller's cache showed nothing when it made the next."""
+    if isinstance(seen, Asked):
+        return keys.union(_taken_to_stay(after, seen)) if seen.process == CONTROLLER else keys
     if seen.kind != PersistentVolumeClaim.kind:
         return keys
-    owners = seen.before.metadata.owner_references if seen.verb == "deleted" else ()
-    was_of_a_set = any(each.kind == StatefulSet.kind for each in owners)
-    return keys | {seen.key} if was_of_a_set else keys - {seen.key}
+    if seen.verb == "deleted" and _goes_with(seen.before, StatefulSet.kind):
+        return keys | {seen.key}
+    return keys - {seen.key} if seen.verb == "created" else keys
+
+
+def _taken_to_stay(plane: ControlPlane, seen: Asked) -> Iterator[str]:
+    pod = seen.request.obj if isinstance(seen.request, Create) else None
+    for key in claimed_by(pod) if isinstance(pod, Pod) else ():
+        shown = seen.view.get(PersistentVolumeClaim, key)
+        there = plane.object(PersistentVolumeClaim.kind, key)
+        seems_to_stay = shown is not None and not _goes_with(shown, Pod.kind)
+        if seems_to_stay and (there is None or _goes_with(there, Pod.kind)):
+            yield key
+
+
+def _goes_with(claim: PersistentVolumeClaim, kind: str) -> bool:
+    return any(each.kind == kind for each in claim.metadata.owner_references)
 
 
 @eventually(
@@ -316,13 +341,13 @@ def gone_with_a_set(
     source="kubernetes/kubernetes issues 74374 and 89910; StatefulSet documentation: stable "
     "storage [STS-4, STS-LIVE]",
     within=rounds_to_rest,
-    ghosts=(gone_with_a_set,),
+    ghosts=(lost_claims,),
 )
 def stateful_pods_have_their_claims(plane: ControlPlane, gone: frozenset[str]) -> Iterator[str]:
     """The claims that a StatefulSet's pod has been given are there.
 
     Who deletes one of a pod that runs takes it away until the pod is made anew. So does the
-    collector, with the claims of an earlier set of the same name.
+    collector, with the claims of an earlier set of the same name, or unseen, of an earlier pod.
     """
     configured = {key_of(obj) for obj in (*plane.config.objects, *plane.config.edits)}
     for owner in plane.objects(StatefulSet.kind):

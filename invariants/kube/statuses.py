@@ -141,13 +141,13 @@ def a_stateful_set_tells_what_there_is(nothing: None, seen: Asked) -> Generator[
         and status.current_revision
         not in (
             was,
-            status.update_revision if not _is_kept(seen.view, owner, was) else was,
+            status.update_revision if not is_kept(seen.view, owner, was) else was,
         )
     ):
         yield f"{seen.sentence()}: its update is over, though not all of its pods are"
 
 
-def _is_kept(view: View, owner: StatefulSet, version: str) -> bool:
+def is_kept(view: View, owner: StatefulSet, version: str) -> bool:
     """Whether the version is still there to be made again, and not a predecessor's."""
     own = view.managed_by("ControllerRevision", owner.metadata.uid)
     return any(each.metadata.name == version for each in own)
