@@ -59,8 +59,8 @@ def a_rollout_stays_within_its_surge(
 ) -> Generator[str, None, Sums]:
     """A Deployment asks for no more pods than its surge allows, and for no version while paused.
 
-    Where there were more already, it does not add to them. It is held to that when it has asked for
-    all: within a sync one ReplicaSet may grow before another shrinks.
+    Where there were more already, with the orphans that it takes in, it adds none. It is held to
+    that in the end: within a sync one ReplicaSet may grow before another shrinks.
     """
     if seen.process != DEPLOYMENTS:
         return sums
@@ -82,7 +82,9 @@ def a_rollout_stays_within_its_surge(
     if isinstance(request, Create) and owner.spec.paused:
         yield f"{seen.sentence()}, though the Deployment is paused"
     sizes = sums.sizes.set(request.obj.metadata.name, request.obj.spec.replicas)
-    return Sums(sums.before, sums.most, sizes)
+    is_taken_in = isinstance(request, Update) and request.obj.metadata.name not in sums.sizes
+    found = request.obj.spec.replicas if is_taken_in else 0
+    return Sums(sums.before + found, sums.most, sizes)
 
 
 def _sums(view: View, owner: Deployment) -> Sums:
