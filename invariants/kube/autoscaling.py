@@ -148,10 +148,11 @@ DOWN_WINDOW = 300
 @frozen
 class Looks:
     """``current``: the replicas that the autoscaler has just read. ``raised``: by autoscaler, to
-    how many it has last gone up, and when."""
+    how many it has last gone up, and when. ``memory``: with which it has begun this look."""
 
     current: int = 0
     raised: FrozenMap[str, tuple[int, int]] = FrozenMap()
+    memory: FrozenMap[str, Any] = FrozenMap()
 
 
 def _shares(scaler: HorizontalPodAutoscaler, pods: list[Pod]) -> list[float | None]:
@@ -180,7 +181,7 @@ def an_autoscaler_is_cautious(
     without a ``behavior`` of their own.
     """
     if isinstance(seen, ReconcileBegan):
-        return looks if seen.memory else Looks()
+        return evolve(looks, memory=seen.memory) if seen.memory else Looks()
     if isinstance(seen, Answered):
         if isinstance(seen.request, Get) and seen.response.ok:
             return evolve(looks, current=getattr(seen.response.obj.spec, "replicas", 0))
@@ -207,7 +208,7 @@ def an_autoscaler_is_cautious(
         scaler, [p for p in pods if p.status.phase == "Running" and not is_deleting(p)]
     )
     known = [each for each in shares if each is not None]
-    earlier = seen.memory[uid].recommended if uid in seen.memory else ()
+    earlier = looks.memory[uid].recommended if uid in looks.memory else ()
     is_new = all(count < wanted for count, _ in earlier)
     if known and is_new and max(known) < 1.1 and (None in shares or min(known) > 0.9):
         yield f"{said}, though no pod is known to use more than {max(known):.0%} of its target"
