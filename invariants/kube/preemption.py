@@ -23,7 +23,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.requests import Bind
-from wavetank.model.client.observed import Asked, MakesRoom, ReconcileBegan, Reserves
+from wavetank.model.client.observed import Asked, MakesRoom, Notified, ReconcileBegan, Reserves
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -201,17 +201,24 @@ class Kept:
     "kube",
     source="kubernetes/kubernetes issue 72124: the room that a preemptor has made [PRE-3]",
     start=FrozenMap(),
-    sees=(MakesRoom, ReconcileBegan, Asked, Reserves),
+    sees=(MakesRoom, ReconcileBegan, Notified, Asked, Reserves),
     by=(SCHEDULER,),
 )
 def room_that_is_made_is_kept(
-    rooms: FrozenMap[str, Kept], seen: MakesRoom | ReconcileBegan | Asked | Reserves
+    rooms: FrozenMap[str, Kept], seen: MakesRoom | ReconcileBegan | Notified | Asked | Reserves
 ) -> Generator[str, None, FrozenMap[str, Kept]]:
     """A pod is not bound into room that the scheduler has made for a more important one.
 
-    From the decision until the scheduler looks at that pod again; from then on it is held to what
-    it remembers.
+    From the decision until the scheduler looks at that pod again, or a late write of its status
+    names another node or none (``UpdateNominatedPod``); then it is held to what it remembers.
     """
+    if isinstance(seen, Notified):
+        for event in seen.events:
+            if event.kind == Pod.kind and event.key in rooms and event.old is not None:
+                was, now = (each.status.nominated_node_name for each in (event.old, event.obj))
+                if (was or now) and now != rooms[event.key].node:
+                    rooms = rooms.discard(event.key)
+        return rooms
     if isinstance(seen, MakesRoom):
         pod = seen.view.get(Pod, seen.pod)
         if pod is None:

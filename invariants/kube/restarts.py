@@ -13,13 +13,16 @@ from collections.abc import Iterator
 from operator import attrgetter
 from typing import Any
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.daemon_sets import may_have_missed_a_node
 from wavetank.invariants.kube.objects import unlabelled_on_the_way
 from wavetank.invariants.kube.scheduling import nodes_for, wants_a_node
 from wavetank.invariants.kube.unwoken import Unwoken, unwoken
 from wavetank.invariants.own.alone import started_anew
+from wavetank.model.apiserver.requests import Bind
 from wavetank.model.client.controller import Controller
+from wavetank.model.client.observed import Asked
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -137,27 +140,42 @@ def a_restart_finds_nothing_undone(
                 yield f"{each.name} does nothing more, and would if it started again: {deed}"
 
 
+@ghost("kube", start=lambda plane: False, sees=(Asked,))
+def a_bound_pod_was_assumed_elsewhere(
+    has_been: bool, before: ControlPlane, seen: Asked, after: ControlPlane
+) -> bool:
+    """Whether a scheduler that did not know of a pod's binding has chosen another node for it."""
+    if has_been or not isinstance(seen.request, Bind):
+        return has_been
+    pod = after.object("Pod", seen.request.key)
+    return pod is not None and pod.spec.node_name not in ("", seen.request.node_name)
+
+
 @transition(
     "kube",
     source="scheduling_queue.go: queueing hints [SCHED-LIVE]",
     when=attrgetter("clock"),
-    ghosts=(unlabelled_on_the_way,),
+    ghosts=(unlabelled_on_the_way, a_bound_pod_was_assumed_elsewhere),
 )
 def no_pod_has_to_wait_for_the_flush(
-    before: ControlPlane, action: Action, after: ControlPlane, unlabelled: frozenset[str]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    unlabelled: frozenset[str],
+    elsewhere: bool,
 ) -> Iterator[str]:
     """A scheduler that has seen all and has nothing to do has refused no pod that fits by now:
     what makes room wakes the pod, minutes before all of them are tried again.
 
-    As in Kubernetes three things wake nobody: a pod that only begins to stop, and so counts no
-    longer for a spread; one that loses its labels while it is being bound; and the end of a
-    nomination that no status has told.
+    As in Kubernetes four things wake nobody: a pod that only begins to stop, and so counts no
+    longer for a spread; one that loses its labels while it is being bound; one that turns out to
+    be on another node than it was assumed on; and the end of a nomination that no status has told.
     """
     process = before.processes.get(SCHEDULER.name) if before.config.rare_wishes else None
     if process is None or not process.memory.failed or not _is_idle(before, SCHEDULER):
         return
     memory = process.memory
-    if memory.nominated or memory.config or memory.plugins:
+    if memory.nominated or memory.config or memory.plugins or elsewhere:
         return
     if any(each.waits_for for each in memory.assumed.values()):
         return
