@@ -118,12 +118,25 @@ def unlabelled_on_the_way(
     return uids if is_there else uids | {seen.uid}
 
 
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))
+def ends_that_were_forgotten(
+    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+) -> frozenset[str]:
+    """The uids of pods whose end a kubelet does not see, after a node has lost power."""
+    if not seen.process.startswith("kubelet-") or not has_struck(after, "crash node"):
+        return uids
+    key = str(seen.key)
+    pod, shown = after.object(Pod.kind, key), seen.view.get(Pod, key)
+    is_news = pod is not None and shown is not None and has_ended(pod) and not has_ended(shown)
+    return uids | {pod.metadata.uid} if is_news else uids
+
+
 @transition(
     "kube",
     source="Kubernetes documentation: Kubernetes Scheduler, PodFitsResources; Assigning Pods to "
     "Nodes, nodeName [NODE-1]",
     sees=(Bound,),
-    ghosts=(placed_by_hand, missed_at_a_restart, bound_unawares),
+    ghosts=(placed_by_hand, missed_at_a_restart, bound_unawares, ends_that_were_forgotten),
 )
 def node_is_not_overcommitted(
     before: ControlPlane,
@@ -133,6 +146,7 @@ def node_is_not_overcommitted(
     by_hand: frozenset[str],
     missed: frozenset[str],
     unawares: frozenset[str],
+    forgotten: frozenset[str],
 ) -> Iterator[str]:
     """With one scheduler, the pods that it has bound to a node never request more than it has.
 
@@ -140,7 +154,8 @@ def node_is_not_overcommitted(
     not counted. Where they leave no room the kubelet turns pods away. Schedulers of which one
     leads after the other do not know at first what the one before has bound; nor does one that
     starts again at an API server that lags (kubernetes/kubernetes issue 59848), or one that takes
-    a binding without an answer for failed, and gives its room to the next.
+    a binding without an answer for failed, and gives its room to the next. The room of a pod that
+    has ended is given away too, though a node that boots may run it again.
     """
     if after.config.controller_replicas > 1 or len(after.config.schedulers) > 1:
         return
@@ -152,7 +167,8 @@ def node_is_not_overcommitted(
         total = in_all(
             pod
             for pod in there
-            if not has_ended(pod) and pod.metadata.uid not in by_hand | missed | unawares
+            if not has_ended(pod)
+            and pod.metadata.uid not in by_hand | missed | unawares | forgotten
         )
         for resource, amount in sorted(total.items()):
             has = node.status.allocatable.get(resource, 0)
@@ -172,19 +188,6 @@ def deletion_is_not_taken_back(
             old, new = was.metadata.deletion_timestamp, now.metadata.deletion_timestamp
             if old is not None and (new is None or new > old):
                 yield f"{kind} {key_of(now)}: deletion_timestamp went from {old} to {new}"
-
-
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))
-def ends_that_were_forgotten(
-    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
-) -> frozenset[str]:
-    """The uids of pods whose end a kubelet does not see, after a node has lost power."""
-    if not seen.process.startswith("kubelet-") or not has_struck(after, "crash node"):
-        return uids
-    key = str(seen.key)
-    pod, shown = after.object(Pod.kind, key), seen.view.get(Pod, key)
-    is_news = pod is not None and shown is not None and has_ended(pod) and not has_ended(shown)
-    return uids | {pod.metadata.uid} if is_news else uids
 
 
 @transition(
