@@ -20,7 +20,7 @@ from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.rows import ROWS
-from wavetank.model.apiserver.requests import Delete, Finalize, List, Response
+from wavetank.model.apiserver.requests import Delete, Finalize, Get, List, Response, UpdateStatus
 from wavetank.model.client.asks import (
     Ask,
     Reconciled,
@@ -76,10 +76,14 @@ def empty(kind: str, namespace: str) -> Program[Ask, Any, tuple[Any, ...] | Resp
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Empty a namespace that is on its way out, then let it go."""
-    namespace = view.get(Namespace, key)
-    if namespace is None or not is_deleting(namespace):
+    cached = view.get(Namespace, key)
+    if cached is None or not is_deleting(cached):
         return None
-    if not namespace.spec.finalizers:
+    live: Response = yield Get(Namespace.kind, key)  # another one may bear the name by now
+    if not live.ok:
+        return again_after(live) if has_failed(live) else Reconciled(note="it is gone")
+    namespace: Namespace = live.obj
+    if not is_deleting(namespace) or not namespace.spec.finalizers:
         return None
     left: dict[str, tuple[Any, ...]] = {}
     for kind in dict.fromkeys((Pod.kind, *kinds_in_namespaces(view))):
@@ -96,7 +100,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     )
     if conditions != namespace.status.conditions:
         status = evolve(namespace.status, conditions=conditions)
-        yield view.update_status(evolve(namespace, status=status))
+        yield UpdateStatus(evolve(namespace, status=status), live.resource_version)
     if left:
         return Reconciled(seconds_for(left) // 2 + 1, f"{', '.join(left)} are left in it")
     finalizers = tuple(name for name in namespace.spec.finalizers if name != FINALIZER)
