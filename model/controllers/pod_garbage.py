@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodStatus, is_terminal
-from wavetank.model.apiserver.requests import Delete, Get, Response, UpdateStatus
+from wavetank.model.apiserver.requests import Delete, Get, Response
 from wavetank.model.client.asks import Ask, Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
@@ -61,7 +61,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     for pod in dict.fromkeys(left_over):
         is_lost = pod.spec.node_name in gone
         yield from remove(
-            pod, as_target(pod.status, "DeletionByPodGC", now) if is_lost else pod.status
+            view, pod, as_target(pod.status, "DeletionByPodGC", now) if is_lost else pod.status
         )
     return Reconciled(SWEEP_SECONDS)
 
@@ -91,12 +91,15 @@ def _stuck(view: View, pods: tuple[Pod, ...]) -> Iterator[Pod]:
             yield pod
 
 
-def remove(pod: Pod, status: PodStatus) -> Program[Ask, Response, None]:
-    """Tell that the pod has failed, with this status, unless it has ended; then delete it."""
+def remove(view: View, pod: Pod, status: PodStatus) -> Program[Ask, Response, None]:
+    """Tell that the pod has failed, with this status, unless it has ended; then delete it.
+
+    A real one patches, which undoes nothing that it has not seen; here such a write fails.
+    """
     if not is_terminal(pod):
         if generation := pod.metadata.generation:
             status = evolve(status, rest=status.rest.set("observedGeneration", generation))
-        told = yield UpdateStatus(evolve(pod, status=evolve(status, phase="Failed")))
+        told = yield view.update_status(evolve(pod, status=evolve(status, phase="Failed")))
         if not told.ok:
             return
     yield Delete(Pod.kind, key_of(pod), grace_period_seconds=0)

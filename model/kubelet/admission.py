@@ -93,11 +93,8 @@ def refused_again(view: View, pod: Pod) -> Program[Ask, Any, str | None]:
     return None
 
 
-def admit_all(view: View) -> Program[Ask, Any, None]:
+def admit_all(view: View, memory: Memory) -> Program[Ask, Any, None]:
     """Once in the life of a kubelet: all pods of its node are new to it."""
-    memory: Memory = yield Recall()
-    if memory.has_begun:
-        return
     machine: Machine = yield Inspect()
     node, taken, refused = known_node(view, machine), evolve(machine, pods=FrozenMap()), {}
     for own in machine.static:

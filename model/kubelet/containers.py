@@ -16,7 +16,7 @@ from attrs import frozen
 from wavetank.model.api.pod import Pod
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import IN_ITS_HOOK, ContainerRun
-from wavetank.model.sorts import Moment, Uid
+from wavetank.model.sorts import Moment, ObjectKey, Uid
 
 FIRST_BACK_OFF = 10
 LONGEST_BACK_OFF = 300
@@ -45,11 +45,13 @@ class Memory:
 
     ``back_offs``: of containers that it has started again. ``has_begun``: it has admitted the pods
     that were there when it started; ``refused``: by uid, why it will not run one of those.
+    ``untold``: by key, pods that it has rejected, with the status whose write has failed.
     """
 
     back_offs: BackOffs = FrozenMap()
     has_begun: bool = False
     refused: FrozenMap[Uid, str] = FrozenMap()
+    untold: FrozenMap[ObjectKey, Pod] = FrozenMap()
 
 
 def _held_against(known: BackOff | None, finished_at: int) -> int:

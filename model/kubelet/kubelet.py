@@ -17,9 +17,9 @@ from wavetank.model.api.coordination import NODE_LEASES, Lease, LeaseSpec
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of, with_condition
 from wavetank.model.api.node import READY as NODE_READY
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.pod import Pod, is_active, is_terminal
 from wavetank.model.apiserver.requests import Create, Response, Update, UpdateStatus
-from wavetank.model.client.asks import Ask, Enqueue, Reconciled, Reconciling, Tell
+from wavetank.model.client.asks import Ask, Enqueue, Recall, Reconciled, Reconciling, Remember, Tell
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -88,9 +88,17 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """The heartbeat, or one pod."""
-    yield from admit_all(view)
+    memory: Memory = yield Recall()
+    if not memory.has_begun:
+        yield from admit_all(view, memory)
     if key == HEARTBEAT:
         return (yield from heartbeat(view))
+    if untold := memory.untold.get(key):
+        yield Remember(evolve(memory, untold=memory.untold.discard(key)))
+        pod = view.get(Pod, key)
+        if pod is not None and pod.metadata.uid == untold.metadata.uid and is_active(pod):
+            yield from report_rejected(evolve(pod, status=untold.status))
+            return None
     return (yield from sync_pod(view, key))
 
 
@@ -215,7 +223,7 @@ def keep_running(
 
 
 def reject(pod: Pod, reason: str, now: int) -> Program[Ask, Any, None]:
-    """The pod fails, and what runs of it is killed. That is noted until the cache shows it."""
+    """The pod fails, and what runs of it is killed."""
     key, uid = key_of(pod), pod.metadata.uid
     machine: Machine = yield Inspect()
     sandbox, status = machine.pods.get(uid), evolve(pod.status, start_time=now)
@@ -226,6 +234,18 @@ def reject(pod: Pod, reason: str, now: int) -> Program[Ask, Any, None]:
     yield KillPod(uid, f"it is refused: {reason}")
     yield Tell(PodRejected(machine.name, key, uid, reason))
     status = failed(status, reason, f"Pod was rejected: {reason}")
-    answer: Response = yield UpdateStatus(evolve(pod, status=status))
+    yield from report_rejected(evolve(pod, status=status))
+
+
+def report_rejected(pod: Pod) -> Program[Ask, Any, None]:
+    """Write its status, and note that until the cache shows it.
+
+    A write that fails may have taken effect: it is repeated, and the pod is not judged again.
+    """
+    key = key_of(pod)
+    answer: Response = yield UpdateStatus(pod)
     if answer.ok:
-        yield Note(Sandbox(key, uid, state="stopped", evicted=reason))
+        yield Note(Sandbox(key, pod.metadata.uid, state="stopped", evicted=pod.status.reason))
+    else:
+        memory: Memory = yield Recall()
+        yield Remember(evolve(memory, untold=memory.untold.set(key, pod)))

@@ -52,7 +52,8 @@ def terminate(view: View, pod: Pod, until: int) -> Program[Ask, Any, Reconciled 
         live: Response = yield Get(Pod.kind, key_of(pod))
         if not live.ok:
             return None
-        is_owed = not is_terminal(live.obj)
+        is_owed = live.obj.metadata.uid == uid and not is_terminal(live.obj)
+        pod = evolve(pod, status=live.obj.status)
     if is_owed:
         status = last_status(pod, sandbox or taken_on(machine, pod, view.now), view.now)
         yield UpdateStatus(evolve(pod, status=status))
