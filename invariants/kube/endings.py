@@ -65,15 +65,36 @@ class LeftBehind:
     owners: FrozenMap[str, tuple[str, ...]] = FrozenMap()
 
 
+def _is_overruled(seen: ApiEvent) -> bool:
+    """Whether what was deleted with the policy Orphan is deleted once more, with another one."""
+    return (
+        isinstance(seen.request, Delete)
+        and seen.request.propagation in ("Foreground", "Background")
+        and seen.before is not None
+        and ORPHAN in seen.before.metadata.finalizers
+    )
+
+
+def _is_a_claim_taken_back(seen: ApiEvent) -> bool:
+    return seen.kind == "PersistentVolumeClaim" and seen.by.startswith("statefulset-controller")
+
+
 @ghost("kube", start=lambda plane: LeftBehind(), sees=(ApiEvent,))
 def left_behind(
     left: LeftBehind, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> LeftBehind:
     """What had an owner whose deletion was asked for with the policy Orphan.
 
-    As far as the garbage collector knew: what it hears of after the owner is gone it collects.
+    As far as the garbage collector knew: what it hears of after the owner is gone it collects. A
+    later deletion may name another policy. And a StatefulSet's controller that has not heard of
+    the deletion may give a claim its owner back (``UpdatePodClaimForRetentionPolicy``).
     """
     metadata = seen.obj.metadata
+    if _is_overruled(seen):
+        pairs = left.owners.items()
+        return LeftBehind(FrozenMap({k: tuple(u for u in of if u != seen.uid) for k, of in pairs}))
+    if seen.uid in left.owners and _is_a_claim_taken_back(seen):
+        return LeftBehind(left.owners.discard(seen.uid))
     if ORPHAN not in metadata.finalizers or not is_deleting(seen.obj):
         return left
     if seen.before is not None and is_deleting(seen.before):

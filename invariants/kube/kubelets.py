@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.pods import has_ended, in_all
 from wavetank.invariants.kube.views import machines
@@ -18,7 +19,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.index import Cache
-from wavetank.model.client.observed import Answered
+from wavetank.model.client.observed import Answered, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady
 from wavetank.model.machines.container import ContainerRun
@@ -47,9 +48,29 @@ def _fit(pods: Iterable[Pod], node: Node) -> bool:
     return all(amount <= has.get(resource, 0) for resource, amount in in_all(pods).items())
 
 
+@ghost("kube", start=lambda plane: frozenset(), sees=(ReconcileBegan,))
+def without_room_at_a_start(
+    uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+) -> frozenset[str]:
+    """The pods that did not fit beside those that came no later, when their kubelet started.
+
+    It judges all of them at once (``HandlePodAdditions``); room that comes afterwards is too late.
+    """
+    if not seen.process.startswith("kubelet-") or seen.memory.has_begun:
+        return uids
+    node = seen.process.removeprefix("kubelet-")
+    pods = [(pod.metadata.creation_timestamp, pod) for pod in _pods_of(before, node)]
+    return uids.union(
+        pod.metadata.uid
+        for born, pod in pods
+        if not _fit((other for at, other in pods if at <= born), before.machines[node].node)
+    )
+
+
 @transition(
     "kube",
     source="pkg/kubelet/lifecycle/predicate.go: generalFilter [NODE-2]",
+    ghosts=(without_room_at_a_start,),
     sees=(PodRejected, Answered),
 )
 def kubelets_refuse_what_does_not_fit(
@@ -57,6 +78,7 @@ def kubelets_refuse_what_does_not_fit(
     action: Action,
     after: ControlPlane,
     observed: tuple[PodRejected | Answered, ...],
+    without_room: frozenset[str],
 ) -> Iterator[str]:
     """A kubelet refuses a pod for its node's labels, or for want of room, only where that is so.
 
@@ -75,7 +97,7 @@ def kubelets_refuse_what_does_not_fit(
                 continue
             if node_is_wanted(pod.spec.node_selector, required, node.metadata.labels, seen.node):
                 yield f"{seen.sentence()}, though the node has the labels that the pod asks for"
-        elif seen.reason.startswith(NO_ROOM):
+        elif seen.reason.startswith(NO_ROOM) and seen.uid not in without_room:
             there = {each.metadata.uid: each for each in _pods_of(before, seen.node)}
             gone = [uid for uid in machine.pods if uid not in there]
             if not gone and _fit({**there, pod.metadata.uid: pod}.values(), machine.node):

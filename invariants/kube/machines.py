@@ -46,13 +46,19 @@ def a_machine_has_what_it_promises(name: str, machine: Machine) -> Iterator[str]
 def only_pods_of_the_node_are_started(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[PodStarted, ...]
 ) -> Iterator[str]:
-    """A kubelet starts a pod that its cache shows, bound to its node, not at its end."""
+    """A kubelet starts a pod that its cache shows, bound to its node, not at its end.
+
+    Where it has waited for an answer in between, the cache counts as it was when it began.
+    """
     for seen in observed:
         if any(key_of(pod) == seen.pod for pod in before.machines[seen.node].static):
             continue
         kubelet = ProcessName(f"{KUBELET}{seen.node}")
         cached = before.informers[f"Pod@{seen.node}"][kubelet].objects.get(seen.pod)
         pod = None if cached is None else cached.obj
+        for running in before.processes[kubelet].running.values():
+            if running.key == seen.pod:
+                pod = running.waiting.arguments[0].get(Pod, seen.pod)
         if pod is None or pod.metadata.uid != seen.uid or pod.spec.node_name != seen.node:
             yield f"{seen.sentence()}, which its kubelet was not told to run"
         elif has_ended(pod):

@@ -13,6 +13,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.back_offs import has_struck, is_static
 from wavetank.invariants.kube.kubelet_work import Look, is_just_now, last_look
+from wavetank.invariants.kube.kubelets import without_room_at_a_start
 from wavetank.invariants.kube.pods import asks_for, has_ended
 from wavetank.invariants.kube.views import machines
 from wavetank.invariants.selection import stands
@@ -201,7 +202,7 @@ def _ranks(
 @transition(
     "kube",
     source="Kubernetes documentation: Node-pressure Eviction",
-    sees=(ReconcileRan,),
+    sees=(Answered,),
     ghosts=(last_look,),
     by=(KUBELET,),
 )
@@ -209,14 +210,19 @@ def a_node_that_is_short_evicts(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    observed: tuple[ReconcileRan, ...],
+    observed: tuple[Answered, ...],
     look: Look,
 ) -> Iterator[str]:
-    """After each heartbeat somebody is on the way out where the node is short, if anybody may."""
+    """With each heartbeat somebody is on the way out where the node is short, if anybody may.
+
+    Asked when the lease is renewed: what starts while the node's status is written comes too late.
+    """
     if not after.config.behaviours:
         return
     for seen in observed:
-        if seen.key != HEARTBEAT or not is_just_now(look, after, seen.process, HEARTBEAT):
+        if not isinstance(getattr(seen.request, "obj", None), Lease) or seen.response.code == 404:
+            continue
+        if not is_just_now(look, after, seen.process, HEARTBEAT):
             continue
         node = NodeName(seen.process[8:])
         machine, now = after.machines[node], after.now(after.processes[seen.process])
@@ -232,12 +238,14 @@ def a_node_that_is_short_evicts(
     "kube",
     source="pkg/kubelet/lifecycle: admission; Node-pressure Eviction [NODE-2, NODE-3]",
     sees=(PodStarted, PodRejected),
+    ghosts=(without_room_at_a_start,),
 )
 def a_node_takes_what_it_has_room_for(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
     observed: tuple[PodStarted | PodRejected, ...],
+    without_room: frozenset[str],
 ) -> Iterator[str]:
     """A pod is turned away if its node is short, or has no room; and only then."""
     for seen in observed:
@@ -265,7 +273,9 @@ def a_node_takes_what_it_has_room_for(
         elif seen.reason == "Evicted":
             if not short:
                 yield f"{seen.sentence()}, which is short of nothing that matters to it"
-        elif seen.reason != "NodeAffinity" and not _is_full(after, node, pod):
+        elif seen.reason != "NodeAffinity" and not (
+            seen.uid in without_room or _is_full(after, node, pod)
+        ):
             yield f"{seen.sentence()}, and there is room"
 
 

@@ -122,8 +122,18 @@ def unlabelled_on_the_way(
 def ends_that_were_forgotten(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:
-    """The uids of pods whose end a kubelet does not see, after a node has lost power."""
-    if not seen.process.startswith("kubelet-") or not has_struck(after, "crash node"):
+    """The uids of pods whose end a kubelet does not see, after a node has lost power.
+
+    Or after a crash of its own, where nothing of them is on its machine: it had rejected them.
+    """
+    if seen.process[:8] != "kubelet-":
+        return uids
+    if not seen.memory.has_begun:
+        there = before.machines[seen.process[8:]].pods
+        ended = {pod.metadata.uid for pod in after.objects(Pod.kind) if has_ended(pod)}
+        listed = {pod.metadata.uid for pod in seen.view.list(Pod) if not has_ended(pod)}
+        uids |= (ended & listed).difference(there)
+    if not has_struck(after, "crash node"):
         return uids
     key = str(seen.key)
     pod, shown = after.object(Pod.kind, key), seen.view.get(Pod, key)

@@ -17,7 +17,7 @@ from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
-from wavetank.model.client.observed import Asked
+from wavetank.model.client.observed import Answered, Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.container import ContainerRun
@@ -144,15 +144,25 @@ def a_pods_status_is_what_there_is(
 @transition(
     "kube",
     source="pkg/kubelet/status: a status is written when it changes",
-    sees=(Asked,),
+    sees=(Answered, Asked),
     by=(KUBELET,),
 )
 def kubelets_write_what_has_changed(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Answered | Asked, ...],
 ) -> Iterator[str]:
-    """A kubelet tells nothing that the API says already, and its cache shows."""
+    """A kubelet tells nothing that the API says already, and its cache shows.
+
+    But right after a write that has failed it cannot know what the API says.
+    """
     for seen in observed:
         if seen.process[:8] != KUBELET or not isinstance(seen.request, UpdateStatus):
+            continue
+        if isinstance(seen, Answered):
+            if not seen.response.ok:
+                return
             continue
         obj = seen.request.obj
         known, there = seen.view.get(type(obj), key_of(obj)), after.object(obj.kind, key_of(obj))
