@@ -209,7 +209,10 @@ def keep_running(
     waits = [seconds_left(pod, sandbox, now)]
     if follows(pod):
         waits.append(SYNC_SECONDS)
-        sandbox = (yield from read_again(pod, sandbox)) if has_begun(sandbox) else sandbox
+        there = (yield from read_again(pod, sandbox)) if has_begun(sandbox) else sandbox
+        if there is None:  # a heartbeat has cleared it away
+            return None
+        sandbox = there
     is_over = has_done_its_work(pod, sandbox)
     if is_over or not is_new or ("volumes" in pod.spec.rest and pod.status.start_time is None):
         pod = yield from report(pod, sandbox)

@@ -132,16 +132,16 @@ def read(references: Iterable[Reference], granted: tuple[str, ...]) -> Program[A
     return Found(versions)
 
 
-def read_again(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Sandbox]:
-    """Write the pod's volumes anew; what is gone meanwhile stays in them."""
+def read_again(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Sandbox | None]:
+    """Write the pod's volumes anew; what is gone meanwhile stays in them. None: the pod is gone."""
     machine: Machine = yield Inspect()
     found: Found = yield from read(in_volumes(pod, that_follow=True), machine.granted)
     meanwhile: Machine = yield Inspect()
-    if sandbox.uid in meanwhile.pods:
-        sandbox = meanwhile.pods[sandbox.uid]
-        sandbox = evolve(sandbox, mounted=sandbox.mounted.update(found.versions))
-        yield Note(sandbox)
-    return sandbox
+    there = meanwhile.pods.get(sandbox.uid)
+    if there is not None:
+        there = evolve(there, mounted=there.mounted.update(found.versions))
+        yield Note(there)
+    return there
 
 
 def _entries(obj: Any, reference: Reference) -> set[str]:
