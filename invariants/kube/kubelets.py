@@ -48,7 +48,7 @@ def _fit(pods: Iterable[Pod], node: Node) -> bool:
     return all(amount <= has.get(resource, 0) for resource, amount in in_all(pods).items())
 
 
-@ghost("kube", start=lambda plane: frozenset(), sees=(ReconcileBegan,))
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(ReconcileBegan,))
 def without_room_at_a_start(
     uids: frozenset[str], before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
 ) -> frozenset[str]:
