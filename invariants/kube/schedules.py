@@ -165,7 +165,7 @@ def who_is_replaced_goes_first(
     if cron.spec.concurrency_policy == "Replace":
         for each in cron.status.active:
             job = seen.view.get(Job, f"{each.namespace}/{each.name}")
-            if job is None or is_deleting(job) or key_of(job) in gone:
+            if job is None or not _is_of(job, cron) or is_deleting(job) or key_of(job) in gone:
                 continue
             if not told(job.status, "Complete") and not told(job.status, "Failed"):
                 yield f"{seen.sentence()}: Job {each.name} still runs"

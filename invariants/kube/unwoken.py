@@ -58,7 +58,10 @@ def _gone_unseen(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str
     else:
         return
     informer = plane.informers[seen.kind].get(maker) if seen.kind in plane.informers else None
-    if informer is not None and seen.key not in informer.objects:
+    if informer is None:
+        return
+    shown = informer.objects.get(seen.key)
+    if shown is None or shown.obj.metadata.uid != seen.uid:
         yield maker, key
 
 
