@@ -19,6 +19,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Bind, Create, Delete, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
+from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.observed import ApiEvent, Corrupted
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Observation
@@ -221,8 +222,11 @@ def _is_scaling(rs: Any, deployment: Any) -> bool:
 def delete_removes_the_observed_uid(
     wanted: FrozenMap[str, str], seen: Observation
 ) -> Generator[str, None, FrozenMap[str, str]]:
-    """A deletion takes effect on the object that its sender had seen, not on its successor."""
-    if isinstance(seen, Asked):
+    """A deletion takes effect on the object that its sender had seen, not on its successor.
+
+    Users have no cache: they mean whatever bears the name.
+    """
+    if isinstance(seen, Asked) and seen.process != KUBECTL:
         write = seen.request
         if isinstance(write, Delete) and write.kind in seen.view.kinds:
             obj = seen.view.get(write.kind, write.key)
