@@ -94,7 +94,7 @@ class Browse(Action):
 
 @frozen
 class _Door:
-    """What a name that clients know leads to: the Service of this ``key``, and a port of it."""
+    """What a name leads to: the Service of this ``key``, its ``port``, ``protocol``."""
 
     key: ObjectKey
     port: int
