@@ -11,7 +11,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from enum import Enum
-from itertools import combinations
+from itertools import combinations, islice
 from typing import Any
 
 import attrs
@@ -29,6 +29,9 @@ COUNTED = {"spares": 0, "learners": 0, "members": 1, "clients": 1, "api_servers"
 
 LISTED = ("edits", "static_pods", "objects", "spare_nodes", "nodes")
 """Those that list who does."""
+
+PLAINER_MOST = 6
+"""Actions of other kinds that are tried in the place of one."""
 
 
 def _fields(value: Any) -> dict[str, Any]:
@@ -68,8 +71,29 @@ def put_in_order(attempts: Attempts[Any]) -> None:
         position += 1
 
 
+def use_plainer_kinds(attempts: Attempts[Any]) -> None:
+    """Who acts does something that stands earlier in the table: writes one key and not all, say."""
+    layer, position = attempts.layer, 0
+    while not attempts.calm and position < len(actions := attempts.best.actions):
+        action, world = actions[position], attempts.before(position).world
+        who = list(_fields(action).items())[:2]
+        earlier = layer.rules[: _rank(layer, [action])[0][0]] if who else ()
+        alike = (row for row in earlier if who[0][0] in attrs.fields_dict(row.action))  # type: ignore[arg-type]
+        others = (
+            other
+            for row in alike
+            for other in row.enabled(world)
+            if list(_fields(other).items())[: len(who)] == who
+        )
+        for other in islice(others, PLAINER_MOST):
+            if improves(attempts, [*actions[:position], other, *actions[position + 1 :]]):
+                break
+        position += 1
+
+
 def rename(attempts: Attempts[Any]) -> None:
-    """Exchange two members, clients or nodes wherever that names the lower one first."""
+    """Exchange two members, clients or nodes wherever that names the lower one first; or let the
+    lower member or client do the part of both."""
     for swap in list(_swaps(attempts.best)):
         improves(attempts, [swap(action) for action in attempts.best.actions])
 
@@ -89,12 +113,12 @@ def members_in(action: Action) -> set[int]:
 def _swaps(run: Run[Any]) -> Iterator[Callable[[Any], Action]]:
     highest = max((i for action in run.actions for i in members_in(action)), default=0)
     for one, two in combinations(range(1, highest + 1), 2):
-        yield _of_members({one: two, two: one})
+        yield from map(_of_members, ({one: two, two: one}, {two: one}))
     for action in {type(each): each for each in run.actions}.values():
         row = run.layer.rule_of(action)
         if row is not None and list(_fields(action))[:1] == ["client"]:
             for one, two in combinations(row.domains(run.world)[0], 2):
-                yield _of_clients({one: two, two: one})
+                yield from map(_of_clients, ({one: two, two: one}, {two: one}))
             break
     said = repr(run.actions)
     names = [node.metadata.name for node in _nodes_of(run.config)]

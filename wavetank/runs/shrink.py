@@ -23,7 +23,14 @@ from attrs import frozen
 
 from wavetank.model.world import Action, Layer, Schedule
 from wavetank.runs.attempts import Attempts, Enough
-from wavetank.runs.normal_form import drop_bystanders, improves, members_in, put_in_order, rename
+from wavetank.runs.normal_form import (
+    drop_bystanders,
+    improves,
+    members_in,
+    put_in_order,
+    rename,
+    use_plainer_kinds,
+)
 from wavetank.runs.run import Run
 
 W = TypeVar("W")
@@ -87,6 +94,7 @@ def shrink(
                     _use_schedules,
                     _cut_detours,
                     _retell,
+                    use_plainer_kinds,
                     rename,
                     put_in_order,
                     _delete_chunks,
