@@ -170,6 +170,12 @@ def _break(plane: ControlPlane, action: BreakWatch) -> Moved:
     return Transition(disconnect(plane, name, stream, forget=False))
 
 
+def _why_not_cut(plane: ControlPlane, action: CutNode) -> str | None:
+    if action.node not in plane.machines:
+        return "there is no such node"
+    return "it is cut off" if action.node in plane.cut else None
+
+
 def _cut(plane: ControlPlane, action: CutNode) -> Moved:
     return Transition(evolve(plane, cut=tuple(sorted((*plane.cut, action.node)))))
 
@@ -259,6 +265,6 @@ def failure_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
             CutNode,
             _cut,
             _nodes,
-            lambda plane, action: "it is cut off" if action.node in plane.cut else None,
+            _why_not_cut,
         ),
     )

@@ -15,13 +15,18 @@ from wavetank.drivers.random_walk import episodes
 from wavetank.hunts.kill_table import Shot, Shots, figures
 from wavetank.hunts.order import Order
 from wavetank.invariants.checker import Checker
+from wavetank.model.cluster.config import example_node
 from wavetank.model.cluster.failures import BreakWatch
 from wavetank.model.cluster.servers import CrashServer, RestartServer
+from wavetank.model.cluster.users import AddNode
 from wavetank.model.cluster.work import CatchUp, Relist
+from wavetank.model.etcd.client_actions import Put, PutAll
 from wavetank.model.raft.group.rules import Sync, TimeOut
+from wavetank.model.worlds.kube import KUBE
 from wavetank.model.worlds.raft import RAFT
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
+from wavetank.traces.trace_file import read_trace
 
 
 def test_the_draw_is_as_a_blind_one_and_tells_its_refusals() -> None:
@@ -84,3 +89,22 @@ def test_the_kill_table_keeps_its_hunts_and_counts_a_miss_as_never(tmp_path: Pat
         shots.add(str(shot.steps), shot)
     row = figures(list(Shots(tmp_path / "kills.json").known.values()))
     assert (row["found"], row["median_steps"], row["length_max"]) == (2, 30, 7)
+
+
+def test_without_the_action_that_adds_a_node_its_kubelet_is_passed_over() -> None:
+    start = KUBE.start(KUBE.config(spare_nodes=(example_node("n4", "zone-a"),), rare_wishes=True))
+    later = KUBE.step(start, AddNode("n4")).world
+    for action in KUBE.enabled(later):
+        if KUBE.why_not(start, action) is None:
+            assert "n4" not in repr(action)
+    assert KUBE.why_not(start, CatchUp("kubelet-n4")) == "there is no kubelet-n4"
+
+
+def test_one_write_is_plainer_than_many_and_one_client_than_two() -> None:
+    order = Order.of(defect="E5")
+    trace = read_trace(next(Path("traces").glob("etcd-E5-*.json")))
+    many = [PutAll("client 2", a.server) if isinstance(a, Put) else a for a in trace.actions]
+    with put_back(order.defect):
+        run = Run(order.layer, order.config, Checker.of(order.layer, order.asked))
+        assert run.follow(many)
+        assert Put("client 1", 1, "a") in shrink(run, canonical=True).run.actions
