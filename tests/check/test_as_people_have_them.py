@@ -6,11 +6,13 @@ from tests.check.pairs import SERVICE, budget, doing, job, nodes, shop
 from tests.check.test_shown import LIMIT, small
 from wavetank.bad_input import BadInput
 from wavetank.checks.applied import as_installed
+from wavetank.checks.checks import static_causes
 from wavetank.checks.days import ordinary_days
 from wavetank.checks.outcomes import joined
 from wavetank.checks.suspicions import suspicions
 from wavetank.checks.trials import trials
 from wavetank.checks.world import config_of
+from wavetank.cli import main
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.model.evolve import evolve
 from wavetank.model.worlds.kube import KUBE
@@ -99,3 +101,46 @@ def test_the_address_of_one_member_is_no_outage_while_that_is_replaced() -> None
 def test_pods_that_fail_have_their_nodes() -> None:
     told = day(shop(pod="hostNetwork: true") + budget("maxUnavailable: 1"))
     assert "it waits for 2 pods to get ready" in told[-1]
+
+
+def weights(text: str) -> dict[str, str]:
+    manifests = read(text)
+    return {c.name: c.weight.value for c in static_causes(manifests, config_of(manifests)[0])}
+
+
+@pytest.mark.parametrize(
+    ("name", "selector", "weight"),
+    [
+        ("dns, namespace: kube-system", "k8s-app: kube-dns", "warning"),
+        ("shop", "app: shop, role: primary", "warning"),
+        ("shop", "app: shop, tier: web", "wrong"),
+    ],
+)
+def test_a_service_may_get_its_pods_in_other_ways(name: str, selector: str, weight: str) -> None:
+    service = small("Service", name, f"spec: {{selector: {{{selector}}}, ports: [{{port: 80}}]}}")
+    assert weights(shop() + service)["a service selects nobody"] == weight
+
+
+@pytest.mark.parametrize(("url", "is_told"), [("http://auth:81", True), ("http://+:81", False)])
+def test_the_port_of_another_host_is_not_open_here(url: str, is_told: bool) -> None:
+    text = shop(container=f"env: [{{name: URL, value: '{url}'}}]") + SERVICE.replace("80", "81")
+    assert ("a service names a port that nobody has" in weights(text)) == is_told
+
+
+def test_a_hook_cannot_use_what_is_installed_after_it() -> None:
+    first, waits = (
+        ", annotations: {helm.sh/hook: pre-install}",
+        "an installation waits for its own hook",
+    )
+    hook = job().replace("load}", f"load{first}}}", 1)
+    hook = hook.replace("containers:", "serviceAccountName: a, containers:")
+    assert waits in weights(hook + small("ServiceAccount", "a"))
+    assert waits not in weights(hook + small("ServiceAccount", f"a{first}"))
+
+
+def test_a_finding_can_be_accepted(tmp_path, capsys) -> None:
+    (tmp_path / "a.yaml").write_text(shop() + SERVICE.replace("app: shop", "app: shoe"))
+    command = ["check", str(tmp_path), "--budget", "1", "--no-save", "--accept"]
+    assert main([*command, "a service selects nobody=Service default/shop"]) == 0
+    assert main([*command, "a service selects nobody=Service shop"]) == 1
+    assert "0 findings" in capsys.readouterr().err

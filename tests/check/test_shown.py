@@ -46,6 +46,11 @@ LOCAL = SERVICE.replace("spec: {", "spec: {internalTrafficPolicy: Local, ")
 LIMIT = small("LimitRange", "l", "spec: {limits: [{type: Container, max: {cpu: 50m}}]}")
 
 SHOWN = [
+    (
+        "containers do not stay up",
+        shop(container="resources: {limits: {memory: 512m}}"),
+        "OOMKilled",
+    ),
     ("a budget guards nothing", shop() + budget("minAvailable: 0"), "allows 2 disruptions of 2"),
     (
         "an autoscaler cannot measure",

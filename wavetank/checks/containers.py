@@ -1,7 +1,7 @@
 """Containers that take their time, or too much memory, against probes, limits and deadlines.
 
 Rules of this file: these are suspicions, told only where their experiment shows them. Of a
-container nothing is assumed but what an annotation says.
+container nothing is assumed but what an annotation says, and that it needs some memory.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from wavetank.checks.workloads import (
     with_at_most,
     with_pods,
 )
+from wavetank.counted import counted
 from wavetank.invariants.operations.purposes import (
     a_container_that_hangs_is_restarted,
     a_rollout_keeps_its_deadline,
@@ -26,6 +27,9 @@ from wavetank.manifests.behaviours import behaviours_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
+
+LEAST_MEMORY = 2**20
+"""Bytes that any container uses."""
 
 HOURS = (*waiting(30) * 6, *waiting(600) * 3, *waiting(3600) * 6)
 """For so long containers are watched, closely at first."""
@@ -42,6 +46,8 @@ def container_suspicions(manifests: Manifests) -> Iterator[Cause]:
             raise places[about(workload.template_of)].error(str(error)) from None
         if does and workload.spec.restart_policy == "Always":
             yield from _as_declared(workload, does)
+        if not does:
+            yield from _without_memory(workload)
         if workload.kind == "Deployment":
             yield from _too_late(workload, does)
 
@@ -67,6 +73,22 @@ def _as_declared(workload: Workload, does: dict[str, Behaviour]) -> Iterator[Cau
         about=about(owner),
         experiment=Experiment(containers_keep_running, (owner,), HOURS, "", settings),
     )
+
+
+def _without_memory(workload: Workload) -> Iterator[Cause]:
+    """A limit that lacks its unit, or has that of cpus: 512m is half a byte."""
+    owner = with_at_most(workload.template_of, 1)
+    for each in workload.spec.containers:
+        limit = each.resources.limits.get("memory", 0)
+        if 0 < limit < LEAST_MEMORY:
+            uses = {"behaviours": FrozenMap({each.image: Behaviour(memory=LEAST_MEMORY)})}
+            yield Cause(
+                "containers do not stay up",
+                (f"container {each.name} of {workload.title} may use {counted(limit, 'byte')}",),
+                "write the memory limit in Mi or Gi: m is a thousandth of a byte",
+                about=about(owner),
+                experiment=Experiment(containers_keep_running, (owner,), rounds(6), "", uses),
+            )
 
 
 def _too_late(workload: Workload, does: dict[str, Behaviour]) -> Iterator[Cause]:

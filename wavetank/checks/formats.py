@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from typing import Any
+from urllib.parse import quote
 from xml.etree import ElementTree as Xml
 
 from attrs import frozen
@@ -93,7 +94,7 @@ def _result(found: Found) -> dict[str, Any]:
     }
     if found.place is not None:
         file, line = found.place.file, found.place.line
-        where = {"artifactLocation": {"uri": file}, "region": {"startLine": line}}
+        where = {"artifactLocation": {"uri": quote(file)}, "region": {"startLine": line}}
         result["locations"] = [{"physicalLocation": where}]
     return result
 

@@ -11,7 +11,10 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.bad_input import nearest
+from wavetank.checks.applied import HOOK
 from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.claims import ANY_CLASS
 from wavetank.checks.experiment import Experiment, rounds
@@ -98,6 +101,7 @@ def need_causes(manifests: Manifests) -> Iterator[Cause]:
         if any(getattr(status, name, 0) for name in ("ready_replicas", "number_ready", "ready")):
             continue  # of a dump, which seldom has everything: they have started
         told = set()
+        is_awaited = workload.kind in ("Job", "Pod") and _comes_first(workload.template_of)
         for each in dict.fromkeys(_needed(workload)):
             is_made = each.kind in ("Secret", "ConfigMap") and each.key.partition("/")[2] in made
             if is_made or each.name in told or (is_dumped and not manifests.of_kind(each.kind)):
@@ -105,6 +109,9 @@ def need_causes(manifests: Manifests) -> Iterator[Cause]:
             if each.name not in there:
                 told.add(each.name)
                 yield _not_there(workload, each)
+            elif is_awaited and not _comes_first(there[each.name]):
+                told.add(each.name)
+                yield _not_there_yet(workload, each)
             elif each.entries:
                 yield from _without_keys(workload, each, there[each.name])
 
@@ -156,6 +163,24 @@ def _not_there(workload: Workload, needed: Reference) -> Cause:
         about=about(owner),
         blames=("env",) if is_data and needed not in in_volumes(pod) else (kind,),
         experiment=experiment,
+    )
+
+
+def _comes_first(obj: Any) -> bool:
+    """Whether Helm makes it before the rest of its chart; of a dump that is over."""
+    return "pre-install" in obj.metadata.annotations.get(HOOK, "") and not obj.metadata.uid
+
+
+def _not_there_yet(workload: Workload, needed: Reference) -> Cause:
+    return evolve(
+        _not_there(workload, needed),
+        name="an installation waits for its own hook",
+        story=(
+            f"{workload.title} is a pre-install hook and needs {needed.name}, which Helm makes "
+            "only when the hook is through",
+        ),
+        suggestion=f"make the {needed.kind} a pre-install hook too, with a lower hook-weight",
+        weight=Weight.WRONG,
     )
 
 

@@ -72,6 +72,10 @@ def lists(workload: Workload, port: Any) -> bool:
     )
 
 
+_OF_ANOTHER_HOST = re.compile(r"(://|@)(?!localhost\b)[a-zA-Z][\w.-]*:\d+")
+"""The port in ``http://auth:80``, which says nothing of those that are opened here."""
+
+
 def _is_told_of(manifests: Manifests, workload: Workload, port: int) -> bool:
     """Whether the number is in a command line, the environment or a ConfigMap: it will be open."""
     pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
@@ -80,7 +84,7 @@ def _is_told_of(manifests: Manifests, workload: Workload, port: int) -> bool:
         each.rest.get(name) for each in _running(workload) for name in ("command", "args", "env")
     ]
     said += [each.data for each in manifests.of_kind("ConfigMap") if about(each) in given]
-    return re.search(rf"\b{port}\b", repr(said)) is not None
+    return re.search(rf"\b{port}\b", _OF_ANOTHER_HOST.sub("", repr(said))) is not None
 
 
 def as_listed(*some: Workload) -> dict[str, Any]:

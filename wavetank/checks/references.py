@@ -6,7 +6,8 @@ manifests contradict is wrong.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+import re
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from wavetank.checks.causes import Cause, Weight, about
@@ -52,7 +53,6 @@ def _scalers(manifests: Manifests) -> Iterator[Cause]:
 
 
 def _services(manifests: Manifests) -> Iterator[Cause]:
-    unless = ", unless an operator makes pods for it" if manifests.may_make_more_pods else ""
     for service in manifests.of_kind("Service"):
         meta = service.metadata
         if not service.spec.selector or service.spec.type == "ExternalName":
@@ -67,6 +67,7 @@ def _services(manifests: Manifests) -> Iterator[Cause]:
             continue
         labels = ", ".join(f"{key}={value}" for key, value in service.spec.selector.items())
         near = nearest_to(manifests, service, service.spec.selector)
+        unless = _unless(manifests, service, near)
         asks = tuple(asking(service, port) for port in service.spec.ports)
         yield Cause(
             "a service selects nobody",
@@ -82,6 +83,26 @@ def _services(manifests: Manifests) -> Iterator[Cause]:
                 whoever_asks_is_answered, (service, *(each.template_of for each in near)), asks
             ),
         )
+
+
+_OF_A_ROLE = re.compile("active|leader|master|primary|replica|standby")
+"""In labels that members of a group give themselves, as those of Vault and Patroni do."""
+
+
+def _unless(manifests: Manifests, service: Any, near: Sequence[Workload]) -> str:
+    """How the Service may come to pods all the same, "" for in no way."""
+    wanted, space = service.spec.selector, service.metadata.namespace
+    if manifests.may_make_more_pods:
+        return ", unless an operator makes pods for it"
+    if space == "kube-system" and not near:
+        return ", unless they are the cluster's own"
+    for each in near:
+        lacking = [key for key in wanted if each.labels.get(key) != wanted[key]]
+        if lacking and all(
+            k not in each.labels and _OF_A_ROLE.search(k + wanted[k]) for k in lacking
+        ):
+            return f", unless pods get {lacking[0]} while they run"
+    return ""
 
 
 def nearest_to(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> list[Workload]:

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import argparse
 import json
+import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from attrs import evolve
+
+from wavetank.bad_input import nearest
 from wavetank.checks.causes import Cause, Weight, about, the_same_of
 from wavetank.checks.checks import SECONDS_A_POD, Checked, check
 from wavetank.checks.conditions import Conditions, parse_faults
@@ -22,7 +26,7 @@ from wavetank.cli.terminal import progress, say
 from wavetank.counted import counted
 from wavetank.extensions import load_extensions
 from wavetank.invariants.invariant import Kind
-from wavetank.report.words import replay_command, tell, unreached_line
+from wavetank.report.words import replay_command, tell
 from wavetank.traces.keep import Kept, keep
 from wavetank.traces.trace import Trace
 
@@ -32,6 +36,7 @@ examples:
   wavetank check k8s/ nodes.yaml --budget 2m
   helm template . | wavetank check - --format sarif > wavetank.sarif
   wavetank check k8s/ --faults none --wishes 8
+  wavetank check k8s/ --strict --accept 'a service selects nobody=Service prod/vault-active'
 
 exit codes: 0 held (a warning changes nothing), 1 a problem was found, 2 bad input, 3 undecided
 within bounds, or not all of it was run: kinds that the model does not know or has no controller
@@ -78,6 +83,13 @@ def add_to(commands: Any) -> None:
         help="say of each check of kube-linter, kube-score and polaris whether its harm came about",
     )
     parser.add_argument("--strict", action="store_true", help="a warning is a problem too: exit 1")
+    parser.add_argument(
+        "--accept",
+        action="append",
+        default=[],
+        metavar="FINDING[=OBJECT]",
+        help="this is as you want it, and is not told; may be repeated",
+    )
     parser.set_defaults(run=run)
 
 
@@ -95,6 +107,8 @@ def run(options: argparse.Namespace) -> int:
             conditions=conditions,
             on_progress=on_progress,
         )
+    for accepted in options.accept:
+        checked = _without(checked, accepted)
     kept = keep((*shown_in(checked), *checked.result.traces), folder)
     if options.format == "text":
         for name, verdict in _linted(checked).items() if options.linters else ():
@@ -108,6 +122,17 @@ def run(options: argparse.Namespace) -> int:
     if checked.result.interrupted:
         return 130
     return 3 if checked.is_undecided else 0
+
+
+def _without(checked: Checked, accepted: str) -> Checked:
+    """Without the findings of a name, or those of them about one object; that is said."""
+    name, _, which = accepted.partition("=")
+    named = [cause for cause in checked.causes if cause.name == name and not cause.undecided]
+    meant = [cause for cause in named if which in ("", cause.about)]
+    others = (f"{cause.name}={cause.about}" if which else cause.name for cause in checked.causes)
+    hint = "" if meant else nearest(accepted, others)
+    print(f"--accept {accepted!r}: {counted(len(meant), 'finding')}{hint}", file=sys.stderr)
+    return evolve(checked, causes=tuple(cause for cause in checked.causes if cause not in meant))
 
 
 TRIED_ALONE = (
@@ -218,8 +243,8 @@ def _say_what_was_hunted(checked: Checked) -> None:
         f"{counted(len(config.nodes), 'node')}; {counted(len(asked), 'invariant')}; "
         f"faults in a run: {faults}"
     )
-    for line in unreached_line(result):
-        say(line)
+    if result.unreached:
+        say(f"no run of the hunt came to where {'; '.join(result.unreached).replace('_', ' ')}")
 
 
 def _summary(checked: Checked) -> str:
