@@ -49,7 +49,7 @@ SHOWN = [
     (
         "containers do not stay up",
         shop(container="resources: {limits: {memory: 512m}}"),
-        "OOMKilled",
+        "killed again and again",
     ),
     ("a budget guards nothing", shop() + budget("minAvailable: 0"), "allows 2 disruptions of 2"),
     (
