@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import gzip
 import json
 import sys
 from collections import Counter
@@ -15,6 +14,7 @@ from rich.table import Table
 
 from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.cli.terminal import say, show_table, status
+from wavetank.conform.json_lines import new_recording
 from wavetank.counted import counted
 
 EPILOG = """\
@@ -94,22 +94,17 @@ def _record(options: argparse.Namespace) -> None:
     """Write the file; after an interrupt it has the rounds that were complete."""
     from wavetank.conform.cluster.real import control_plane, recorded
 
-    path = options.path
-    if path.exists() or not path.parent.is_dir():
-        raise BadInput(f"{path}: --record writes a new file, in a folder that is there")
-    plots, stories = _written(options) if options.script else _drawn(options), []
+    plots = _written(options) if options.script else _drawn(options)
     rounds, seed = sum(each.rounds for each in plots), options.seed
     with (
+        new_recording(options.path) as stories,
         status("the control plane starts") as tell,
         control_plane(options.record, plots[0].besides) as proxy,
     ):
-        try:
-            for stories in recorded(proxy, plots):
-                done = sum(len(each["rounds"]) for each in stories)
-                tell(f"{done} of {rounds} rounds, seed {seed}")
-        finally:
-            with gzip.open(path, "xb") if path.suffix == ".gz" else path.open("xb") as file:
-                file.writelines(f"{json.dumps(each)}\n".encode() for each in stories)
+        for so_far in recorded(proxy, plots):
+            stories[:] = so_far
+            done = sum(len(each["rounds"]) for each in stories)
+            tell(f"{done} of {rounds} rounds, seed {seed}")
     for plot, story in zip(plots, stories, strict=True):
         notes = [why for each in story["rounds"] for why in each["refused"] if options.script]
         if len(story["rounds"]) < plot.rounds:

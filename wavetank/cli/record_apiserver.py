@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import argparse
 import gzip
-import json
 from collections.abc import Callable, Generator
 from contextlib import closing
 from pathlib import Path
 
 from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.cli.terminal import status
-from wavetank.conform.json_lines import json_lines
+from wavetank.conform.json_lines import json_lines, new_recording
 from wavetank.conform.kubernetes.baseline import mark
 from wavetank.model.apiserver.release import Release
 
@@ -93,10 +92,8 @@ def record(options: argparse.Namespace) -> None:
 
 def write_baseline(paths: list[Path], new: Path, release_named: Callable[[str], Release]) -> None:
     """Write the sequences of these recordings, with the marks of a baseline."""
-    if new.exists() or not new.parent.is_dir():
-        raise BadInput(f"{new}: --baseline writes a new file, in a folder that is there")
-    lines = [data for path in paths for _, data in json_lines(path, "one recorded sequence")]
-    for data in lines:
-        mark(data, release_named(data.get("release", "")))
-    text = "".join(json.dumps(data, separators=(",", ":")) + "\n" for data in lines).encode()
-    new.write_bytes(gzip.compress(text, mtime=0) if new.suffix == ".gz" else text)
+    read = [data for path in paths for _, data in json_lines(path, "one recorded sequence")]
+    with new_recording(new) as lines:
+        for data in read:
+            mark(data, release_named(data.get("release", "")))
+        lines += read
