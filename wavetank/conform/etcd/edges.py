@@ -98,6 +98,29 @@ def _watches() -> Iterator[Step]:
     yield from (WatchCreate("c", progress_notify=True, watch_id=9), Wait(2), WatchCancel(9))
 
 
+def _farewells() -> Iterator[Step]:
+    yield from (auth.UserAdd("root"), auth.RoleAdd("root"), auth.UserGrantRole("root", "root"))
+    yield from (auth.RoleGet("root"), auth.UserAdd("bob"), auth.UserDelete("bob"), auth.UserList())
+    yield from (auth.AuthStatus(), auth.AuthEnable(), auth.Authenticate("bob"))
+    yield from (auth.Authenticate("root"), auth.UserAdd("bob"), auth.RoleAdd("some"))
+    yield auth.UserGrantRole("bob", "some")
+    yield auth.RoleGrantPermission("some", auth.Permission("read", "b", "d"))
+    yield auth.Authenticate("bob")
+    yield from (Range(key, end) for key, end in product("abde", ("a", "c", "d", "\0")))
+
+
+def _pasts() -> Iterator[Step]:
+    yield from (Compact(0), HashKV(), HashKV(1), Range("a", revision=-1), LeaseGrant(600, 7))
+    yield from (LeaseGrant(9_000_000_000, 8), LeaseGrant(9_000_000_001, 9), Put("a", "1", lease=7))
+    yield from (Put("a", "", ignore_value=True, ignore_lease=True), Put("b", "1"), Put("a", "2"))
+    for revision in (-1, 1, 2, 5, 6):
+        yield from (Range("a", "z", revision=revision), HashKV(revision))
+        yield Txn((), (Range("a", "z", revision=revision),))
+    yield Txn((), (Put("c", "1"), Range("a", "z", revision=1), Range("a", "z", revision=5)))
+    yield from (Compact(4), WatchCreate("a", start_revision=5, prev_kv=True), WatchCreate("b"))
+    yield from (Put("b", "2"), Put("a", "3"), Compact(8), HashKV(), Range("a", revision=-1))
+
+
 EDGES: Mapping[str, tuple[Step, ...]] = {
     "a transaction has 128 operations at most": tuple(_limits()),
     "a transaction writes no key twice": tuple(_writes_twice()),
@@ -105,6 +128,8 @@ EDGES: Mapping[str, tuple[Step, ...]] = {
     "permissions are changed, and tokens end": tuple(_sessions()),
     "hashes after compactions": tuple(_hashes()),
     "a user may do a part": tuple(_permissions()),
+    "a user who is deleted is gone, and a range has two ends": tuple(_farewells()),
+    "the first revision, the last, and those around a compaction": tuple(_pasts()),
     "watches are numbered, refused and compacted": tuple(_watches()),
 }
 """By what they show."""

@@ -29,7 +29,7 @@ _STEPS = {
     if isinstance(each, type) and issubclass(each, Step)
 }
 
-_OF_THE_MACHINE = {
+OF_THE_MACHINE = {
     "LeaseTimeToLiveReply": ("ttl",),
     "StatusReply": ("raft_term", "raft_index", "raft_applied_index", "db_size", "db_size_in_use"),
 }
@@ -55,7 +55,7 @@ def exchange(step: Step, user: str, reply: Reply | None = None, code: str = "") 
 
 def _answer(reply: Reply, code: str) -> list[Any]:
     name, said = type(reply).__name__, plain(reply, terse=True)
-    unknown = () if said.get("ttl") == -1 else _OF_THE_MACHINE.get(name, ())
+    unknown = () if said.get("ttl") == -1 else OF_THE_MACHINE.get(name, ())
     return [code, name, {field: value for field, value in said.items() if field not in unknown}]
 
 

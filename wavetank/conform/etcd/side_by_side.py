@@ -18,7 +18,7 @@ from wavetank.conform.etcd.listening import Listening
 from wavetank.conform.etcd.modelled import SPARES, Modelled
 from wavetank.conform.etcd.real_cluster import NO_TOKEN, RealCluster
 from wavetank.conform.etcd.real_server import RealEtcd, free_ports
-from wavetank.conform.etcd.recording import exchange, said_by
+from wavetank.conform.etcd.recording import OF_THE_MACHINE, exchange, said_by
 from wavetank.conform.etcd.releases import as_worded, is_left_out, version_from
 from wavetank.conform.etcd.sequences import moved_on
 from wavetank.conform.etcd.steps import FREE_URL, OWN_URL, Step, TurnTo, Wait
@@ -199,6 +199,6 @@ class SideBySide:
             if 0 <= model.ttl - real.ttl <= passed + 1:
                 return evolve(real, ttl=model.ttl)
         if isinstance(real, StatusReply) and isinstance(model, StatusReply):
-            own = ("raft_term", "raft_index", "raft_applied_index", "db_size", "db_size_in_use")
+            own = OF_THE_MACHINE[StatusReply.__name__]
             return evolve(real, **{name: getattr(model, name) for name in own})
         return real
