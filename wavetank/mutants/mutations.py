@@ -128,7 +128,7 @@ def _is_idle(node: ast.AST) -> bool:
     if isinstance(node, ast.If) and isinstance(node.test, ast.Name):
         return node.test.id == "TYPE_CHECKING"
     if isinstance(node, ast.FunctionDef):
-        return node.name == "sentence"
+        return node.name == "words" or node.name.endswith("sentence")
     idle = (ast.JoinedStr, ast.Import, ast.ImportFrom, ast.Assert, ast.Raise)
     return isinstance(node, idle)
 
