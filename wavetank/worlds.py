@@ -89,6 +89,7 @@ OF_RAFT = tuple(
         "following",
         "leading",
         "flow_control",
+        "applying",
         "liveness",
         "logs",
         "membership",

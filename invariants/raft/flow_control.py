@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.raft.inputs import goes_on_leading, of_inputs, sent
+from wavetank.invariants.raft.inputs import TICK, goes_on_leading, of_inputs, sent
 from wavetank.model.raft.log import Entry, Explicit
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
@@ -25,7 +25,8 @@ def _field(value: int | bytes) -> bytes:
     return bytes((0, *digits)) + content
 
 
-def _payload(entry: Entry) -> bytes:
+def payload_of(entry: Entry) -> bytes:
+    """What an entry carries, as long as it is on the wire."""
     change, data = entry.change, entry.data
     if change is None:
         return data.encode() if isinstance(data, str) else bytes(data.size())  # type: ignore[attr-defined]
@@ -40,7 +41,7 @@ def encoded_size(entry: Entry) -> int:
     """Bytes of an entry in a message."""
     has_type, payload = (
         entry.change is not None or isinstance(entry.data, Explicit),
-        _payload(entry),
+        payload_of(entry),
     )
     head = _field(0) * has_type + _field(entry.term) + _field(entry.index)
     return len(head + (payload and _field(payload)))
@@ -52,7 +53,7 @@ def uncommitted_bytes_are_counted(old: Node, given: Message, new: Node) -> Itera
     if not goes_on_leading(old, new):
         return
     appended = new.log.entries[len(old.log.entries) :]
-    size = sum(len(_payload(each)) for each in appended or given.entries)
+    size = sum(len(payload_of(each)) for each in appended or given.entries)
     used, limit = old.uncommitted_size, old.config.max_uncommitted_size
     if appended and new.uncommitted_size != used + size:
         yield f"appends {size} bytes to {used}, and counts {new.uncommitted_size}"
@@ -95,3 +96,52 @@ def only_news_move_a_followers_progress(old: Node, given: Message, new: Node) ->
             yield f"heeds {given.sentence()}, which is outdated"
     elif (now.state is State.REPLICATE) != (was.match < given.index >= old.log.compacted):
         yield f"has {given.source} in {now.state.value} after {given.sentence()}"
+
+
+@of_inputs(TICK, Type.PROP, Type.APP_RESP, Type.HEARTBEAT_RESP, source="tracker/progress.go")
+def a_leader_knows_what_it_has_sent(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """It notes the commit index that is on its way, and has one probe or a window in flight."""
+    if new.outbox is old.outbox or not goes_on_leading(old, new):
+        return
+    last = {each.target: each for each in sent(old, new, Type.APP, Type.HEARTBEAT, Type.SNAP)}
+    for peer, message in last.items():
+        now = new.progress[peer]
+        if message.type is Type.SNAP:
+            if not now.active:
+                yield f"sends a snapshot to {peer}, of which it has not heard lately"
+        elif now.sent_commit != message.commit:
+            yield f"sends {message.sentence()}, and notes commit index {now.sent_commit}"
+        elif message.type is Type.APP and now.state is State.PROBE:
+            if now.paused != bool(message.entries):
+                yield f"{'waits' if now.paused else 'does not wait'} after {message.sentence()}"
+        elif message.entries and _fill_the_window(new, now.inflights[:-1]):
+            yield f"sends {message.sentence()}, though as much as allowed is in flight"
+
+
+def _fill_the_window(node: Node, inflights: tuple[tuple[int, int], ...]) -> bool:
+    most = node.config.max_inflight_bytes
+    is_heavy = most is not None and sum(size for _, size in inflights) >= most
+    return is_heavy or len(inflights) >= node.config.max_inflight
+
+
+@of_inputs(Type.APP_RESP, Type.HEARTBEAT_RESP, source="etcd-io/raft design.md: Flow Control")
+def an_answer_sets_the_flow_going(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """Who acknowledges is sent all that the window allows, and nothing that it cannot use."""
+    peer = given.source
+    if given.reject or given.term != old.term or peer == old.id or peer not in old.progress:
+        return
+    if not goes_on_leading(old, new) or new.progress[peer].state is State.SNAPSHOT:
+        return
+    was, now = old.progress[peer], new.progress[peer]
+    appends = [each for each in sent(old, new, Type.APP) if each.target == peer]
+    if given.type is Type.HEARTBEAT_RESP:
+        if was.state is State.PROBE and not appends:
+            yield f"does not probe {peer}, which answers heartbeats"
+    elif was.state is State.PROBE and (now.state is State.PROBE) != (given.index < was.match):
+        yield f"has {peer} in {now.state.value} after {given.sentence()}"
+    elif given.index > was.match:
+        if now.next <= new.log.last_index and not _fill_the_window(new, now.inflights):
+            yield f"could send {now.next} to {peer}, and does not"
+        has_news = new.commit > old.commit or was.sent_commit < min(new.commit, now.next - 1)
+        if appends and not appends[0].entries and not has_news and was.state is not State.SNAPSHOT:
+            yield f"sends {appends[0].sentence()}, which tells nothing new"

@@ -26,6 +26,9 @@ def acknowledgements_are_of_the_leaders_entries(
     matched = named[-1][0] if all(has(new.log, *each) for each in named) else 0
     sure = max(matched, old.commit)
     for answer in sent(old, new, Type.APP_RESP):
+        is_old = given.type is Type.APP and given.term >= old.term and given.index < old.commit
+        if is_old and (answer.reject or answer.index != old.commit):
+            yield f"does not answer {given.sentence()} with its commit index {old.commit}"
         if not answer.reject and answer.index > sure:
             yield f"acknowledges {answer.index} for {given.sentence()}, which shows {sure} to match"
     if new.commit > sure:

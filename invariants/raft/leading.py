@@ -10,6 +10,7 @@ from wavetank.invariants.raft.majorities import everybody_in, is_quorum, voters_
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NONE, Node, Role
+from wavetank.model.raft.progress import ProgressState
 
 
 def _timeout_is_over(node: Node) -> bool:
@@ -18,11 +19,17 @@ def _timeout_is_over(node: Node) -> bool:
 
 @of_inputs(TICK, source="Raft paper, section 5.2")
 def a_leader_sends_heartbeats(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Every member is sent a heartbeat when it is due."""
+    """Every member is sent a heartbeat when it is due, and not before."""
     if goes_on_leading(old, new) and old.heartbeat_elapsed + 1 >= old.config.heartbeat_timeout:
         beaten = {message.target for message in sent(old, new, Type.HEARTBEAT)}
         if forgotten := everybody_in(new.configuration) - beaten - {new.id}:
             yield f"leads and sends no heartbeat to {sorted(forgotten)}"
+        if new.heartbeat_elapsed:
+            yield "does not begin anew to count the ticks until its next heartbeat"
+    elif sent(old, new, Type.HEARTBEAT):
+        yield "sends a heartbeat that is not due"
+    elif goes_on_leading(old, new) and new.heartbeat_elapsed != old.heartbeat_elapsed + 1:
+        yield "does not count the ticks until its next heartbeat"
 
 
 @of_inputs(TICK, Type.APP_RESP, Type.HEARTBEAT_RESP, source="dissertation 6.2: CheckQuorum")
@@ -41,6 +48,8 @@ def a_leader_without_a_quorum_steps_down(old: Node, given: Message, new: Node) -
             yield f"has heard {heard} and {'goes on leading' if leads else 'steps down'}"
         if any(each.active for i, each in new.progress.items() if i != new.id):
             yield "counts whom it has heard for the next election timeout too"
+        if leads and old.progress.get(old.id) != new.progress.get(old.id):
+            yield "counts itself as silent"
     elif new.election_elapsed != old.election_elapsed + 1:
         yield "does not count the ticks until it checks its quorum"
 
@@ -58,7 +67,10 @@ def proposals_are_taken(old: Node, given: Message, new: Node) -> Iterator[str]:
     """A follower passes a proposal on; a leader appends it, unless it hands over or is full."""
     if old.role is Role.FOLLOWER and old.leader != NONE:
         passed = [(message.target, message.entries) for message in sent(old, new, Type.PROP)]
-        if passed != [(old.leader, given.entries)]:
+        if old.config.disable_proposal_forwarding:
+            if passed:
+                yield "passes a proposal on, which it is told not to"
+        elif passed != [(old.leader, given.entries)]:
             yield f"does not pass a proposal on to {old.leader}"
     may_be_full = old.config.max_uncommitted_size is not None and old.applied < old.log.last_index
     is_open = old.id in voters_in(old.configuration) and old.transferee == NONE and not may_be_full
@@ -105,3 +117,19 @@ def appends_are_as_large_as_allowed(old: Node, given: Message, new: Node) -> Ite
             and size + encoded_size(left[0]) <= limit
         ):
             yield f"leaves {left[0].sentence()} out of {message.sentence()}, which has room for it"
+
+
+@of_inputs(Type.VOTE_RESP, Type.PROP, source="etcd-io/raft raft.go becomeLeader, pendingConfIndex")
+def a_leader_knows_its_own_log(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """A leader needs no probe of itself, and knows up to where its log may hold a change."""
+    if new.role is not Role.LEADER or new.log is old.log:
+        return
+    changes = [each.index for each in new.log.entries[len(old.log.entries) :] if each.change]
+    if old.role is not Role.LEADER:
+        changes, own = [old.log.last_index], new.progress.get(new.id)
+        if own is not None and (own.state, own.active) != (ProgressState.REPLICATE, True):
+            yield "begins to lead, and takes itself for a stranger"
+        if new.heartbeat_elapsed or new.confirmed_reads:
+            yield "begins to lead with ticks or reads of an earlier term"
+    if changes and new.pending_conf_index < changes[-1]:
+        yield f"may have a change at {changes[-1]}, and waits for {new.pending_conf_index}"

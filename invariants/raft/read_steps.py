@@ -23,6 +23,8 @@ def _answered(old: Node, new: Node) -> list[tuple[str, int]]:
 def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[str]:
     """A read has the commit index of its arrival, and is answered when a quorum was heard since."""
     answered = _answered(old, new)
+    if any(each.target == old.id for each in sent(old, new, Type.READ_INDEX_RESP)):
+        yield "sends itself the answer to a read, which a leader ignores"
     if old.role is not Role.LEADER:
         told = [(given.context, given.index)] if given.type is Type.READ_INDEX_RESP else []
         if answered and answered != told:

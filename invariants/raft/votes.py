@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.raft.inputs import TICK, of_inputs, sent
-from wavetank.invariants.raft.majorities import may_stand, voters_in
+from wavetank.invariants.raft.majorities import is_quorum, may_stand, voters_in
 from wavetank.model.raft.message import TRANSFER, Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NONE, Node, Role
@@ -110,3 +110,14 @@ def elections_are_fair(old: Node, given: Message, new: Node) -> Iterator[str]:
         due = Message(kind, new.id, voter, term, log.last_term, log.last_index, context=context)
         if due not in asked:
             yield f"stands, and does not send {due.sentence()}"
+
+
+@of_inputs(Type.VOTE, Type.VOTE_RESP, source="Raft paper, figure 2; etcd-io/raft raft.go poll")
+def votes_are_heeded(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """Who gives a vote waits a whole timeout; a candidate that cannot win any more gives up."""
+    if any(not each.reject for each in sent(old, new, Type.VOTE_RESP)) and new.election_elapsed:
+        yield f"votes for {given.source}, and lets its election timer run on"
+    if new.role is Role.CANDIDATE and new.votes is not old.votes:
+        left = [each for each in voters_in(new.configuration) if new.votes.get(each, True)]
+        if not is_quorum(new.configuration, left):
+            yield f"stays a candidate, though only {sorted(left)} may vote for it"

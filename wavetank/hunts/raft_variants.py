@@ -80,6 +80,15 @@ VARIANTS = {
         proposals=8, terms=2, max_inflight=2, max_uncommitted_size=4, minority_stays_down=True
     ),
     "small-messages": _only(members=2, terms=2, proposals=8, entries_max=8, max_size_per_msg=16),
+    "few-bytes": _only(
+        members=2,
+        terms=2,
+        proposals=12,
+        max_inflight_bytes=4,
+        max_committed_size_per_ready=16,
+        heartbeat_timeout=2,
+        election_timeout=5,
+    ),
 }
 """By name."""
 
@@ -116,4 +125,9 @@ def drawn(random: Random) -> RaftConfig:
         minority_stays_down=bool(some(1)),
         joint_demotions=bool(some(1)),
         max_size_per_msg=some(24, 0.3) or None,
+        heartbeat_timeout=(heartbeat := 1 + some(2, 0.2)),
+        election_timeout=2 * heartbeat + 1,
+        max_inflight_bytes=some(6, 0.2) or None,
+        max_committed_size_per_ready=some(30, 0.3) or None,
+        disable_proposal_forwarding=bool(some(1, 0.15)),
     )

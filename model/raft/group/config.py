@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 from attrs import Attribute, field, frozen
-from attrs.validators import ge, le
+from attrs.validators import ge, le, optional
 
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
@@ -17,12 +17,12 @@ from wavetank.model.raft.node import NodeConfig, ReadOnly
 from wavetank.model.sorts import MemberId, Ticks
 
 
-def _above_the_heartbeat(config: object, attribute: Attribute[int], value: int) -> None:
+def _above_the_heartbeat(config: RaftConfig, attribute: Attribute[int], value: int) -> None:
     """A member that times out before a heartbeat can come unseats every leader (``validate``)."""
-    if value <= HEARTBEAT:
+    if value <= config.heartbeat_timeout:
         raise ValueError(
-            f"{attribute.name} must be greater than the heartbeat's {HEARTBEAT} tick, as etcd "
-            f"asks for too: {value}"
+            f"{attribute.name} must be greater than the heartbeat's {config.heartbeat_timeout} "
+            f"tick, as etcd asks for too: {value}"
         )
 
 
@@ -40,10 +40,6 @@ def _room_for_two(config: object, attribute: Attribute[int], value: int) -> None
         raise ValueError(
             f"{attribute.name} must be at least 2, or heartbeats leave no room for entries: {value}"
         )
-
-
-HEARTBEAT = NodeConfig().heartbeat_timeout
-"""Ticks between two heartbeats of a leader."""
 
 
 @frozen
@@ -68,6 +64,8 @@ class RaftConfig:
     faults end, a minority that has crashed is not started again, where members are fixed.
     ``joint_demotions``: a voter may also be made a learner by way of a joint configuration.
     ``max_size_per_msg``: bytes of the entries of one MsgApp, None for any number.
+    ``heartbeat_timeout``, ``max_inflight_bytes``, ``max_committed_size_per_ready``,
+    ``disable_proposal_forwarding``: as in :class:`model.raft.node.NodeConfig`.
     """
 
     members: int = field(default=3, validator=[ge(1), le(7)])
@@ -97,6 +95,10 @@ class RaftConfig:
     minority_stays_down: bool = False
     joint_demotions: bool = False
     max_size_per_msg: int | None = None
+    heartbeat_timeout: int = field(default=1, validator=ge(1))
+    max_inflight_bytes: int | None = field(default=None, validator=optional(ge(1)))
+    max_committed_size_per_ready: int | None = field(default=None, validator=optional(ge(1)))
+    disable_proposal_forwarding: bool = False
 
     def ids(self) -> tuple[MemberId, ...]:
         """Every server, also those that are no members yet."""
@@ -118,6 +120,10 @@ class RaftConfig:
             max_size_per_msg=self.max_size_per_msg,
             max_inflight=self.max_inflight,
             max_uncommitted_size=self.max_uncommitted_size,
+            heartbeat_timeout=Ticks(self.heartbeat_timeout),
+            max_inflight_bytes=self.max_inflight_bytes,
+            max_committed_size_per_ready=self.max_committed_size_per_ready,
+            disable_proposal_forwarding=self.disable_proposal_forwarding,
             pre_vote=self.pre_vote,
             check_quorum=self.check_quorum,
             read_only=self.read_only,

@@ -45,7 +45,9 @@ def treatments_of(group: RaftGroup) -> dict[Any, Treatment]:
         Index: counted_from(settled_index(group)),
         Ticks: at_most(2 * group.config.election_timeout + len(group.ids)),
     }
-    return told if group.config.max_uncommitted_size is not None else {**told, Bytes: left_out}
+    of = group.config
+    limits = {of.max_uncommitted_size, of.max_inflight_bytes, of.max_committed_size_per_ready}
+    return {**told, Bytes: left_out} if limits == {None} else told
 
 
 def lowest_living_term(group: RaftGroup) -> Term:

@@ -41,7 +41,8 @@ from wavetank.model.raft.group.observed import (
 )
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE, Node, NodeConfig, ReadOnly, Stable
+from wavetank.model.raft.node import NONE, Applying, Node, NodeConfig, ReadOnly, Stable
+from wavetank.model.raft.read import read_index
 from wavetank.model.raft.ready import (
     RawNode,
     Ready,
@@ -170,7 +171,7 @@ def read_asked(member: Member, read: str, context: str) -> Outcome:
     memory = doing.memory
     doing.memory = evolve(memory, asked=memory.asked.set(read, context))
     message = Message(MessageType.READ_INDEX, doing.id, doing.id, context=context)
-    doing.absorb(doing.handled(memory.node, message, step(memory.node, message)))
+    doing.absorb(doing.handled(memory.node, message, read_index(memory.node, context)))
     return doing.outcome()
 
 
@@ -274,7 +275,9 @@ class _Doing:
         memory = evolve(self.memory, node=raw.node)
         at_once = [self._with_current_state(each, memory) for each in at_once]
         if ready.snapshot is not None:
-            memory = evolve(memory, to_apply=())  # all of that is in the snapshot
+            # All that waits to be applied is in the snapshot, and its bytes count no longer.
+            node = evolve(raw.node, applying=Applying(raw.node.applying.index))
+            memory = evolve(memory, node=node, to_apply=())
         elif ready.committed_entries:
             memory = evolve(memory, to_apply=memory.to_apply + ready.committed_entries)
         self.memory = memory

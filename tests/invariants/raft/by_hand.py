@@ -88,6 +88,9 @@ def _ask(name: str, *seen: Any) -> tuple[list[str], Hashable]:
     reads = inv.reads or inv.each
     if inv.kind is Kind.TRANSITION:
         before, after = seen[:2] if reads is None else map(reads, seen[:2])
+        if inv.each is not None:
+            steps = (inv.check(key, before[key], SOME_ACTION, after[key]) for key in after)
+            return [words for step in steps for words in step], None
         observed = () if inv.sees is None else (seen[2:],)
         return list(inv.check(before, SOME_ACTION, after, *observed)), None
     parts = seen if reads is None else tuple(reads(group) for group in seen)

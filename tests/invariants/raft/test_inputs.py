@@ -5,10 +5,12 @@ from typing import Any
 from tests.invariants.raft.by_hand import group_of, holds, leader, log_of, member, node_of, said
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.group.chores import ApplyEntry
 from wavetank.model.raft.group.member import Local, Member, step_member
 from wavetank.model.raft.group.observed import Handled
-from wavetank.model.raft.group.rules import TimeOut
-from wavetank.model.raft.log import entry_size, unplaced
+from wavetank.model.raft.group.rules import Propose, Sync, TimeOut
+from wavetank.model.raft.log import Snapshot, entry_size, unplaced
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import NodeConfig, ReadState, Role, Unstable
@@ -151,3 +153,46 @@ def test_a_leader_goes_on_with_a_follower_that_waits_for_a_snapshot() -> None:
     outdated, again = evolve(taken, index=1, reject=True), (Message(Type.APP, 1, 2, 2),)
     assert holds("only_news_move_a_followers_progress", *given(who, outdated))
     assert said("only_news_move_a_followers_progress", *given(who, outdated, outbox=again))
+
+
+def test_a_follower_that_answers_is_probed_and_that_is_noted() -> None:
+    unknown = {1: Progress(2, 3), 2: Progress(0, 2), 3: Progress()}
+    who = leader(1, term=2, log=log_of(1, 2), commit=2, progress=unknown)
+    alive, still = Message(Type.HEARTBEAT_RESP, 2, 1, 2), node_of(who).progress
+    assert holds("an_answer_sets_the_flow_going", *given(who, alive))
+    assert said("an_answer_sets_the_flow_going", *given(who, alive, outbox=()))
+    assert holds("a_leader_knows_what_it_has_sent", *given(who, alive))
+    assert said("a_leader_knows_what_it_has_sent", *given(who, alive, progress=still))
+
+
+def test_a_voter_waits_and_the_winner_distrusts_its_log() -> None:
+    asked, granted = Message(Type.VOTE, 3, 2, 3, 2, 2), Message(Type.VOTE_RESP, 3, 2, 2)
+    assert holds("votes_are_heeded", *given(ALONE, asked))
+    assert said("votes_are_heeded", *given(ALONE, asked, election_elapsed=2))
+    who = member(2, term=2, log=log_of(1), role=Role.CANDIDATE, votes=FrozenMap({2: True}))
+    assert holds("a_leader_knows_its_own_log", *given(who, granted))
+    assert said("a_leader_knows_its_own_log", *given(who, granted, pending_conf_index=0))
+
+
+def test_an_answer_about_entries_says_nothing_of_a_snapshot() -> None:
+    who = member(2, term=2, unstable=Unstable(3, 3, Snapshot(2, 2), True))
+    written = Message(Type.STORAGE_APPEND_RESP, -1, 2, 2)
+    assert holds("a_snapshot_is_written_once", *given(who, written))
+    assert said("a_snapshot_is_written_once", *given(who, written, unstable=Unstable(3, 3)))
+
+
+def test_committed_entries_come_page_by_page_and_make_room() -> None:
+    def but(group: Any, **wrong: Any) -> Any:
+        one = group.members[1]
+        memory = evolve(one.memory, node=evolve(one.memory.node, **wrong))
+        return group.with_member(1, evolve(one, memory=memory))
+
+    group = RAFT.start(RAFT.config(members=1, max_committed_size_per_ready=1))
+    for action in (TimeOut(1), Sync(1), Propose(1), Propose(1), Sync(1), ApplyEntry(1)):
+        group = RAFT.step(group, action).world
+    assert len(group.members[1].memory.to_apply) == 1
+    assert holds("committed_entries_are_handed_out", group)
+    assert said("committed_entries_are_handed_out", but(group, config=NodeConfig()))
+    then = RAFT.step(group, ApplyEntry(1)).world
+    assert holds("what_is_applied_makes_room", group, then)
+    assert said("what_is_applied_makes_room", group, but(then, uncommitted_size=4))

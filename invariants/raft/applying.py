@@ -1,0 +1,75 @@
+"""What a node hands to its application, and what it makes of the answers.
+
+Source: etcd-io/raft, log.go and log_unstable.go. Rules of this file: the node's own counts are held
+against what its application and its disk really have.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import always, transition
+from wavetank.invariants.raft.flow_control import encoded_size, payload_of
+from wavetank.invariants.raft.inputs import goes_on_leading, of_inputs
+from wavetank.invariants.raft.majorities import members_of
+from wavetank.model.raft.group.member import Member
+from wavetank.model.raft.message import Message
+from wavetank.model.raft.message import MessageType as Type
+from wavetank.model.raft.node import Node
+from wavetank.model.sorts import MemberId
+from wavetank.model.world import Action
+
+
+@always("raft", source="etcd-io/raft raft.go MaxCommittedSizePerReady", each=members_of)
+def committed_entries_are_handed_out(member_id: MemberId, member: Member) -> Iterator[str]:
+    """The application is given all that is committed, or as much as its limit in bytes allows."""
+    memory = member.memory
+    if memory is None or memory.node.unstable.snapshot is not None:
+        return
+    node, limit = memory.node, memory.node.config.max_committed_size_per_ready
+    handed, due = node.applied + len(memory.to_apply), node.commit
+    if node.config.async_storage_writes:
+        due = min(due, node.unstable.offset - 1)
+    sizes = [] if limit is None else [encoded_size(each) for each in memory.to_apply]
+    following = node.log.at(handed + 1) if handed < due else None
+    if node.applying.size != sum(sizes):
+        yield f"member {member_id} counts {node.applying.size} bytes to apply, of {sum(sizes)}"
+    elif following and (not sizes or sum(sizes) + encoded_size(following) <= (limit or 0)):
+        yield f"member {member_id} holds back {following.sentence()}, which is committed"
+    elif limit is not None and sum(sizes[:-1]) >= limit:
+        yield f"member {member_id} hands out {sum(sizes)} bytes, {limit} are allowed"
+
+
+@transition(
+    "raft", source="etcd-io/raft raft.go reduceUncommittedSize; storage.go", each=members_of
+)
+def what_is_applied_makes_room(
+    member_id: MemberId, was: Member, action: Action, now: Member
+) -> Iterator[str]:
+    """What is applied counts no longer as uncommitted, and a snapshot takes it out of the log."""
+    if was.memory is None or now.memory is None:
+        return
+    old, new = was.memory.node, now.memory.node
+    if new.applied > old.applied and goes_on_leading(old, new) and new.log is old.log:
+        freed = sum(len(payload_of(each)) for each in old.log.between(old.applied, new.applied))
+        if new.uncommitted_size != max(0, old.uncommitted_size - freed):
+            yield (
+                f"leader {member_id} applies {freed} of {old.uncommitted_size} bytes, "
+                f"and counts {new.uncommitted_size} as left"
+            )
+    if new.snapshot is not old.snapshot and old.unstable.snapshot is None:
+        saved = min(new.snapshot.index, old.unstable.offset - 1)
+        if new.log.compacted != saved:
+            yield f"member {member_id} has saved up to {saved}, and compacts to {new.log.compacted}"
+
+
+@of_inputs(Type.SNAP, Type.STORAGE_APPEND_RESP, source="etcd-io/raft log_unstable.go stableSnapTo")
+def a_snapshot_is_written_once(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """A snapshot is handed to the disk once, and is unstable until the disk names that very one."""
+    waits, still = old.unstable.snapshot, new.unstable.snapshot
+    if old.unstable.snapshot_in_progress != (waits is not None):
+        yield "does not know whether its disk was given a snapshot"
+    if new.unstable.offset <= new.log.compacted:
+        yield f"takes {new.unstable.offset} for unstable, which is part of a snapshot"
+    if waits is not None and still is None and given.snapshot != waits:
+        yield f"takes the snapshot up to {waits.index} for written after {given.sentence()}"
