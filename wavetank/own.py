@@ -155,6 +155,7 @@ STOCK_CHECKS = (
     "wavetank.invariants.own.stock",
     "wavetank.invariants.own.statuses",
     "wavetank.invariants.own.deletions",
+    "wavetank.invariants.own.pruning",
 )
 """Declare what must hold of any controller, and are loaded with the first."""
 
@@ -167,12 +168,14 @@ def add_rule(world: str, rule: Row[Any]) -> None:
     try_rule(layer_named(world), rule, place)
 
 
-def add_controller(controller: Controller, *, periodic: bool = False) -> None:
+def add_controller(
+    controller: Controller, *, periodic: bool = False, singleton: bool = False
+) -> None:
     """Let a controller of your own run in every world that runs controllers.
 
     The stock checks are asked of it: it comes to rest, misses nothing, is idempotent, leaves
     nothing behind, deletes only its own. ``periodic``: it is meant to write once a minute or more
-    often, for ever (a heartbeat, say).
+    often, for ever (a heartbeat, say). ``singleton``: users never make a second object of its kind.
     """
     place = place_of_caller()
     check_controller(controller, place)
@@ -182,7 +185,7 @@ def add_controller(controller: Controller, *, periodic: bool = False) -> None:
         raise BadInput(f"{place}: {error}") from None
     for module in STOCK_CHECKS:
         import_module(module)
-    bring(controller, periodic=periodic)
+    bring(controller, periodic=periodic, singleton=singleton)
     for name in world_names():
         layer_named(name)
 

@@ -28,6 +28,7 @@ _brought: dict[ProcessName, Controller] = {}
 
 
 _periodic: set[ProcessName] = set()
+_singletons: set[ProcessName] = set()
 
 SELDOM = 60
 """Seconds; who changes a thing less often than that does so by a timer, and on purpose."""
@@ -38,9 +39,15 @@ def is_periodic(name: ProcessName) -> bool:
     return name in _periodic
 
 
-def bring(controller: Controller, *, periodic: bool = False) -> None:
+def is_singleton(kind: str) -> bool:
+    """Whether a controller of this kind counts on there being one object of it at most."""
+    return any(_brought[name].reconciles == kind for name in _singletons)
+
+
+def bring(controller: Controller, *, periodic: bool = False, singleton: bool = False) -> None:
     """From now on the stock checks are asked of this controller too."""
     (_periodic.add if periodic else _periodic.discard)(controller.name)
+    (_singletons.add if singleton else _singletons.discard)(controller.name)
     _brought[controller.name] = controller
 
 

@@ -2,3 +2,4 @@
 
 FAQ = "Kubernetes documentation: Controllers; controller-runtime: FAQ, level-based reconciling"
 PRECONDITIONS = "client-go: DeleteOptions, preconditions"
+PRUNING = "Kubernetes documentation: CustomResourceDefinitions, field pruning"

@@ -29,6 +29,7 @@ from wavetank.invariants.own.brought import (
     is_periodic,
     stir,
 )
+from wavetank.invariants.own.on_hold import is_paused, names_what_is_gone
 from wavetank.invariants.own.sources import FAQ
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import KubeObject, is_deleting, key_of
@@ -141,8 +142,18 @@ def a_second_look_changes_nothing(
         if again:
             yield (
                 f"each time that {controller.name} looks at the same things it changes something: "
-                f"{_deeds(again)}; look first, and write only what differs"
+                f"{_deeds(again)}; {_advice(controller, after, again)}"
             )
+
+
+def _advice(controller: Controller, plane: ControlPlane, changes: Iterable[ApiEvent]) -> str:
+    kind, said = controller.reconciles, "look first, and write only what differs"
+    if not kind or len(plane.objects(kind)) < 2 or all(each.kind == kind for each in changes):
+        return said
+    return (
+        f"{said}; if two {kind} objects fight over it, name it after its owner, or say "
+        "singleton=True where there is only ever one"
+    )
 
 
 def _deeds(changes: Iterable[ApiEvent]) -> str:
@@ -265,6 +276,8 @@ def a_controller_removes_what_is_not_wanted(plane: ControlPlane, made: Belonging
             parent = plane.object(controller.reconciles, each.parent) if each.made_for else None
             if parent is None or parent.spec == each.made_for or each.kind in KEPT:
                 continue
+            if is_paused(parent) or names_what_is_gone(plane, parent.spec):
+                continue
             if is_deleting(obj) or _made_again(controller, plane, obj) is not None:
                 continue
             store = plane.store.put(store_key_of(parent), evolve(parent, spec=each.made_for))
@@ -282,7 +295,7 @@ def a_controller_lets_go(plane: ControlPlane, put_on: FrozenMap[str, ProcessName
         there = plane.objects(controller.reconciles) if put_on and controller.reconciles else ()
         for obj in filter(is_deleting, there):
             for name in obj.metadata.finalizers:
-                if put_on.get(name) == controller.name:
+                if put_on.get(name) == controller.name and not is_paused(obj):
                     yield (
                         f"{obj.kind} {key_of(obj)} was deleted, and stays: {controller.name} does "
                         f"not take its finalizer {name} off"

@@ -147,6 +147,19 @@ MISTAKES = {
             yield Create(ConfigMap(evolve(mine, name=f"home-{nth}")))
 """,
     ),
+    "asks its cache whether there is something to clean up": (
+        "a_controller_leaves_nothing_behind",
+        """
+    if site is not None and is_deleting(site) and there is not None:
+        yield view.delete(there)
+        return Reconciled(requeue_after=1)
+    if site is not None and is_deleting(site) == ("a.org/b" in site.metadata.finalizers):
+        held = tuple({*site.metadata.finalizers} ^ {"a.org/b"})
+        yield view.update(evolve(site, metadata=evolve(site.metadata, finalizers=held)))
+    elif site is not None and there is None and not is_deleting(site):
+        yield Create(ConfigMap(ObjectMeta("home")))
+""",
+    ),
     "keeps its finalizer": (
         "a_controller_lets_go",
         """
@@ -178,6 +191,11 @@ for world in world_names():  # imported once, and not in every process that is f
 
 SOURCES = (FAQ, PRECONDITIONS)
 """Of the stock checks; the other invariants are not asked here."""
+
+
+def as_singleton(source: str) -> str:
+    """These controllers call their child "home", whatever its owner is called."""
+    return source.replace("ConfigMap,)))", "ConfigMap,)), singleton=True)")
 
 
 def first_finding(source: str, folder: Path) -> str:
@@ -241,7 +259,7 @@ def test_what_a_controller_makes_is_looked_after(
         yield Create(Service(mine, ServiceSpec(FrozenMap({"app": "home"}), (ServicePort(80),))))
 """
     source = CONTROLLER.format(body=body).replace("owns=(", "depends_on=(Service, ")
-    (tmp_path / "mine.py").write_text(source)
+    (tmp_path / "mine.py").write_text(as_singleton(source))
     world = ("--world", str(ROOT / "examples/operator"), "--with", str(tmp_path / "mine.py"))
     assert wavetank("hunt", *world, "--budget", "50", "--no-save").returncode == 0
 
@@ -256,7 +274,8 @@ def test_an_owner_of_the_whole_cluster_holds_and_is_woken(
     if site is not None and view.get(ConfigMap, "default/home") is None:
         yield Create(ConfigMap(mine))
 """
-    (tmp_path / "mine.py").write_text(CONTROLLER.format(body=body))
+    source = as_singleton(CONTROLLER.format(body=body))
+    (tmp_path / "mine.py").write_text(source)
     world = ("--world", str(tmp_path), "--with", str(tmp_path / "mine.py"))
     assert wavetank("hunt", *world, "--budget", "200", "--no-save").returncode == 0
 

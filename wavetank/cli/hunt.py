@@ -26,6 +26,7 @@ from wavetank.report.words import (
     shortening_lines,
     summary_line,
     tell,
+    unchanged_line,
     undone_line,
     unreached_line,
 )
@@ -279,7 +280,8 @@ def _held(result: HuntResult) -> list[str]:
         first = f"{number} held in every run."
         if result.left_out:
             first = f"undecided, not all of it was run: {number} held in every run of the rest."
-    return [first, *unreached_line(result), *(undone_line(result) if result.kinds else ())]
+    undone = undone_line(result) if result.kinds else []
+    return [first, *unreached_line(result), *unchanged_line(result), *undone]
 
 
 def _as_data(result: HuntResult, kept: Kept) -> dict[str, Any]:
@@ -292,6 +294,7 @@ def _as_data(result: HuntResult, kept: Kept) -> dict[str, Any]:
         "seconds": round(result.seconds, 3),
         "actions": result.kinds,
         "never_reached": list(result.unreached),
+        "never_changed": list(result.unchanged),
         "interrupted": result.interrupted,
         "left_out": list(result.left_out),
         "counterexamples": [

@@ -83,6 +83,7 @@ class HuntResult:
     ``long``: invariants whose counterexample may be longer than need be, for the time was up.
     ``manifests``: what the world was made of, as the user named it; ``left_out``: sentences about
     what of them was not run. ``learned``: ways for the corpus, where there was one.
+    ``unchanged``: fields of what users' controllers are for that no user has changed.
     """
 
     layer: str
@@ -103,6 +104,7 @@ class HuntResult:
     left_out: tuple[str, ...] = ()
     learned: Corpus = field(factory=dict)
     counts: tuple[tuple[str, int], ...] = ()
+    unchanged: tuple[str, ...] = ()
 
     @property
     def causes(self) -> tuple[Cause, ...]:
@@ -130,7 +132,7 @@ class Ground:
     ``corpus``: ways that earlier hunts have come; None: none are read, and none are told.
     ``driver``: who chooses; all but the random walk stay in the one configuration.
     ``polishes``: what was easy to find is looked for again, for a shorter counterexample.
-    ``shrinks``: false leaves a counterexample as it was found.
+    ``shrinks``: false leaves a counterexample as it was found. ``on_run``: is shown each run.
     """
 
     variants: Sequence[Any] = ()
@@ -141,6 +143,7 @@ class Ground:
     driver: str = WALK
     polishes: bool = True
     shrinks: bool = True
+    on_run: Callable[[Run[Any]], None] = lambda run: None
 
 
 def hunt(
@@ -310,6 +313,7 @@ class _Hunt:
                 self.reached[situation] = situation not in run.readings.unreached
 
     def count(self, run: Run[Any], more: int = 0) -> None:
+        self.ground.on_run(run)
         self.episodes += 1
         fresh = run.actions[run.inherited :]
         self.steps += len(fresh) + more

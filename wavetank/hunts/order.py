@@ -27,6 +27,7 @@ from wavetank.model.world import Layer
 from wavetank.runs.run import Run
 from wavetank.shipped import is_there
 from wavetank.traces.trace import Trace
+from wavetank.turns import by_turns
 from wavetank.worlds import (
     MANIFESTS,
     SMALLEST,
@@ -178,6 +179,7 @@ class Order:
         def sourced(trace: Trace) -> Trace:
             return evolve(trace, manifests=self.manifests)
 
+        unchanged, on_run = self._fields_to_change()
         result = hunt(
             self.layer,
             self.config,
@@ -198,18 +200,40 @@ class Order:
                 self.driver,
                 self.polishes,
                 self.shrinks,
+                on_run,
             ),
             samples=self.samples,
         )
         traces = tuple(map(sourced, result.traces))
-        return evolve(result, traces=traces, manifests=self.manifests, left_out=self.left_out)
+        return evolve(
+            result,
+            traces=traces,
+            manifests=self.manifests,
+            left_out=self.left_out,
+            unchanged=tuple(sorted(unchanged)),
+        )
+
+    def _fields_to_change(self) -> tuple[set[str], Callable[[Run[Any]], None]]:
+        """The fields of what users' controllers are for, and who strikes out those of a run."""
+        if self.layer.name != MANIFESTS or not own_controllers():
+            return set(), lambda run: None
+        from wavetank.hunts.unchanged import changed_in, spec_fields
+
+        left = set(spec_fields(self.config))
+        return left, lambda run: left.difference_update(changed_in(run) if left else ())
 
     def _first(self, checker: Checker[Any]) -> Iterator[Run[Any]]:
-        """The runs to begin with: those in which one thing goes wrong for a user's controller."""
-        for config in self.own:
+        """The runs to begin with: those in which one thing goes wrong for a user's controller.
+
+        Faults strike in the first of its worlds only: the other has too many edits for that.
+        """
+        if self.own:
             from wavetank.hunts.single_faults import single_faults
 
-            yield from single_faults(self.layer, config, checker)
+            yield from by_turns(
+                single_faults(self.layer, each, checker, strike=each is self.own[0])
+                for each in self.own
+            )
 
 
 def _left_to_themselves(layer: Layer[Any], config: Any) -> tuple[Any, ...]:

@@ -9,10 +9,11 @@ from __future__ import annotations
 from attrs import evolve
 
 from wavetank.bad_input import nearest
-from wavetank.invariants.own.brought import brought
+from wavetank.invariants.own.brought import brought, is_singleton
+from wavetank.manifests.edits import Edits
 from wavetank.model.api.config import ConfigMap, Secret
-from wavetank.model.api.custom import CustomResourceDefinition
-from wavetank.model.api.meta import KubeObject, ObjectMeta
+from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.rows import KINDS
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
@@ -74,7 +75,7 @@ def without_work(controller: Controller, config: KubeConfig) -> str:
 
 def left_to_themselves(config: KubeConfig) -> tuple[KubeConfig, ...]:
     """The world with the users' controllers, and those that look after what these make; () where
-    there is nothing in it for them."""
+    there is nothing in it for them. For custom resources a second one, in which users do more."""
     controllers = brought()
     kinds = {kind for each in controllers.values() for kind in each.kinds}
     objects = tuple(obj for obj in config.objects if obj.kind in kinds)
@@ -85,16 +86,38 @@ def left_to_themselves(config: KubeConfig) -> tuple[KubeConfig, ...]:
     names = (*controllers, GARBAGE_COLLECTOR.name, *needed)
     made = kinds - {obj.kind for obj in objects}
     strangers = _strangers(objects[0].metadata.namespace or "default")
-    return (
-        evolve(
-            config,
-            nodes=config.nodes[:1] if "scheduler" in needed else (),
-            objects=(*definitions, *objects, *(each for each in strangers if each.kind in made)),
-            controllers=names,
-            wishes=WISHES,
-            faults=FAULTS,
-        ),
+    small = evolve(
+        config,
+        nodes=config.nodes[:1] if "scheduler" in needed else (),
+        objects=(*definitions, *objects, *(each for each in strangers if each.kind in made)),
+        controllers=names,
+        wishes=WISHES,
+        faults=FAULTS,
     )
+    return (small, _with_every_edit(small, config)) if reconciled(small) else (small,)
+
+
+def reconciled(config: KubeConfig) -> list[CustomResource]:
+    """The custom resources that the users' controllers are for."""
+    kinds = {each.reconciles for each in brought().values()}
+    return [o for o in config.objects if isinstance(o, CustomResource) and o.kind in kinds]
+
+
+def _with_every_edit(small: KubeConfig, whole: KubeConfig) -> KubeConfig:
+    """Users edit each field of a spec, and make a second object where a kind has only one."""
+    objects = {(obj.kind, key_of(obj)): obj for obj in small.objects}
+    kinds = [obj.kind for obj in small.objects]
+    versions: list[CustomResource] = []
+    for obj in reconciled(small):
+        edits = Edits(obj, whole.objects)
+        is_alone = kinds.count(obj.kind) == 1 and not is_singleton(obj.kind)
+        second = edits.second() if is_alone else None
+        its = [*([second] if second else []), *edits.versions()]
+        versions += its
+        for named in edits.named_by(its):
+            if named.kind in (*kinds, ConfigMap.kind, Secret.kind):
+                objects.setdefault((named.kind, key_of(named)), named)
+    return evolve(small, objects=tuple(objects.values()), edits=tuple(versions))
 
 
 def _strangers(namespace: str) -> tuple[KubeObject, ...]:

@@ -227,6 +227,7 @@ class _Merged:
         order, parts = self.whole.order, self.parts
         kinds = sum((Counter(part.kinds) for part in parts), Counter[str]())
         first = parts[0].unreached if parts else ()
+        fields = parts[0].unchanged if parts else ()
         return HuntResult(
             layer=order.layer.name,
             seed=order.seed,
@@ -239,6 +240,7 @@ class _Merged:
             traces=tuple(cause.trace for cause in self.causes),
             counts=tuple((cause.variant, cause.times) for cause in self.causes),
             unreached=tuple(n for n in first if all(n in part.unreached for part in parts)),
+            unchanged=tuple(n for n in fields if all(n in part.unchanged for part in parts)),
             kinds=dict(kinds),
             found_after=self.found_after,
             interrupted=self.interrupted,

@@ -2,7 +2,7 @@
 
 Users create, change and delete what the controller is for, and each of its requests goes otherwise
 once. Most bugs of controllers need no more (Sieve, OSDI 2022), and such a run is short. What takes
-two faults, or a cache that lags, is left to the random runs that follow.
+two faults, or a long lag, is left to the random runs that follow.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from wavetank.hunts.own_variants import STRANGER
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.own.brought import brought
 from wavetank.model.api.meta import key_of
-from wavetank.model.apiserver.requests import Delete
+from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.client.controller import Controller, key_of_owner
 from wavetank.model.cluster.calm import happenings
 from wavetank.model.cluster.cluster import ControlPlane
@@ -43,11 +43,23 @@ def _replaced(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
     return ()
 
 
+def _too_late(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
+    """A user deletes what it is making something for, and of that it hears first."""
+    kind = brought()[name].reconciles
+    for running in plane.processes[name].running.values():
+        obj = f"{kind} {running.key}"
+        if isinstance(running.request, Create) and obj in configured(plane.config):
+            news = (ServerReceives(plane.connections[name]), Receive(f"{name}/{kind}"))
+            return DeleteObject(obj), Send(name), *news * TURNS_MOST
+    return ()
+
+
 FAULTS: tuple[Fault, ...] = (
     lambda plane, name: (RefuseWrite(name),),
     lambda plane, name: (LoseAnswer(name),),
     lambda plane, name: (Crash(name),),
     _replaced,
+    _too_late,
 )
 
 Life = tuple[Action | None, ...]
@@ -61,17 +73,20 @@ TURNS_MOST = 8
 
 
 def single_faults(
-    layer: Layer[Any], config: KubeConfig, checker: Checker[Any]
+    layer: Layer[Any], config: KubeConfig, checker: Checker[Any], *, strike: bool = True
 ) -> Iterator[Run[Any]]:
-    """For each controller, each life and each request: a run in which that goes wrong; settled."""
+    """For each controller, each life and each request: a run in which that goes wrong; settled.
+
+    Each life is lived without a fault first; unless faults ``strike``, only so.
+    """
     for controller in brought().values():
         first = _lived(Run(layer, config, checker), controller, (None,), 0, None)[0]
         yield first
         lives = tuple(_lives(controller, config))
-        for life in (*lives, *_losses(controller, first.world)):
+        for life in (*lives, *_losses(controller, first.world), *_undone(lives)):
             yield _lived(Run(layer, config, checker), controller, life, 0, None)[0]
         at_first = sum(isinstance(action, Send) for action in first.actions)
-        for life in ((None,), *lives):
+        for life in ((None,), *lives) if strike else ():
             begins = at_first if life[0] is None and len(life) > 1 else 0
             for number in range(begins + 1, begins + REQUESTS_MOST + 1):
                 runs = [
@@ -87,7 +102,12 @@ def _lives(controller: Controller, config: KubeConfig) -> Iterator[Life]:
     """What users do with what the controller is for, then with what else it looks at."""
     objects = configured(config)
     looked_at = [name for name, obj in objects.items() if obj.kind in controller.kinds]
-    first = [name for name in looked_at if "#" not in name]
+    there = {f"{obj.kind} {key_of(obj)}" for obj in config.objects}
+    first = [name for name in looked_at if name in there]
+    its = [name for name in looked_at if objects[name].kind == controller.reconciles]
+    for second in (name for name in its if name not in there and "#" not in name):
+        yield None, Apply(second), None
+        yield from ((None, Apply(second), None, DeleteObject(n), None) for n in (its[0], second))
     for name in first:
         if objects[name].kind == controller.reconciles:
             yield from ((None, Apply(v), None) for v in looked_at if v.startswith(f"{name}#"))
@@ -97,6 +117,13 @@ def _lives(controller: Controller, config: KubeConfig) -> Iterator[Life]:
     for name in first:
         if objects[name].kind != controller.reconciles and not name.endswith(STRANGER):
             yield DeleteObject(name), None, Apply(name), None
+
+
+def _undone(lives: tuple[Life, ...]) -> Iterator[Life]:
+    """A user takes an edit back: what it has added goes again."""
+    for life in lives:
+        if isinstance(edit := life[1], Apply) and "#" in edit.obj:
+            yield *life, Apply(edit.obj.partition("#")[0]), None
 
 
 def _losses(controller: Controller, plane: ControlPlane) -> Iterator[Life]:

@@ -109,6 +109,15 @@ def unreached_line(result: HuntResult) -> list[str]:
     return [f"never reached (situations that no run came to; no failure, but blind spots): {names}"]
 
 
+def unchanged_line(result: HuntResult, most: int = 20) -> list[str]:
+    """The fields of custom resources that no user has changed, ``most`` of them by name."""
+    if not result.unchanged:
+        return []
+    more = len(result.unchanged) - most
+    names = ", ".join(result.unchanged[:most]) + (f" and {more} more" if more > 0 else "")
+    return [f"never changed (fields that no user edited in any run; blind spots): {names}"]
+
+
 def undone_line(result: HuntResult) -> list[str]:
     """The kinds of action of the user's own that no run has had: they may never be possible."""
     added = added_rules(result.layer).items()

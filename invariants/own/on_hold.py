@@ -1,0 +1,30 @@
+"""When a controller may leave things as they are: it is told to, or waits for something named."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from wavetank.model.api.custom import CustomResource
+from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.cluster.cluster import ControlPlane
+
+_PAUSE = re.compile("pause|suspend|unmanaged", re.IGNORECASE)
+
+
+def is_paused(obj: KubeObject) -> bool:
+    """Whether a custom resource says ``paused: true``, or the like."""
+    spec = obj.spec if isinstance(obj, CustomResource) and isinstance(obj.spec, Mapping) else {}
+    return any(
+        it == "Unmanaged" or (it is True and _PAUSE.search(name)) for name, it in spec.items()
+    )
+
+
+def names_what_is_gone(plane: ControlPlane, spec: Any) -> bool:
+    """Whether a text in the spec names an object that the world began with and has lost."""
+    if isinstance(spec, Mapping | tuple):
+        inside = spec.values() if isinstance(spec, Mapping) else spec
+        return any(names_what_is_gone(plane, each) for each in inside)
+    named = (obj for obj in plane.config.objects if obj.metadata.name == spec)
+    return any(plane.object(obj.kind, key_of(obj)) is None for obj in named)

@@ -1,0 +1,44 @@
+"""The stock check of what a controller writes in vain: the API server drops it, and says 200."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.invariants.invariant import transition
+from wavetank.invariants.own.brought import controller_called
+from wavetank.invariants.own.sources import PRUNING
+from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.meta import key_of
+from wavetank.model.api.objects import encode_object
+from wavetank.model.api.structural.reading import read
+from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
+from wavetank.model.client.observed import Asked
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.world import Action
+
+
+@transition("kube", source=PRUNING, sees=(Asked,))
+def a_controller_writes_what_the_schema_keeps(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
+) -> Iterator[str]:
+    """Each field that a controller writes into a custom resource is one that its definition has."""
+    for seen in observed:
+        if not isinstance(seen.request, Create | Update | UpdateStatus):
+            continue
+        obj = seen.request.obj
+        if isinstance(obj, CustomResource) and controller_called(seen.process):
+            for path in _dropped(after, obj):
+                yield (
+                    f"{seen.process} writes {path} of {obj.kind} {key_of(obj)}, and the API server "
+                    "drops it without an error: the schema has no such field; mend the name, or "
+                    "add it to the CustomResourceDefinition"
+                )
+
+
+def _dropped(plane: ControlPlane, obj: CustomResource) -> Iterator[str]:
+    for definition in plane.objects(CustomResourceDefinition.kind):
+        for names, row in defined_kinds(definition):
+            if names == (obj.api_version, obj.custom_kind) and row.schema is not None:
+                data = {name: part for name, part in encode_object(obj).items() if part}
+                yield from read(data, row.schema)[1]

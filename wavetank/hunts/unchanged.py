@@ -1,0 +1,53 @@
+"""The fields of custom resources that no user has changed in a hunt: its verdict is not of them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.hunts.own_variants import reconciled
+from wavetank.manifests.edits import Edits
+from wavetank.manifests.other_values import Path
+from wavetank.model.api.meta import key_of
+from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.users import Apply, OfObject, configured
+from wavetank.runs.run import Run
+
+
+def spec_fields(config: KubeConfig) -> Iterator[str]:
+    """Those of what the users' controllers are for: ``App spec.ports[].name``."""
+    for obj in reconciled(config):
+        paths = Edits(obj, config.objects).fields
+        above = {path[:-1] for path in paths}
+        yield from (_called(obj, path) for path in paths if path not in above)
+
+
+def changed_in(run: Run[Any]) -> Iterator[str]:
+    """Those in which a user has applied something else than the manifest before."""
+    last = {f"{obj.kind} {key_of(obj)}": obj for obj in reconciled(run.config)}
+    for action in run.actions:
+        if isinstance(action, OfObject):
+            name = action.obj.partition("#")[0]
+            old = last.pop(name, None)
+            if old is not None and isinstance(action, Apply):
+                new = last[name] = configured(run.config)[action.obj]
+                specs = (Edits(each, run.config.objects).spec for each in (old, new))
+                yield from (_called(new, path) for path in _differing(*specs))
+
+
+def _differing(old: Any, new: Any, path: Path = ()) -> Iterator[Path]:
+    if old == new:
+        return
+    yield path
+    if isinstance(new, dict):
+        old = old if isinstance(old, dict) else {}
+        for name in {**old, **new}:
+            yield from _differing(old.get(name), new.get(name), (*path, name))
+    elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        for one, other in zip(old, new, strict=True):
+            yield from _differing(one, other, (*path, 0))
+
+
+def _called(obj: Any, path: Path) -> str:
+    steps = ("[]" if isinstance(each, int) else f".{each}" for each in path)
+    return f"{obj.custom_kind} spec{''.join(steps)}"

@@ -1,0 +1,133 @@
+"""All that users may do to one custom resource: edit each field of its spec, and make a second.
+
+Rules of this file: the definition allows each edit, and its undoing; what a rule guards that nobody
+can evaluate stays as it is. A text that names an object goes on naming one: a copy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import chain, islice
+from typing import Any
+
+from attrs import evolve
+
+from wavetank.cel_rules import cel_rules
+from wavetank.manifests.other_values import Path, fields, may_go, name_of, other_values, with_value
+from wavetank.model.api.config import ConfigMap
+from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
+from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.structural.reading import completed_as
+from wavetank.model.api.structural.rules import unlooked
+from wavetank.model.api.structural.schema import NOTHING_SAID, RULES, Node, of_field
+from wavetank.model.api.wire import ABSENT, freeze, thaw
+from wavetank.model.apiserver.admission.config import Admission
+from wavetank.model.apiserver.custom import custom_causes
+from wavetank.model.apiserver.terms import Terms
+from wavetank.turns import by_turns
+
+EDITS_MOST = 100
+"""Of one object; each field has its first before any has a second."""
+
+
+class Edits:
+    """Of ``obj``, which stands among ``objects``: its definition, and what it may name.
+
+    ``spec``: with the defaults. ``fields``: of that, by path: value and schema.
+    """
+
+    def __init__(self, obj: CustomResource, objects: Sequence[KubeObject]) -> None:
+        definitions = (each for each in objects if isinstance(each, CustomResourceDefinition))
+        row = dict(chain(*map(defined_kinds, definitions))).get((obj.api_version, obj.custom_kind))
+        schema = None if row is None else row.schema
+        rules = cel_rules() if schema and schema.has_rules else None
+        self._terms = Terms(row=row, admission=Admission(rules=rules))
+        self._root = schema.root if schema else NOTHING_SAID
+        self._node = of_field(self._root, "spec") or NOTHING_SAID
+        self._obj, self.spec = obj, completed_as(thaw(obj.spec), self._node)
+        self._obj = self._having(self.spec)
+        self.fields = {path: (value, node) for path, value, node in fields(self.spec, self._node)}
+        texts = {value for value, _ in self.fields.values() if isinstance(value, str)}
+        self._named: list[Any] = [
+            each for each in objects if each.kind != obj.kind and each.metadata.name in texts
+        ]
+
+    def versions(self) -> tuple[CustomResource, ...]:
+        """The object with one field changed, added or left out."""
+        paths = sorted(self.fields, key=lambda path: self.fields[path][0] is ABSENT)
+        return tuple(dict.fromkeys(islice(by_turns(map(self._versions_at, paths)), EDITS_MOST)))
+
+    def second(self) -> CustomResource | None:
+        """One of another name, None where the definition allows none.
+
+        It differs in all its texts and numbers: two that ask for one host are the users' mistake.
+        """
+        second: CustomResource = _called(self._obj, f"second-{self._obj.metadata.name}")
+        if self._is_guarded(self._root) or custom_causes(second, None, self._terms):
+            return None
+        for path, (value, _) in self.fields.items():
+            for other in self._far_others(path) if type(value) in (str, int, float) else ():
+                spec = with_value(thaw(second.spec), self._node, path, other)
+                if not custom_causes(self._having(spec), None, self._terms):
+                    second = evolve(second, spec=freeze(spec))
+                    break
+        return second
+
+    def named_by(self, versions: Sequence[CustomResource]) -> Iterator[KubeObject]:
+        """The objects that it names, and copies under the names that these versions have."""
+        specs = (thaw(each.spec) for each in versions)
+        texts = {v for spec in specs for _, v, _ in fields(spec, {}) if isinstance(v, str)}
+        yield from self._named
+        for obj in self._named:
+            if isinstance(obj, ConfigMap):
+                obj = evolve(obj, data=obj.data.set("other", "1"))
+            names = other_values(obj.metadata.name, NOTHING_SAID, "")
+            yield from (_called(obj, name) for name in names if name in texts)
+
+    def _versions_at(self, path: Path) -> Iterator[CustomResource]:
+        value, node = self.fields[path]
+        each_counts = "enum" in node or type(value) is int or node.get("type") == "boolean"
+        allowed = (each for other in self._others(path) for each in self._edited(path, other))
+        yield from islice(allowed, None if each_counts else 1)
+        is_set = path and value is not ABSENT
+        if is_set and self._is_free(path) and may_go(path, self.fields[path[:-1]][1]):
+            yield from self._edited(path, ABSENT)
+
+    def _others(self, path: Path) -> Iterator[Any]:
+        value, node = self.fields[path]
+        keys = [key for each in self._named for key in getattr(each, "data", ())]
+        if self._is_free(path) and value not in keys:
+            yield from other_values(value, node, name_of(path))
+
+    def _far_others(self, path: Path) -> Iterator[Any]:
+        """Two edits away where that is possible, so that no edit of the first comes to the same."""
+        value, node = self.fields[path]
+        near = list(self._others(path))
+        if all(each.metadata.name != value for each in self._named):
+            far = (other for each in near for other in other_values(each, node, name_of(path)))
+            yield from (each for each in far if each not in (value, *near))
+        yield from near
+
+    def _edited(self, path: Path, value: Any) -> Iterator[CustomResource]:
+        """The object with this value, if that is a change, and one that is allowed both ways."""
+        old, new = self._obj, self._having(with_value(self.spec, self._node, path, value))
+        if not new.spec and self._node.get("required"):
+            return  # an empty spec is written as none, of which nothing is required
+        ways = ((new, old), (old, new))
+        if new != old and not any(custom_causes(*way, self._terms) for way in ways):
+            yield new
+
+    def _having(self, spec: Any) -> CustomResource:
+        return evolve(self._obj, spec=freeze(completed_as(spec, self._node)))
+
+    def _is_free(self, path: Path) -> bool:
+        above = (self.fields[path[:length]][1] for length in range(len(path) + 1))
+        return not any(map(self._is_guarded, (self._root, *above)))
+
+    def _is_guarded(self, node: Node) -> bool:
+        return any(unlooked({RULES: node.get(RULES)}, self._terms.admission.rules))
+
+
+def _called(obj: Any, name: str) -> Any:
+    return evolve(obj, metadata=evolve(obj.metadata, name=name))

@@ -1,0 +1,157 @@
+"""Other values for each field of a spec, by its schema and by what it is now.
+
+Rules of this file: values are JSON data, and only proposed; the definition has the last word. A
+text keeps its shape (``1Gi``, ``2Gi``), for schemas seldom say all that is asked of it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from wavetank.model.api.structural.schema import NOTHING_SAID, Node, of_field, of_items
+from wavetank.model.api.wire import ABSENT
+
+Path = tuple[str | int, ...]
+"""Names of fields and positions in lists."""
+
+WORDS = (
+    ("true", "false"),
+    ("IfNotPresent", "Always"),
+    ("OnFailure", "Never"),
+    ("ClusterIP", "NodePort", "LoadBalancer"),
+    ("TCP", "UDP", "SCTP"),
+    ("RollingUpdate", "Recreate"),
+    ("Allow", "Forbid", "Replace"),
+    ("Retain", "Delete"),
+    ("ReadWriteOnce", "ReadWriteMany", "ReadOnlyMany"),
+    ("NoSchedule", "PreferNoSchedule", "NoExecute"),
+    ("@daily", "@hourly", "@weekly", "@monthly"),
+)
+"""Enums of Kubernetes, which definitions often declare as plain strings."""
+
+UNSET_DEPTH = 2
+"""So many levels of fields are looked at below what a manifest sets."""
+
+_OF_THE_CLUSTER = re.compile("(namespaces?|^kind|apiVersion|apiGroup|^operator|timeZone)$", re.I)
+_NO_GUESS = re.compile("(name|ref|secret|configMap|class|schedule|type|policy|protocol)s?$", re.I)
+_OF_A_MAP = re.compile("(labels|annotations)$", re.I)
+
+
+def fields(
+    value: Any, node: Node, path: Path = (), depth: int = UNSET_DEPTH
+) -> Iterator[tuple[Path, Any, Node]]:
+    """The value and all that is in it or could be: path, value (or ``ABSENT``) and schema."""
+    yield path, value, node
+    if isinstance(value, list):
+        for position, item in enumerate(value):
+            yield from fields(item, of_items(node), (*path, position))
+    elif depth:
+        there = value if isinstance(value, dict) else {}
+        for name in {**there, **node.get("properties", {})}:
+            inside, left = of_field(node, name) or NOTHING_SAID, depth - (name not in there)
+            yield from fields(there.get(name, ABSENT), inside, (*path, name), left)
+
+
+def with_value(data: Any, node: Node, path: Path, value: Any) -> Any:
+    """The data with this value (or without: ``ABSENT``); structs on the way are made."""
+    if not path:
+        return value
+    first, rest = path[0], path[1:]
+    if isinstance(first, int):
+        item = with_value(data[first], of_items(node), rest, value)
+        return [*data[:first], *([] if item is ABSENT else [item]), *data[first + 1 :]]
+    data = data if isinstance(data, dict) else _least(node)
+    item = with_value(data.get(first), of_field(node, first) or NOTHING_SAID, rest, value)
+    return {name: each for name, each in {**data, first: item}.items() if each is not ABSENT}
+
+
+def name_of(path: Path) -> str:
+    """What the field is called; the item of a list as its list."""
+    return next((each for each in reversed(path) if isinstance(each, str)), "")
+
+
+def may_go(path: Path, parent: Node) -> bool:
+    """Whether it may be left out: of a field that no schema declares nobody knows."""
+    last = path[-1]
+    if isinstance(last, int):
+        return bool(last or of_items(parent))
+    return of_field(parent, last) is not None or bool(_OF_A_MAP.search(name_of(path[:-1])))
+
+
+def other_values(value: Any, node: Node, name: str) -> Iterator[Any]:
+    """What the field of this name could be instead, the nearest first."""
+    if "enum" in node:
+        yield from (each for each in node["enum"] if each != value)
+    elif _OF_THE_CLUSTER.search(name) and not isinstance(value, bool):
+        return
+    elif value is ABSENT or value is None:
+        yield from _first_values(node, name)
+    elif isinstance(value, bool):
+        yield not value
+    elif isinstance(value, int | float):
+        step = node.get("multipleOf", 1)
+        yield value + step
+        if value > step or "minimum" in node:
+            yield value - step
+        if node.get("minimum") == 0 or name == "replicas":
+            yield 0
+    elif isinstance(value, str):
+        yield from _other_texts(value)
+    elif isinstance(value, list):
+        items = of_items(node)
+        more = [_unlike(value[-1], items, name)] if value else _first_values(items, name)
+        yield from ([*value, item] for item in more if item not in value)
+    elif node.get("additionalProperties") and name not in ("limits", "requests"):
+        more = [*value.values()][:1] or _first_values(of_field(node, "other") or {}, name)
+        yield from ({**value, "other": item} for item in more)
+
+
+def _other_texts(text: str) -> Iterator[str]:
+    for words in WORDS:
+        if text in words:
+            yield next(word for word in words if word != text)
+            return
+    if number := re.search(r"\d+(?=\D*$)", text):
+        for other in (int(number[0]) + 1, abs(int(number[0]) - 1)):
+            yield f"{text[: number.start()]}{other:0{len(number[0])}}{text[number.end() :]}"
+    elif letter := re.search("[a-zA-Z](?=[^a-zA-Z]*$)", text):
+        x, y = "XY" if letter[0].isupper() else "xy"
+        yield text[: letter.end()] + x + text[letter.end() :]
+        yield text[: letter.start()] + y + text[letter.end() :]
+        yield x + text
+
+
+def _unlike(item: Any, node: Node, name: str) -> Any:
+    """A further item for a list: other in each of its plain fields, for any may be its key."""
+    if not isinstance(item, dict):
+        return next(other_values(item, node, name), item)
+    return {key: _unlike(each, of_field(node, key) or {}, key) for key, each in item.items()}
+
+
+def _first_values(node: Node, name: str) -> Iterator[Any]:
+    """For a field that is not set. ``"1"`` is a name, a number and a quantity at once."""
+    yield from node.get("enum", ())
+    if "example" in node:
+        yield node["example"]
+    match node.get("type"):
+        case "boolean":
+            yield from (True, False)
+        case "integer" | "number":
+            yield max(1, node.get("minimum", 0) + node.get("exclusiveMinimum", 0))
+        case "array":
+            yield from other_values([], node, name)
+        case "object":
+            yield from [_least(node)] if node.get("required") else other_values({}, node, name)
+        case _ if not (_NO_GUESS.search(name) or _OF_THE_CLUSTER.search(name)):
+            yield from ("1", "other", "other.example.com", "https://example.com", "1s")
+
+
+def _least(node: Node) -> dict[str, Any]:
+    """A struct with the fields that it must have, as far as these can be made up."""
+    return {
+        name: value
+        for name in node.get("required", ())
+        for value in [*_first_values(of_field(node, name) or NOTHING_SAID, name)][:1]
+    }
