@@ -21,11 +21,12 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.workloads import ReplicaSet
 from wavetank.model.apiserver.requests import Evict, Get, UpdateStatus
-from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.work import ReceiveAnswer
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
@@ -309,3 +310,35 @@ def a_budget_expects_what_workloads_ask_for(
     ) != (None, None):
         yield f"{seen.sentence()}: it expects {status.expected_pods} pods, {wanted} are wanted"
     return read
+
+
+@history(
+    "kube",
+    source="disruption.go: trySync, recheckQueue [PDB-4]",
+    start=FrozenMap(),
+    sees=(ReconcileBegan, Answered, ReconcileRan),
+    by=(CONTROLLER,),
+)
+def an_eviction_is_not_awaited_for_ever(
+    due: FrozenMap[str, int], seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, FrozenMap[str, int]]:
+    """Who counts an evicted pod as gone looks again when its two minutes are over: no event tells
+    of a deletion that never comes. Asked of budgets that can always be counted."""
+    name = seen.process
+    if isinstance(seen, ReconcileBegan):
+        budget = seen.view.get(PodDisruptionBudget, str(seen.key))
+        if budget and budget.status.disrupted_pods and isinstance(budget.spec.min_available, int):
+            evicted = budget.status.disrupted_pods
+            left = (
+                evicted[pod.metadata.name] + AWAITED_SECONDS - seen.view.now
+                for pod in guarded(budget, seen.view.list(Pod))
+                if pod.metadata.name in evicted and not is_deleting(pod)
+            )
+            if soonest := min((each for each in left if each > 0), default=0):
+                return due.set(name, soonest)
+    elif isinstance(seen, Answered):
+        if seen.response.ok:
+            return due
+    elif name in due and (seen.requeue_after is None or seen.requeue_after > due[name]):
+        yield f"{seen.sentence()}, and sleeps when an eviction is overdue in {due[name]} s"
+    return due.discard(name) if name in due else due

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.rollouts import part_of
 from wavetank.invariants.kube.scheduling import nodes_for
 from wavetank.invariants.kube.views import stored
 from wavetank.invariants.kube.wellness import stay_well
+from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -32,6 +33,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 
 CONTROLLER = "daemonset-controller"
+VERSION = "controller-revision-hash"
 
 _ENDED = ("Succeeded", "Failed")
 
@@ -309,3 +311,38 @@ def daemons_surge_within_bounds(
     if busy >= most:
         yield f"{seen.sentence()} beside another: {most} nodes may have two, and {busy} have"
     return made + 1
+
+
+@history(
+    "kube",
+    source="daemon_controller.go: podsShouldBeOnNode, shouldContinueRunning [DS-1]",
+    sees=(Asked,),
+    by=(CONTROLLER,),
+)
+def a_daemon_that_may_stay_is_left_alone(nothing: None, seen: Asked) -> Iterator[str]:
+    """The one pod of a node stays while it is of the newest version, also where no new one may go.
+
+    Asked of the first request of a sync: no orphan and no version is then newer than its caches.
+    """
+    request, view = seen.request, seen.view
+    if not seen.first or not isinstance(request, Delete) or request.kind != Pod.kind:
+        return
+    owner, pod = view.get(DaemonSet, str(seen.key)), view.get(Pod, request.key)
+    if owner is None or pod is None or pod.status.phase in _ENDED:
+        return
+    uid, spec, node = owner.metadata.uid, owner.spec.template.spec, view.get(Node, node_of(pod))
+    if node is None or spec.affinity is not None or spec.node_name or not wants(owner, node)[1]:
+        return
+    versions = view.list(ControllerRevision, owner.metadata.namespace)
+    own = view.managed_by(ControllerRevision, uid)
+    last = max((each.revision for each in own if not is_deleting(each)), default=0)
+    newest = {
+        each.metadata.labels.get(VERSION)
+        for each in versions
+        if controller_of(each) is None or (each in own and each.revision >= last)
+    }
+    is_new = newest == {pod.metadata.labels.get(VERSION)} and _runs(pod) == _runs(
+        owner.spec.template
+    )
+    if is_new and _count(view.managed_by(Pod, uid), node_of(pod)) == 1:
+        yield f"{seen.sentence()}, which is up to date and may stay on {node_of(pod)}"

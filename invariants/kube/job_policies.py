@@ -146,6 +146,12 @@ def _reasons(job: Job, pods: list[Pod], now: int) -> Iterator[tuple[str, str]]:
     since, most = status.start_time, spec.active_deadline_seconds
     if most is not None and since is not None and not spec.suspend and now - since >= most:
         yield "DeadlineExceeded", f"it runs for {now - since} s, {most} are the most"
+    if spec.template.spec.restart_policy == "OnFailure":
+        live = (pod.status for pod in pods if pod.status.phase in ("Pending", "Running"))
+        both = (c for each in live for c in each.init_container_statuses + each.container_statuses)
+        restarts = sum(each.restart_count for each in both)
+        if restarts and restarts >= spec.backoff_limit:
+            yield "BackoffLimitExceeded", f"its containers were started again {restarts} times"
     if not spec.is_indexed:
         return
     done = numbers(status.completed_indexes)

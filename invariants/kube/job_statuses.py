@@ -10,7 +10,7 @@ from collections.abc import Generator, Iterator
 
 from attrs import frozen
 
-from wavetank.invariants.invariant import eventually, history
+from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.jobs import JOBS, told
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import counts, has_ended, is_ready
@@ -22,6 +22,7 @@ from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.world import Action
 
 TRACKING = "batch.kubernetes.io/job-tracking"
 CLEANER = "ttl-after-finished-controller"
@@ -92,12 +93,25 @@ def _is_expired(job: Job, now: int) -> bool:
     return ended is not None and keep is not None and now >= ended + keep
 
 
-@history("kube", source="Automatic Cleanup for Finished Jobs", sees=(Asked,), by=(CLEANER,))
-def a_job_is_kept_for_its_time(nothing: None, seen: Asked) -> Iterator[str]:
-    """A Job is cleared away no sooner than ttlSecondsAfterFinished after its end."""
-    job = seen.view.get(Job, str(seen.key))
-    if isinstance(seen.request, Delete) and (job is None or not _is_expired(job, seen.view.now)):
-        yield f"{seen.sentence()} before its time"
+@transition(
+    "kube", source="Automatic Cleanup for Finished Jobs", sees=(Asked, Answered), by=(CLEANER,)
+)
+def a_job_is_kept_for_its_time(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Asked | Answered, ...],
+) -> Iterator[str]:
+    """A Job is cleared away no sooner than ttlSecondsAfterFinished after its end, by what the API
+    server has just said of it: the time may have been changed."""
+    job = None
+    for seen in (each for each in observed if each.process.startswith(CLEANER)):
+        if isinstance(seen, Answered):
+            job = seen.response.obj
+        elif isinstance(seen.request, Delete) and not (
+            isinstance(job, Job) and _is_expired(job, seen.view.now)
+        ):
+            yield f"{seen.sentence()} before its time"
 
 
 @eventually(

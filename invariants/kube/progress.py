@@ -132,24 +132,32 @@ def _amount(said: Any) -> int:
     return parse_quantity(str(said), 1000)
 
 
+BY_DEADLINE = frozenset({"Terminating", "NotTerminating"})
+"""The scopes of the quotas that are counted here."""
+
+
+def _scopes(pod: Pod) -> set[str]:
+    return {"Terminating" if pod.spec.rest.get("activeDeadlineSeconds") else "NotTerminating"}
+
+
 @eventually("kube", source="Resource Quotas documentation [QUOTA-2]", within=rounds_to_rest)
 def a_quota_tells_what_is_used(plane: ControlPlane) -> Iterator[str]:
     """In the end a quota's status has its limits, and what there is of what they limit."""
     if QUOTAS not in plane.processes:
         return
     for quota in plane.objects(ResourceQuota.kind):
-        space = quota.metadata.namespace
+        space, scopes = quota.metadata.namespace, set(quota.spec.rest.get("scopes") or ())
         pods = [
             pod
             for pod in plane.objects(Pod.kind)
-            if pod.metadata.namespace == space and not has_ended(pod)
+            if pod.metadata.namespace == space and not has_ended(pod) and scopes <= _scopes(pod)
         ]
         services = [s for s in plane.objects(Service.kind) if s.metadata.namespace == space]
         cpu = sum(each.requests.get("cpu", 0) for pod in pods for each in pod.spec.containers)
         there = {"pods": 1000 * len(pods), "services": 1000 * len(services), "requests.cpu": cpu}
         if any(pod.spec.init_containers or pod.spec.overhead or pod.spec.resources for pod in pods):
             del there["requests.cpu"]  # no plain sum
-        if quota.spec.rest.get("scopes") or quota.spec.rest.get("scopeSelector"):
+        if not scopes <= BY_DEADLINE or quota.spec.rest.get("scopeSelector"):
             there = {}
         hard, used = (quota.status.rest.get(name) or {} for name in ("hard", "used"))
         if hard != (quota.spec.rest.get("hard") or {}):

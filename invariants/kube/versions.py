@@ -20,7 +20,7 @@ from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.apiserver.requests import Create, Delete
+from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 
@@ -192,3 +192,28 @@ def a_deployment_notes_what_it_scales_for(nothing: None, seen: Asked) -> Iterato
             notes.get(CAUSE),
         ):
             yield f"{seen.sentence()}, without what it has from the Deployment"
+
+
+@history(
+    "kube",
+    source="deployment/sync.go: getNewReplicaSet, minReadySecondsNeedsUpdate [DEP-5]",
+    sees=(Asked,),
+    by=(DEPLOYMENTS,),
+)
+def min_ready_seconds_are_handed_down(nothing: None, seen: Asked) -> Iterator[str]:
+    """A Deployment with only its status left to write has told its newest ReplicaSet how long
+    pods have to be ready."""
+    if not seen.first or not isinstance(seen.request, UpdateStatus):
+        return
+    owner = seen.view.get(Deployment, str(seen.key))
+    if owner is None or is_deleting(owner):
+        return
+    sets, wanted = (
+        seen.view.managed_by(ReplicaSet, owner.metadata.uid),
+        owner.spec.min_ready_seconds,
+    )
+    if all(rs.spec.min_ready_seconds == wanted for rs in sets) or any(map(is_deleting, sets)):
+        return
+    said = [rs.spec.min_ready_seconds for rs in sets if is_of_its_template(rs, owner)]
+    if said and wanted not in said:
+        yield f"{seen.sentence()}: its minReadySeconds are {wanted}, its ReplicaSet's {said[0]}"

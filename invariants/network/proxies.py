@@ -12,17 +12,19 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.invariants.invariant import eventually, history
+from wavetank.invariants.invariant import eventually, history, transition
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.model.api.service import EndpointSlice, Service, ServicePort
-from wavetank.model.client.observed import ReconcileBegan
+from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.forwarding import Chain
 from wavetank.model.machines.observed import RulesWritten
+from wavetank.model.world import Action
 
 PROXY = "kube-proxy-"
+SERVICE_NAME = "kubernetes.io/service-name"
 
 Ends = frozenset[tuple[str, int]]
 """Addresses and ports of pods."""
@@ -35,7 +37,7 @@ def slices_of(service: Service, slices: Iterable[EndpointSlice]) -> list[Endpoin
         each
         for each in slices
         if each.metadata.namespace == meta.namespace
-        and each.metadata.labels.get("kubernetes.io/service-name") == meta.name
+        and each.metadata.labels.get(SERVICE_NAME) == meta.name
         and each.metadata.deletion_timestamp is None
     ]
 
@@ -178,3 +180,22 @@ def every_node_knows_every_service(plane: ControlPlane) -> Iterator[str]:
                 )
         for at in sorted(set(chains) - set(wanted)):
             yield f"node {node} has rules for {at}, which is no Service's any more"
+
+
+@transition(
+    "network",
+    source="pkg/proxy/iptables: OnEndpointSliceAdd, Update and Delete [EP-5]",
+    sees=(Notified,),
+    by=(PROXY,),
+)
+def every_change_wakes_the_proxy(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+) -> Iterator[str]:
+    """A proxy that hears of a Service or of one of its slices, be it of their end, means to write
+    that Service's rules."""
+    for seen in (each for each in observed if each.process.startswith(PROXY)):
+        for event in seen.events:
+            meta = event.obj.metadata
+            name = meta.name if event.kind == Service.kind else meta.labels.get(SERVICE_NAME)
+            if name and f"{meta.namespace}/{name}" not in after.processes[seen.process].queue:
+                yield f"{seen.sentence()}, and leaves the rules of {name} as they are"

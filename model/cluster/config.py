@@ -23,7 +23,7 @@ from wavetank.model.api.pod import (
     ResourceRequirements,
     pod_template,
 )
-from wavetank.model.api.selectors import LabelSelector
+from wavetank.model.api.selectors import LabelSelector, Taint
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.times import parse_time
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
@@ -35,6 +35,9 @@ from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.scheduler.config import SchedulerConfig
 
 GIB = 1024**3
+
+MAINTENANCE = Taint("maintenance", "", "NoExecute")
+"""Pods that do not stand it are deleted at once, and no budget is asked."""
 
 
 def example_node(name: str, zone: str) -> Node:
@@ -133,7 +136,8 @@ class KubeConfig:
     beside the range, as since 1.33; the others are a release behind.
     ``schedulers``: up to three, each a process of its own; empty: one with the default profile,
     which does not look at Services and controllers to spread their pods.
-    ``rare_wishes``: users also ask for what ``cluster/rare_wishes.py`` has.
+    ``rare_wishes``: users also ask for what ``cluster/rare_wishes.py`` has. ``taints``: what they
+    then put on a node, all at once.
     ``behaviours``: what containers do by themselves, by image; of all others the drivers choose.
     ``missing_images``: images that cannot be pulled. ``granted``: ConfigMaps and Secrets that pods
     find although no object is there, as ``ConfigMap default/web``. ``static_pods``: those that
@@ -174,3 +178,4 @@ class KubeConfig:
     granted: tuple[str, ...] = ()
     static_pods: tuple[Pod, ...] = ()
     running: tuple[KubeObject, ...] | None = None
+    taints: tuple[Taint, ...] = (MAINTENANCE,)

@@ -15,7 +15,6 @@ from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of, owned_by
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodTemplate
-from wavetank.model.api.selectors import Taint
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
@@ -41,9 +40,6 @@ from wavetank.model.world import Action, Rule, Transition
 Moved = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
 
-MAINTENANCE = Taint("maintenance", "", "NoExecute")
-"""Pods that do not stand it are deleted at once, and no budget is asked."""
-
 POLICIES = ("Orphan", "Foreground")
 """What becomes of what an object owns; in the background it goes by ``DeleteObject``."""
 
@@ -53,10 +49,10 @@ LOADS = (1, 3, 6)
 
 @frozen
 class TaintNode(OfNode):
-    """A user taints a node, so that its pods have to go."""
+    """A user taints a node as the configuration says: by default so that its pods have to go."""
 
     def sentence(self) -> str:
-        return f"a user taints node {self.node}, so that its pods have to go"
+        return f"a user taints node {self.node}"
 
 
 @frozen
@@ -144,11 +140,11 @@ class PutLoad(Action):
 
 def _taint(plane: ControlPlane, action: TaintNode | UntaintNode) -> Wish | None:
     node = plane.object(Node.kind, action.node)
-    wanted = isinstance(action, TaintNode)
-    if node is None or any(each.key == MAINTENANCE.key for each in node.spec.taints) is wanted:
+    wanted, keys = isinstance(action, TaintNode), {each.key for each in plane.config.taints}
+    if node is None or any(each.key in keys for each in node.spec.taints) is wanted:
         return None
-    others = tuple(each for each in node.spec.taints if each.key != MAINTENANCE.key)
-    taints = (*others, MAINTENANCE) if wanted else others
+    others = tuple(each for each in node.spec.taints if each.key not in keys)
+    taints = (*others, *plane.config.taints) if wanted else others
     return _write(evolve(node, spec=evolve(node.spec, taints=taints)))
 
 

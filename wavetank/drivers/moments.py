@@ -64,6 +64,7 @@ class Moments(Generic[W]):
     def __init__(self, random: Random) -> None:
         self._random = random
         self._kept: dict[str, Moment[W]] = {}
+        self._news: set[str] = set()
         self._turns: dict[str, int] = {}
         self._weights: dict[str, float] = {}
 
@@ -85,7 +86,13 @@ class Moments(Generic[W]):
             for each in sorted(self._kept, key=self._weights.__getitem__)[: PLACES_MOST // 2]:
                 del self._kept[each], self._weights[each]
         self._kept[place] = moment
+        self._news.add(place)
         self._weigh(place)
+
+    def news(self) -> list[tuple[str, Moment[W]]]:
+        """The places that have got a moment since this was last asked, each with it."""
+        news, self._news = self._news, set()
+        return [each for each in self._kept.items() if each[0] in news]
 
     def draw(self) -> Moment[W]:
         """One that has had few turns and disturbances. There must be one."""

@@ -14,6 +14,7 @@ from typing import Any, Generic, TypeVar
 from attrs import frozen
 
 from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of, ways_in
+from wavetank.drivers.failures import Failures
 from wavetank.drivers.paced_walk import PacedWalk
 from wavetank.drivers.pool import Pool
 from wavetank.drivers.random_walk import episodes
@@ -41,16 +42,21 @@ class Pace:
     ``paced``: actions of the paced walk for each of the plain one; ``plain_first``: those of the
     plain one before that begins, for it finds sooner what is shallow. ``calm``: actions of calm
     phases for each step, beside those that paced runs have when in doubt. ``rounds``: fair rounds
-    until the world is at work: has a leader, say.
+    until the world is at work: has a leader, say. ``failures``: the faults that each kind of
+    request meets in its turn, in a hunt through many worlds.
     """
 
     paced: float = 0.0
     plain_first: int = 0
     calm: float = 0.5
     rounds: int = 0
+    failures: tuple[str, ...] = ()
 
 
-PACES = {"kube": Pace(2, 100, 0.04), "raft": Pace(0.25, 1500, 0.25, rounds=6)}
+PACES = {
+    "kube": Pace(2, 100, 0.04, failures=("refuse write", "lose answer")),
+    "raft": Pace(0.25, 1500, 0.25, rounds=6),
+}
 """By the first of these components that a world has. In a control plane one wish sets off hundreds
 of steps; the deep bugs of Raft need many faults in a row, which the plain walk has."""
 
@@ -95,6 +101,8 @@ class Walks(Generic[W]):
         self._checker, self._layer, self._corpus = checker, checker.layer, corpus or {}
         self._pools: list[tuple[Any, Pool[W]]] = []
         alone = len(configs) == 1
+        faults = () if swarm is None else pace_of(self._layer).failures
+        self._failures: Failures[W] = Failures(faults, random)
         self._walks = [
             self._walk(config, random if alone else Random(random.getrandbits(32)))
             for config in configs
@@ -104,7 +112,9 @@ class Walks(Generic[W]):
 
     def __iter__(self) -> Iterator[Run[W]]:
         while True:
-            yield from map(next, self._walks)
+            for each in self._walks:
+                yield next(each)
+                yield from self._failures.due()
 
     def learned(self) -> Corpus:
         """The ways to the situations that were come to."""
@@ -125,7 +135,7 @@ class Walks(Generic[W]):
     def _walk(self, config: Any, random: Random) -> Iterator[Run[W]]:
         pool: Pool[W] = Pool(random)
         self._pools.append((config, pool))
-        runs = walk(self._checker, config, random, pool)
+        runs = self._failures.noting(walk(self._checker, config, random, pool), pool)
         start = None
         for way in ways_in(self._corpus, self._layer, config):
             start = start or Run(self._layer, config, self._checker)
@@ -138,5 +148,6 @@ class Walks(Generic[W]):
 
     def _drawn(self, swarm: Callable[[Random], Any], random: Random) -> Iterator[Run[W]]:
         while True:
-            runs = walk(self._checker, swarm(random), random, Pool(random))
-            yield from islice(runs, DRAWN_RUNS)
+            pool: Pool[W] = Pool(random)
+            runs = walk(self._checker, swarm(random), random, pool)
+            yield from islice(self._failures.noting(runs, pool), DRAWN_RUNS)

@@ -14,6 +14,7 @@ from typing import Any
 from wavetank.choices import chosen, with_choices
 from wavetank.hunts.kube_variants import ROUGH
 from wavetank.hunts.machine_variants import MIB, object_of
+from wavetank.model.api.selectors import Taint
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -37,6 +38,8 @@ def drawn(random: Random, subject: str = "") -> KubeConfig:
     said = chosen(subjects()[subject or random.choice(sorted(subjects()))], random)
     nodes = (example_node(f"n{n}", f"zone-{zone}") for n, zone in enumerate(said.pop("zones"), 1))
     said["nodes"] = [evolve(each, status=evolve(each.status, allocatable=ROOM)) for each in nodes]
+    if "taints" in said:
+        said["taints"] = [Taint(key, "", effect) for key, effect in said["taints"].items()]
     for field in ("objects", "edits", "static_pods"):
         said[field] = [object_of(**each) for each in said.get(field, ())]
     for image, does in said.get("behaviours", {}).items():

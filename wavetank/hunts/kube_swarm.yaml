@@ -5,6 +5,7 @@ parts:
   - &web {matchLabels: {app: web}}
   - &c {name: web, image: "web:1", resources: {requests: {cpu: 100m}}}
   - &template {metadata: {labels: {app: web}}, spec: {containers: [{<<: *c, readinessProbe: !or [omit, {tcpSocket: {port: 8080}}]}]}}
+  - &lingering {<<: *c, lifecycle: {preStop: {sleep: {seconds: 5}}}}
   - &policy !or [Always, Always, OnFailure, Never]
   - &port {port: !or [8080, 8080, http, http, 9090, nameless]}
   - &timing {initialDelaySeconds: !or [omit, 7, 20], periodSeconds: !or [omit, 1, 5], failureThreshold: !or [omit, 1, 2, 6], timeoutSeconds: !or [omit, 2]}
@@ -141,6 +142,15 @@ jobs:
            template: &work {metadata: {annotations: {wavetank.dev/exit-codes: !or ["0", "0", "1", "42"]}}, spec: {restartPolicy: Never, containers: !or [[*c], [*c, {name: d, image: d}]]}}}
         - {<<: *job, podFailurePolicy: {rules: [{action: !or [FailJob, Count], onExitCodes: {containerName: !or [omit, web], operator: !or [In, NotIn], values: [42]}}]}}
         - {<<: *job, completionMode: Indexed, completions: 3, backoffLimitPerIndex: !or [omit, 0, 1]}
+        - {<<: *job, template: {spec: {restartPolicy: OnFailure, initContainers: [{name: setup, image: setup}], containers: [*c]}}}
+  behaviours: {setup: {ends_after: 3, exit_code: !or [0, 1, 1]}}
+
+expiries:
+  zones: a
+  controllers: [job-controller, scheduler, ttl-after-finished-controller, batch-garbage-collector]
+  objects:
+    - {kind: Job, name: work, spec: &brief {ttlSecondsAfterFinished: !or [0, 5, 5], template: {spec: {restartPolicy: Never, containers: [*c]}}}}
+  edits: [{kind: Job, name: work, spec: {<<: *brief, ttlSecondsAfterFinished: !or [omit, 400]}}]
 
 schedules:
   zones: a
@@ -175,14 +185,17 @@ daemons:
       spec:
         {selector: *web, template: *template, minReadySeconds: *ripe, revisionHistoryLimit: *kept,
          updateStrategy: {rollingUpdate: !or [{maxUnavailable: &few !or [1, 2, 40%]}, {maxUnavailable: 0, maxSurge: *few}]}}
+  taints: {maintenance: !or [NoExecute, NoSchedule]}
 
 nodes:
   zones: !or [ab, aab, aaaa, aaaab]
   controllers: [node-lifecycle-controller, scheduler, pod-garbage-collector]
   objects:
-    - &tolerant {kind: Pod, name: a, spec: {containers: [*c], tolerations: !or [omit, !some [{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: !or [omit, 0, 20]}, {key: other, operator: Exists}]]}}
+    - &tolerant {kind: Pod, name: a, spec: {containers: [*c], tolerations: !or [omit, !some [{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: !or [omit, 0, 20]}, {key: other, operator: Exists, effect: NoExecute, tolerationSeconds: !or [omit, 30, 30]}]]}}
     - {<<: *tolerant, name: b}
     - {<<: *tolerant, name: c}
+    - !or [{<<: *tolerant, name: d}, {kind: Pod, name: d, spec: {nodeName: gone, containers: [*c]}}]
+  taints: {maintenance: NoExecute, other: !or [NoSchedule, NoExecute, NoExecute]}
   flags: {large-cluster-size-threshold: !or [3, 4], node-monitor-grace-period: !or [20, 50]}
 
 placements:
@@ -231,6 +244,44 @@ rollouts:
         {replicas: !or [1, 3], selector: *web, template: *template, paused: !or [false, false, true], minReadySeconds: *ripe, revisionHistoryLimit: *kept,
          strategy: !or [omit, {type: Recreate}, {rollingUpdate: {maxSurge: !or [0, 2], maxUnavailable: *few}}]}
   edits: [*deployment]
+
+replacements:
+  zones: a
+  controllers: [deployment-controller, replicaset-controller, scheduler, garbage-collector]
+  objects:
+    - {kind: Deployment, name: web, spec: &recreated {replicas: 1, selector: *web, strategy: {type: Recreate}, template: {metadata: {labels: {app: web}}, spec: {containers: [*lingering]}}}}
+  edits: [{kind: Deployment, name: web, spec: {<<: *recreated, minReadySeconds: !or [3, 12]}}]
+  scales: [0, 2]
+  warm_up: !or [0, 2, 2]
+
+evictions:
+  zones: a
+  controllers: [disruption-controller]
+  objects:
+    - {kind: PodDisruptionBudget, name: web, spec: {selector: *web, minAvailable: !or [0, 1]}}
+    - &guarded {kind: Pod, name: a, labels: {app: web}, spec: {nodeName: n1, containers: [!or [*c, *lingering]]}}
+    - {<<: *guarded, name: b}
+  warm_up: 2
+
+quotas:
+  zones: a
+  controllers: [resourcequota-controller, scheduler]
+  objects:
+    - {kind: ResourceQuota, name: some, spec: {hard: {pods: !or ["2", "3"]}, scopes: [!or [Terminating, NotTerminating]]}}
+    - &counted {kind: Pod, name: a, spec: {restartPolicy: *policy, activeDeadlineSeconds: !or [omit, 100000], containers: [*c]}}
+    - {<<: *counted, name: b}
+  edits: [{<<: *counted, name: c}, {<<: *counted, name: d}]
+
+skews:
+  zones: ab
+  controllers: [replicaset-controller, scheduler]
+  objects:
+    - kind: ReplicaSet
+      name: web
+      spec:
+        {replicas: !or [2, 3], selector: *web,
+         template: {metadata: {labels: {app: web}}, spec: {containers: [*lingering], topologySpreadConstraints: [{maxSkew: 1, topologyKey: *where, whenUnsatisfiable: DoNotSchedule, labelSelector: *web}]}}}
+  warm_up: !or [0, 2, 2]
 
 endpoints:
   zones: a

@@ -1,0 +1,71 @@
+"""Each kind of request fails in its turn, however seldom it is made.
+
+A fault that strikes at random meets heartbeats, and hardly ever the one read on which a deletion
+hangs. See Yuan et al., "Simple testing can prevent most critical failures", OSDI 2014.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from random import Random
+from typing import Any, Generic, TypeVar
+
+import attrs
+
+from wavetank.drivers.fair_work import FairWork, Roles, who_of
+from wavetank.drivers.moments import PLACES_MOST, Moment
+from wavetank.drivers.paced_walk import SOME_STEPS
+from wavetank.drivers.pool import Pool
+from wavetank.runs.run import Run
+
+W = TypeVar("W")
+
+SHARE = 0.1
+"""Actions after such failures for each of the other runs."""
+
+
+class Failures(Generic[W]):
+    """Short runs in which one of ``faults``, by name, takes the place of a step with its fields."""
+
+    def __init__(self, faults: tuple[str, ...], random: Random) -> None:
+        self._faults, self._random = faults, random
+        self._turns: Counter[str] = Counter()
+        self._waiting: dict[str, Moment[W]] = {}
+        self._owed = 0.0
+
+    def noting(self, runs: Iterator[Run[W]], pool: Pool[W]) -> Iterator[Run[W]]:
+        """The same runs; the requests among the moments that they leave in ``pool`` are noted."""
+        for run in runs:
+            self._owed += SHARE * (len(run.actions) - run.inherited)
+            for place, moment in pool.moments.news() if self._faults else ():
+                if any(self._instead(moment)):
+                    self._waiting[place] = moment
+                if len(self._waiting) > PLACES_MOST:
+                    del self._waiting[max(self._waiting, key=self._turns.__getitem__)]
+            yield run
+
+    def due(self) -> Iterator[Run[W]]:
+        """First at the places that have had the fewest turns in any world, of those the latest."""
+        while self._owed > 0 and self._waiting:
+            place = min(reversed(self._waiting), key=self._turns.__getitem__)
+            self._turns[place] += 1
+            yield self._failed(self._waiting.pop(place))
+
+    def _instead(self, moment: Moment[W]) -> Iterator[tuple[Any, Any]]:
+        """The faults that can take the place of the moment's step, each with its rule."""
+        step: Any = moment.step
+        for row in moment.run.layer.rules:
+            if row.fault in self._faults and row.action.__bases__ == type(step).__bases__:
+                fault = row.action(*attrs.astuple(step, recurse=False))
+                if row.why_not(moment.run.world, fault) is None:
+                    yield row, fault
+
+    def _failed(self, moment: Moment[W]) -> Run[W]:
+        """Who has asked goes on alone, to show what it makes of the error."""
+        work = FairWork(moment, Roles(moment.run), Pool(self._random), self._random)
+        work.alone = who_of(moment.step)
+        work.disturb(*self._random.choice(list(self._instead(moment))))
+        work.go_on(0.0, SOME_STEPS)
+        self._owed -= work.made
+        return work.run
