@@ -125,6 +125,8 @@ autoscalers:
           - omit
           - scaleUp: &rules !or [omit, {stabilizationWindowSeconds: !or [0, 40], selectPolicy: !or [Max, Min], policies: !some [{type: Pods, value: 1, periodSeconds: 45}, {type: Percent, value: 50, periodSeconds: 25}]}]
             scaleDown: *rules
+          - scaleUp: &slowly {stabilizationWindowSeconds: 0, selectPolicy: Min, policies: [{type: Pods, value: 1, periodSeconds: 60}, {type: Pods, value: 2, periodSeconds: 10}]}
+            scaleDown: *slowly
   edits: [*loaded]
   images: []
   scales: [0, 1, 7]
@@ -147,9 +149,9 @@ jobs:
 
 expiries:
   zones: a
-  controllers: [job-controller, scheduler, ttl-after-finished-controller, batch-garbage-collector]
+  controllers: [job-controller, ttl-after-finished-controller, batch-garbage-collector]
   objects:
-    - {kind: Job, name: work, spec: &brief {ttlSecondsAfterFinished: !or [0, 5, 5], template: {spec: {restartPolicy: Never, containers: [*c]}}}}
+    - {kind: Job, name: work, spec: &brief {completions: 0, ttlSecondsAfterFinished: !or [0, 5, 5], template: {spec: {restartPolicy: Never, containers: [*c]}}}}
   edits: [{kind: Job, name: work, spec: {<<: *brief, ttlSecondsAfterFinished: !or [omit, 400]}}]
 
 schedules:
