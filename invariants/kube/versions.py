@@ -101,7 +101,9 @@ def _kept_too_long(plane: ControlPlane, owner: StatefulSet | DaemonSet) -> Itera
         return  # it is made when the controller next looks
     told = (getattr(owner.status, name, "") for name in ("current_revision", "update_revision"))
     in_use = {*used, *told, *(n.rpartition("-")[2] for n in used if n)}
-    newest = max(revisions, key=lambda each: each.revision)
+    newest = max(  # a cache that lags can give two of them one number
+        revisions, key=lambda of: (of.revision, of.metadata.creation_timestamp, of.metadata.name)
+    )
     old = [
         each
         for each in revisions
