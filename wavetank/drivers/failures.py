@@ -24,6 +24,9 @@ W = TypeVar("W")
 SHARE = 0.1
 """Actions after such failures for each of the other runs."""
 
+SETTING_UP = 4
+"""As how many actions it counts to begin such a run."""
+
 
 class Failures(Generic[W]):
     """Short runs in which one of ``faults``, by name, takes the place of a step with its fields."""
@@ -67,5 +70,5 @@ class Failures(Generic[W]):
         work.alone = who_of(moment.step)
         work.disturb(*self._random.choice(list(self._instead(moment))))
         work.go_on(0.0, SOME_STEPS)
-        self._owed -= work.made
+        self._owed -= SETTING_UP + work.made
         return work.run
