@@ -52,7 +52,22 @@ class Ended:
     badly: frozenset[tuple[str, str]] = frozenset()
 
 
-@ghost("kube", start=lambda plane: Ended(), sees=(ApiEvent, ReconcileBegan))
+def _ended_at_first(plane: ControlPlane) -> Ended:
+    """While a world warms up nobody looks: what Jobs have counted by then is believed."""
+    well: set[tuple[str, str]] = set()
+    badly: set[tuple[str, str]] = set()
+    for job in plane.objects(Job.kind):
+        for pods, count in zip((well, badly), _told(job.status), strict=True):
+            pods.update((job.metadata.uid, f"at first {number}") for number in range(count))
+    for pod in plane.objects(Pod.kind):
+        owner, phase = controller_of(pod), pod.status.phase
+        is_over = phase in ("Succeeded", "Failed") or is_deleting(pod)
+        if owner is not None and is_over and TRACKING in pod.metadata.finalizers:
+            (well if phase == "Succeeded" else badly).add((owner.uid, pod.metadata.uid))
+    return Ended(frozenset(well), frozenset(badly))
+
+
+@ghost("kube", start=_ended_at_first, sees=(ApiEvent, ReconcileBegan))
 def ended_pods(
     known: Ended, before: ControlPlane, seen: ApiEvent | ReconcileBegan, after: ControlPlane
 ) -> Ended:

@@ -144,3 +144,8 @@ def test_a_finding_can_be_accepted(tmp_path, capsys) -> None:
     assert main([*command, "a service selects nobody=Service default/shop"]) == 0
     assert main([*command, "a service selects nobody=Service shop"]) == 1
     assert "0 findings" in capsys.readouterr().err
+
+
+def test_pods_that_end_while_the_cluster_warms_up_are_no_false_count(tmp_path) -> None:
+    (tmp_path / "a.yaml").write_text(job("completions: 6,"))
+    assert main(["check", str(tmp_path), "--warm-up", "2", "--budget", "200", "--no-save"]) == 0
