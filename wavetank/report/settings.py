@@ -13,6 +13,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.selectors import Taint
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.views.objects import brief_name
@@ -26,6 +27,7 @@ PLAINER = {
     "watch_window": "events that an API server keeps for watches",
     "warm_up": "fair rounds before anything else",
     "spare_nodes": "nodes that may be added",
+    "taints": "taints that users may put on a node",
     "terms": "terms in a run, at most",
     "proposals": "proposals in a run, at most",
     "reads": "reads in a run, at most",
@@ -63,6 +65,8 @@ def _words(value: Any) -> str:
         return "no limit"
     if isinstance(value, bool):
         return "yes" if value else "no"
+    if isinstance(value, Taint):
+        return f"{value.key}:{value.effect}"
     if isinstance(value, Enum):
         return str(value.value)
     if isinstance(value, FrozenMap | Mapping):
