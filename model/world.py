@@ -20,7 +20,7 @@ from itertools import product, starmap
 from typing import Any, Generic, TypeAlias, TypeVar
 
 import attrs
-from attrs import astuple, field, frozen
+from attrs import field, frozen
 
 from wavetank.model.action import Action as Action
 from wavetank.model.action import Observation as Observation
@@ -340,14 +340,7 @@ class Layer(Generic[W]):
         rule = self._by_action.get(type(action))
         if rule is None:
             return f"the {self.name} layer has no action {type(action).kind()!r}"
-        try:
-            return rule.why_not(world, action)
-        except LookupError:
-            # An action of another run may be about somebody who has not come in this one.
-            for who, there in zip(astuple(action)[:1], rule.domains(world), strict=False):  # type: ignore[arg-type]
-                if who not in there:
-                    return f"there is no {who}"
-            raise
+        return rule.why_not(world, action)
 
     def transitions(
         self, world: W, action: Action, *, is_enabled: bool = False

@@ -24,7 +24,7 @@ from wavetank.model.etcd.client_actions import Put, PutAll
 from wavetank.model.raft.group.rules import Sync, TimeOut
 from wavetank.model.worlds.kube import KUBE
 from wavetank.model.worlds.raft import RAFT
-from wavetank.runs.run import Run
+from wavetank.runs.run import Run, refusal
 from wavetank.runs.shrink import shrink
 from wavetank.traces.trace_file import read_trace
 
@@ -95,9 +95,9 @@ def test_without_the_action_that_adds_a_node_its_kubelet_is_passed_over() -> Non
     start = KUBE.start(KUBE.config(spare_nodes=(example_node("n4", "zone-a"),), rare_wishes=True))
     later = KUBE.step(start, AddNode("n4")).world
     for action in KUBE.enabled(later):
-        if KUBE.why_not(start, action) is None:
+        if refusal(KUBE, start, action) is None:
             assert "n4" not in repr(action)
-    assert KUBE.why_not(start, CatchUp("kubelet-n4")) == "there is no kubelet-n4"
+    assert not Run(KUBE, start.config, Checker.of(KUBE, ())).try_step(CatchUp("kubelet-n4"))
 
 
 def test_one_write_is_plainer_than_many_and_one_client_than_two() -> None:

@@ -22,7 +22,7 @@ from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action, Layer
 from wavetank.runs.attempts import Attempts
 from wavetank.runs.failure import InvariantThrows
-from wavetank.runs.run import Run
+from wavetank.runs.run import Run, refusal
 
 COUNTED = {"spares": 0, "learners": 0, "members": 1, "clients": 1, "api_servers": 1}
 """Fields of configurations that count who takes part, each with the least that it can be."""
@@ -65,7 +65,7 @@ def put_in_order(attempts: Attempts[Any]) -> None:
         for at in sorted(range(position, len(actions)), key=ranks.__getitem__):
             moved = [*actions[:position], actions[at], *actions[position:at], *actions[at + 1 :]]
             if at == position or (
-                layer.why_not(world, actions[at]) is None and improves(attempts, moved)
+                refusal(layer, world, actions[at]) is None and improves(attempts, moved)
             ):
                 break
         position += 1

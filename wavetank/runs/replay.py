@@ -34,7 +34,7 @@ from wavetank.runs.failure import (
 )
 from wavetank.runs.loops import go_round
 from wavetank.runs.record import trace_of
-from wavetank.runs.run import Run, after_all_of, first_readings
+from wavetank.runs.run import Run, after_all_of, first_readings, refusal
 from wavetank.runs.shrink import shrink
 from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
@@ -121,25 +121,6 @@ def replay_clean(trace: Trace) -> Replay | None:
         said = "; ".join(run.findings[0].evidence)
         return Replay("other", len(run.actions), f"the clean model breaks it too: {said}")
     return Replay("holds", len(run.actions), "the invariant holds")
-
-
-def refusal(layer: Layer[Any], world: Any, action: Action) -> str | None:
-    """Why the action is not possible; None when it is.
-
-    A file can name members and objects that were never there, which no driver does.
-    """
-    rule = layer.rule_of(action)
-    try:
-        return layer.why_not(world, action)
-    except Exception:
-        names = [f.name for f in attrs.fields(type(action))]  # type: ignore[arg-type]
-        domains = () if rule is None else rule.domains(world)
-        for name, domain in zip(names, domains, strict=False):
-            value = getattr(action, name)
-            if value not in domain:
-                known = ", ".join(repr(each) for each in domain)
-                return f"{name} {value!r} does not exist; there are: {known}"
-        raise
 
 
 def _replay(trace: Trace, *, only: bool) -> Replay:

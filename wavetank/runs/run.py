@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any, Generic, TypeVar
 
-from attrs import frozen
+from attrs import fields, frozen
 
 from wavetank.invariants.asking import Finding
 from wavetank.invariants.checker import Checker, Readings
@@ -175,7 +175,7 @@ class Run(Generic[W]):
 
     def try_step(self, action: Action) -> bool:
         """Take the step if it is possible; say whether it was."""
-        if self.layer.why_not(self.world, action) is not None:
+        if refusal(self.layer, self.world, action) is not None:
             return False
         self.step(action)
         return True
@@ -201,6 +201,26 @@ class Run(Generic[W]):
         else:
             self.calm = calm
         return self.findings
+
+
+def refusal(layer: Layer[Any], world: Any, action: Action) -> str | None:
+    """Why the action is not possible; None when it is.
+
+    A file can name members and objects that were never there, and a shrunk run a node that it
+    has not added.
+    """
+    rule = layer.rule_of(action)
+    try:
+        return layer.why_not(world, action)
+    except Exception:
+        names = [f.name for f in fields(type(action))]  # type: ignore[arg-type]
+        domains = () if rule is None else rule.domains(world)
+        for name, domain in zip(names, domains, strict=False):
+            value = getattr(action, name)
+            if value not in domain:
+                known = ", ".join(repr(each) for each in domain)
+                return f"{name} {value!r} does not exist; there are: {known}"
+        raise
 
 
 def after_all_of(layer: Layer[Any], world: Any, action: Action) -> Any:
