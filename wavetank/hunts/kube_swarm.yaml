@@ -121,12 +121,13 @@ autoscalers:
             - {type: Pods, pods: {metric: &requests {name: requests}, target: &each {type: AverageValue, averageValue: "10"}}}
             - {type: Object, object: {metric: *requests, describedObject: *target, target: &goal !or [*each, {type: Value, value: "20"}]}}
             - {type: External, external: {metric: *requests, target: *goal}}
+        # With a window for going down that is shorter than a sample of cpu, real ones flap too.
         behavior: !or
           - omit
-          - scaleUp: &rules !or [omit, {stabilizationWindowSeconds: !or [0, 40], selectPolicy: !or [Max, Min], policies: !some [{type: Pods, value: 1, periodSeconds: 45}, {type: Percent, value: 50, periodSeconds: 25}]}]
-            scaleDown: *rules
+          - scaleUp: !or [omit, &rules {stabilizationWindowSeconds: !or [0, 40], selectPolicy: !or [Max, Min], policies: !some [{type: Pods, value: 1, periodSeconds: 45}, {type: Percent, value: 50, periodSeconds: 25}]}]
+            scaleDown: !or [omit, {<<: *rules, stabilizationWindowSeconds: !or [35, 40]}]
           - scaleUp: &slowly {stabilizationWindowSeconds: 0, selectPolicy: Min, policies: [{type: Pods, value: 1, periodSeconds: 60}, {type: Pods, value: 2, periodSeconds: 10}]}
-            scaleDown: *slowly
+            scaleDown: {<<: *slowly, stabilizationWindowSeconds: 35}
   edits: [*loaded]
   images: []
   scales: [0, 1, 7]

@@ -183,3 +183,9 @@ autoscaler:
     Deployment web replicas=1 load=cpu:1; web w1; Scaler h aimless=Resource:resource:cpu load=queue:1; look
     Scaler h aimless=External:external; look
     Scaler h aimless=Other:other; look
+  it flaps without a window: |
+    Deployment web replicas=1 load=cpu:160m; web w1; Scaler h percent=cpu:120 between=1:3 up=Min:0 adds=Pods:1:60 down=Min:0 removes=Pods:1:60; look
+    web w2; Pod w2 started=+0 ready=True:+0; look
+    delete Pod w2; look
+    web w3; Pod w3 started=+0 ready=True:+0; look
+    delete Pod w3; look
