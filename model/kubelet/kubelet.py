@@ -144,7 +144,11 @@ def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
     machine: Machine = yield Inspect()
     static = static_pod_of(machine, key)
     if static is not None:
-        return (yield from run_pod(view, (yield from mirrored(view, machine, static))))
+        shown = yield from mirrored(view, machine, static)
+        done = yield from run_pod(view, shown)
+        if pod is not None and shown is static and (done is None or done.requeue_after is None):
+            return Reconciled(SYNC_SECONDS)  # if its mirror could not be replaced, no event follows
+        return done
     for sandbox in machine.pods.values():
         if sandbox.key == key and (pod is None or sandbox.uid != pod.metadata.uid):
             yield KillPod(sandbox.uid, "its object is gone")
