@@ -67,13 +67,15 @@ def _ended_at_first(plane: ControlPlane) -> Ended:
     return Ended(frozenset(well), frozenset(badly))
 
 
-@ghost("kube", start=_ended_at_first, sees=(ApiEvent, ReconcileBegan))
+@ghost("kube", start=_ended_at_first, sees=(ApiEvent, ReconcileBegan, Asked))
 def ended_pods(
-    known: Ended, before: ControlPlane, seen: ApiEvent | ReconcileBegan, after: ControlPlane
+    known: Ended, before: ControlPlane, seen: ApiEvent | ReconcileBegan | Asked, after: ControlPlane
 ) -> Ended:
     """The pods of Jobs that have ended, or that were deleted."""
     if isinstance(seen, ReconcileBegan):
         return _with_the_past(known, seen, before) if seen.process.startswith(JOBS) else known
+    if isinstance(seen, Asked):
+        return _with_given_up(known, seen) if seen.process.startswith(JOBS) else known
     if seen.kind != Pod.kind:
         return known
     owner = controller_of(seen.obj)
@@ -90,6 +92,15 @@ def ended_pods(
     if not has_failed or entry in known.badly:
         return known
     return evolve(known, badly=known.badly | {entry})
+
+
+def _with_given_up(known: Ended, seen: Asked) -> Ended:
+    """A pod that its controller deletes has failed, whatever has become of it meanwhile."""
+    pod = seen.view.get(Pod, seen.request.key) if isinstance(seen.request, Delete) else None
+    job = seen.view.get(Job, str(seen.key))
+    if pod is None or job is None:
+        return known
+    return evolve(known, badly=known.badly | {(job.metadata.uid, pod.metadata.uid)})
 
 
 def _with_the_past(known: Ended, seen: ReconcileBegan, plane: ControlPlane) -> Ended:
