@@ -1,6 +1,6 @@
 """What a step of a layer's rule machine costs, over an empty machine with as many rules.
 
-Both machines run the same number of examples and steps with the same settings and seeds, in turn;
+Both machines run Hypothesis's usual 100 examples of 50 steps, from the same seeds, in turn;
 the empty one has rules without effect and always-true preconditions, so the ratio is what the
 model and the invariants add to Hypothesis's own work. How much that is depends on the seed (how
 many rules a swarm leaves on), and what a seed stands for on the constants in the code around: so
@@ -24,9 +24,9 @@ from wavetank.worlds import layer_named
 
 LAYERS = ("raft", "etcd", "kube", "full")
 SMALL = SmallSteps()
-SEEDS = range(8)
+SEEDS = range(2)
 SETTINGS = settings(
-    max_examples=10,
+    max_examples=100,
     stateful_step_count=50,
     deadline=None,
     database=None,

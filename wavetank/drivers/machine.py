@@ -28,6 +28,7 @@ from hypothesis.stateful import RuleBasedStateMachine, precondition, rule, run_s
 from wavetank.drivers.backend import TankProvider
 from wavetank.drivers.corpus import actions_of, read_corpus, way_of, ways_in
 from wavetank.drivers.entry_point import BACKEND, register
+from wavetank.drivers.known_steps import KnownSteps
 from wavetank.drivers.pool import Pool
 from wavetank.drivers.random_walk import FRESH, RARE
 from wavetank.invariants.checker import Checker
@@ -73,6 +74,12 @@ def _start(layer: Layer[Any], config: Any, checker: Checker[Any]) -> Run[Any]:
     return Run(layer, config, checker)
 
 
+@once
+def _known_steps(_test: object, _start: Run[Any]) -> KnownSteps:
+    """They last for one test: before the next, somebody may have replaced a function."""
+    return KnownSteps()
+
+
 class LayerMachine(RuleBasedStateMachine):
     """Base of the machines; ``machine_for`` adds a layer and its rules."""
 
@@ -85,7 +92,11 @@ class LayerMachine(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
-        self.tank: Run[Any] = Run.resume(_start(self.layer, self.layer_config, self.checker))
+        start = _start(self.layer, self.layer_config, self.checker)
+        test = current_build_context().wrapped_test if currently_in_test_context() else self
+        self.tank: Run[Any] = Run.resume(start)
+        self.known = _known_steps(test, start)
+        self.known.make_room()
         if "places" in vars(type(self)):  # a subclass may have rules of its own
             self._rules_strategy = _NextStep(self)  # type: ignore[assignment]
         self._possible = self.tank.readings.unreached
@@ -137,7 +148,7 @@ class LayerMachine(RuleBasedStateMachine):
         """Take one step; raises the exception of the invariant that it breaks."""
         self._is_enabled.clear()
         world, readings = self.tank.world, self.tank.readings
-        self.tank.take(row, action)
+        self.known.take(self.tank, row, action)
         self._broken()
         if self._pool is not None and self.tank.readings.unreached is not readings.unreached:
             self._pool.keep_last(self.tank, world, readings)
@@ -204,7 +215,7 @@ class _NextStep(st.SearchStrategy[Any]):
             if number in asked:
                 continue
             asked.add(number)
-            if enabled := list(rows[number].enabled(machine.tank.world)):
+            if enabled := machine.known.enabled(rows[number], machine.tank.world):
                 return self._rules[name], {"action": data.choice(enabled)}
         return data.draw(self._usual)  # it says that nothing is enabled
 
