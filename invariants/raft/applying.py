@@ -7,17 +7,28 @@ against what its application and its disk really have.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from operator import attrgetter
 
 from wavetank.invariants.invariant import always, transition
 from wavetank.invariants.raft.flow_control import encoded_size, payload_of
 from wavetank.invariants.raft.inputs import goes_on_leading, of_inputs
-from wavetank.invariants.raft.majorities import members_of
+from wavetank.invariants.raft.majorities import Members, members_of, nodes_changed
+from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
+from wavetank.model.raft.group.observed import Applied
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import Node
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action
+
+_NEED_THE_DISK = (
+    Type.APP_RESP,
+    Type.VOTE,
+    Type.VOTE_RESP,
+    Type.PRE_VOTE_RESP,
+    Type.STORAGE_APPEND_RESP,
+)
 
 
 @always("raft", source="etcd-io/raft raft.go MaxCommittedSizePerReady", each=members_of)
@@ -40,13 +51,11 @@ def committed_entries_are_handed_out(member_id: MemberId, member: Member) -> Ite
         yield f"member {member_id} hands out {sum(sizes)} bytes, {limit} are allowed"
 
 
-@transition(
-    "raft", source="etcd-io/raft raft.go reduceUncommittedSize; storage.go", each=members_of
-)
+@transition("raft", source="etcd-io/raft raft.go reduceUncommittedSize", each=members_of)
 def what_is_applied_makes_room(
     member_id: MemberId, was: Member, action: Action, now: Member
 ) -> Iterator[str]:
-    """What is applied counts no longer as uncommitted, and a snapshot takes it out of the log."""
+    """What is applied counts no longer as uncommitted."""
     if was.memory is None or now.memory is None:
         return
     old, new = was.memory.node, now.memory.node
@@ -57,10 +66,37 @@ def what_is_applied_makes_room(
                 f"leader {member_id} applies {freed} of {old.uncommitted_size} bytes, "
                 f"and counts {new.uncommitted_size} as left"
             )
-    if new.snapshot is not old.snapshot and old.unstable.snapshot is None:
-        saved = min(new.snapshot.index, old.unstable.offset - 1)
-        if new.log.compacted != saved:
+
+
+@transition("raft", source="Raft paper, section 7; etcdserver", when=attrgetter("used"))
+def a_snapshot_shortens_the_log(
+    before: RaftGroup, action: Action, after: RaftGroup
+) -> Iterator[str]:
+    """What a snapshot has leaves the log, but for what is kept for slow followers."""
+    for member_id, old, new in nodes_changed(before.members, after.members):
+        if new.snapshot is old.snapshot or old.unstable.snapshot is not None:
+            continue
+        saved = new.snapshot.index
+        due = min(saved - after.config.snapshot_catch_up_entries, old.unstable.offset - 1)
+        if new.log.compacted != max(due, old.log.compacted):
             yield f"member {member_id} has saved up to {saved}, and compacts to {new.log.compacted}"
+
+
+@transition("raft", source="Raft paper, sections 7 and 8", reads=members_of, sees=(Applied,))
+def an_entry_is_applied_once(
+    before: Members, action: Action, after: Members, observed: tuple[Applied, ...]
+) -> Iterator[str]:
+    """What a snapshot has is not applied again, and only what clients proposed leaves a value."""
+    for seen in observed:
+        was, now = before[seen.member].memory, after[seen.member].memory
+        if was is None or now is None:
+            continue
+        if seen.entries[0].index <= was.node.snapshot.index:
+            yield f"member {seen.member} applies {seen.entries[0].sentence()}, of its snapshot"
+        if isinstance(now.state, tuple):
+            values = tuple(each.data for each in seen.entries if str(each.data))
+            if now.state != was.state + values:
+                yield f"member {seen.member} applies {values} to {was.state}, and has {now.state}"
 
 
 @of_inputs(Type.SNAP, Type.STORAGE_APPEND_RESP, source="etcd-io/raft log_unstable.go stableSnapTo")
@@ -73,3 +109,18 @@ def a_snapshot_is_written_once(old: Node, given: Message, new: Node) -> Iterator
         yield f"takes {new.unstable.offset} for unstable, which is part of a snapshot"
     if waits is not None and still is None and given.snapshot != waits:
         yield f"takes the snapshot up to {waits.index} for written after {given.sentence()}"
+
+
+@always("raft", source="etcd-io/raft rawnode.go HasReady; dissertation 10.2.1", each=members_of)
+def nothing_is_held_back(member_id: MemberId, member: Member) -> Iterator[str]:
+    """A Ready takes all there is; with asynchronous writes only promises wait for the disk."""
+    memory = member.memory
+    if memory is None:
+        return
+    node = memory.node
+    if node.outbox or node.after_append or node.ready_reads:
+        yield f"member {member_id} has messages or reads left that no Ready has taken"
+    if node.config.async_storage_writes and memory.writes:
+        for message in memory.writes[-1].messages:
+            if message.type not in _NEED_THE_DISK:
+                yield f"member {member_id} lets {message.sentence()} wait for its disk"

@@ -157,6 +157,26 @@ def a_snapshot_is_outdated_on_its_way(group: RaftGroup) -> bool:
     )
 
 
+_REPORTS_LATE = _with("late_reports", "snapshots")
+
+
+@sometimes("raft", source="etcd issue 18055", needs=_REPORTS_LATE, when=members_of)
+def a_snapshot_is_outdated_before_it_is_written(group: RaftGroup) -> bool:
+    """A member still writes a snapshot, and its leader's log begins later by now."""
+    nodes = nodes_of(group.members)
+    begins = max((each.log.compacted for each in nodes if each.role is Role.LEADER), default=0)
+    return any(node.unstable.snapshot and node.log.last_index < begins for node in nodes)
+
+
+@sometimes("raft", source="etcd issue 18055", needs=_REPORTS_LATE)
+def two_snapshots_are_under_way(group: RaftGroup) -> bool:
+    """A snapshot is on its way to a member that has yet to write an older one."""
+    ends = {(node.id, node.unstable.snapshot) for node in nodes_of(group.members)}
+    ends |= {(node.id, each.snapshot) for each, node in _on_the_way(group, MessageType.SNAP)}
+    receivers = [member for member, snapshot in ends if snapshot]
+    return len(receivers) > len({*receivers})
+
+
 def _conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, Index]]:
     """A leader, a member with an entry of an older term where the leader has another; the index."""
     nodes = nodes_of(group.members)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.raft.inputs import TICK, goes_on_leading, of_inputs, sent
-from wavetank.model.raft.log import Entry, Explicit
+from wavetank.model.raft.log import Entry, Explicit, Log
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import Node
@@ -29,6 +29,8 @@ def payload_of(entry: Entry) -> bytes:
     """What an entry carries, as long as it is on the wire."""
     change, data = entry.change, entry.data
     if change is None:
+        if isinstance(data, Explicit):
+            return b""
         return data.encode() if isinstance(data, str) else bytes(data.size())  # type: ignore[attr-defined]
     singles = [_field(0) + _field(each.node) for each in change.changes]
     if change.v1:
@@ -49,7 +51,7 @@ def encoded_size(entry: Entry) -> int:
 
 @of_inputs(Type.PROP, source="etcd-io/raft raft.go MaxUncommittedEntriesSize")
 def uncommitted_bytes_are_counted(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """What a leader appends is counted by its payload, and what fits the limit is not dropped."""
+    """What a leader appends is counted by its payload, and is just what fits the limit."""
     if not goes_on_leading(old, new):
         return
     appended = new.log.entries[len(old.log.entries) :]
@@ -58,6 +60,8 @@ def uncommitted_bytes_are_counted(old: Node, given: Message, new: Node) -> Itera
     if appended and new.uncommitted_size != used + size:
         yield f"appends {size} bytes to {used}, and counts {new.uncommitted_size}"
     fits = limit is not None and (0 in (used, size) or used + size <= limit)
+    if appended and limit is not None and not fits:
+        yield f"takes a proposal of {size} bytes, with {used} of {limit} uncommitted"
     if fits and not appended and old.id in old.progress and not old.transferee:
         yield f"drops a proposal of {size} bytes, with {used} of {limit} uncommitted"
 
@@ -96,6 +100,31 @@ def only_news_move_a_followers_progress(old: Node, given: Message, new: Node) ->
             yield f"heeds {given.sentence()}, which is outdated"
     elif (now.state is State.REPLICATE) != (was.match < given.index >= old.log.compacted):
         yield f"has {given.source} in {now.state.value} after {given.sentence()}"
+    elif any(each.target == given.source for each in sent(old, new, Type.SNAP)):
+        yield f"sends another snapshot after {given.sentence()}"
+
+
+def _last_that_may_match(log: Log, index: int, term: int) -> tuple[int, int]:
+    """Index and term of the last entry that is later in neither; term 0 where it is compacted."""
+    known = [(log.compacted, log.compacted and log.compacted_term)]
+    known += [(entry.index, entry.term) for entry in log.entries]
+    fitting = [(at, of) for at, of in known if at <= index and of <= term]
+    return max(fitting, default=(min(index, log.compacted - 1), 0))
+
+
+@of_inputs(Type.APP, Type.APP_RESP, source="Raft paper, section 5.3; log.go findConflictByTerm")
+def a_rejection_skips_whole_terms(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """A follower names the last entry that may match, and its leader probes no later than that."""
+    if given.type is Type.APP:
+        for answer in sent(old, new, Type.APP_RESP) if new.log is old.log else ():
+            due = _last_that_may_match(old.log, given.index, given.log_term)
+            if answer.reject and (answer.reject_hint, answer.log_term) != due:
+                yield f"answers {answer.sentence()}; the last that may match is {due[1]}/{due[0]}"
+    elif given.reject and given.log_term:
+        last, _ = _last_that_may_match(old.log, given.reject_hint, given.log_term)
+        for probe in sent(old, new, Type.APP):
+            if probe.index > max(last, old.progress[probe.target].match):
+                yield f"probes at {probe.index} after {given.sentence()}; {last} at most may match"
 
 
 @of_inputs(TICK, Type.PROP, Type.APP_RESP, Type.HEARTBEAT_RESP, source="tracker/progress.go")

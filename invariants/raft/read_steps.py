@@ -33,6 +33,8 @@ def reads_wait_for_a_quorum(old: Node, given: Message, new: Node) -> Iterator[st
     for read in new.pending_reads[len(old.pending_reads) :]:
         if read.index != new.commit or new.log.term_at(read.index) != new.term:
             yield f"notes {read.index} for {read.context}, not a commit of its term {new.term}"
+    if any(len({*read.acks}) < len(read.acks) for read in new.pending_reads):
+        yield f"counts the answer of {given.source} twice"
     if old.config.read_only is not ReadOnly.SAFE or len(voters_in(old.configuration)) == 1:
         return
     heard = len(old.pending_reads) if given.type is Type.HEARTBEAT_RESP else 0

@@ -102,6 +102,8 @@ def elections_are_fair(old: Node, given: Message, new: Node) -> Iterator[str]:
         return
     if new.votes or new.leader != NONE:
         yield "stands, and keeps the votes or the leader of before"
+    if not new.log.last_index and new.log.last_term:
+        yield f"stands with an empty log, and calls it one of term {new.log.last_term}"
     context = TRANSFER if given.type is Type.TIMEOUT_NOW else ""
     asks_first = new.config.pre_vote and given.type in (TICK, Type.HUP)
     kind, term = (Type.PRE_VOTE, new.term + 1) if asks_first else (Type.VOTE, new.term)

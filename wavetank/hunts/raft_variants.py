@@ -89,6 +89,45 @@ VARIANTS = {
         heartbeat_timeout=2,
         election_timeout=5,
     ),
+    "large-and-small-values": _only(
+        members=1,
+        learners=1,
+        proposals=16,
+        value_sizes=(1, 130, 1, 100),
+        max_inflight_bytes=64,
+        max_committed_size_per_ready=200,
+        faults=_FEW,
+    ),
+    "single-bytes": _only(members=1, proposals=9, value_sizes=(1, 3, 1), max_uncommitted_size=3),
+    "late-reports": _only(
+        members=1,
+        learners=1,
+        snapshots=16,
+        proposals=24,
+        late_reports=True,
+        async_storage_writes=True,
+        max_inflight=1,
+        faults=FrozenMap({"drop": 8}),
+    ),
+    "catch-up": _only(
+        members=1,
+        learners=1,
+        snapshots=12,
+        proposals=16,
+        snapshot_catch_up_entries=1,
+        max_inflight=2,
+        check_quorum=True,
+        faults=FrozenMap({"crash": 4, "drop": 4}),
+    ),
+    "joint-reads": _only(
+        members=2,
+        terms=1,
+        proposals=0,
+        changes=6,
+        reads=30,
+        joint_demotions=True,
+        faults=FrozenMap(),
+    ),
 }
 """By name."""
 
@@ -130,4 +169,7 @@ def drawn(random: Random) -> RaftConfig:
         max_inflight_bytes=some(6, 0.2) or None,
         max_committed_size_per_ready=some(30, 0.3) or None,
         disable_proposal_forwarding=bool(some(1, 0.15)),
+        value_sizes=tuple(random.choices((1, 3, 100, 130), k=some(3, 0.2))),
+        snapshot_catch_up_entries=some(2, 0.3),
+        late_reports=bool(some(1, 0.3)),
     )

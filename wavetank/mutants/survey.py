@@ -132,6 +132,7 @@ def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list
 
     Many a mistake infects all and shows in few. So first come those in which the code around it
     goes rare ways, and other ones than in the trials before; the mistakes nearby tell the ways.
+    Another configuration or file counts as another way: it has other numbers.
     """
     is_in_a_table = mutation.id in surveyed[0].infected
     lines = _uses(mutation, root) if is_in_a_table else [mutation.line]
@@ -145,7 +146,9 @@ def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list
     trials = [each for each in passing if is_in_a_table or mutation.id in each.infected]
     by_ways: dict[frozenset[str], list[Seen]] = {}
     for each in sorted(trials, key=lambda each: crc32(each.trial[-200:])):
-        by_ways.setdefault(each.infected.intersection(weights), []).append(each)
+        ways = each.infected.intersection(weights)
+        by_ways.setdefault(ways and ways | {each.source}, []).append(each)
+    weights |= {each.source: 1 / NEAR for each in trials}
     for id, count in Counter(id for ways in by_ways for id in ways).items():
         weights[id] /= count**0.5
     if len(by_ways) > 1:

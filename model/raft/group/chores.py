@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from attrs import frozen
 
+from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.actions import Moved, OfMember, allowed, members, why_spent
+from wavetank.model.raft.group.disk import Disk, compacted
 from wavetank.model.raft.group.group import RaftGroup, became, give
-from wavetank.model.raft.group.member import Local, Member, compact_member
+from wavetank.model.raft.group.member import Local, Member, Outcome, snapshot_of
+from wavetank.model.raft.snapshot import compact
 from wavetank.model.world import Rule, Schedule, Steps
 
 
@@ -118,13 +121,23 @@ def _cannot_compact(group: RaftGroup, action: Compact) -> str | None:
         return f"the run is bounded to {group.config.snapshots} snapshots"
     if memory.writes or memory.told:
         return f"member {action.member} is writing"
-    if memory.node.applied <= memory.node.log.compacted:
+    if memory.node.applied <= memory.node.snapshot.index:
         return f"member {action.member} has applied nothing since its last snapshot"
     return None
 
 
 def compact_log(group: RaftGroup, action: Compact) -> Moved:
-    outcome = compact_member(group.members[action.member])
+    """The snapshot is synced before the log is cut, so the disk holds both at once."""
+    member = group.members[action.member]
+    memory = member.memory
+    assert memory is not None
+    snapshot = snapshot_of(member)
+    node = compact(memory.node, snapshot, snapshot.index - group.config.snapshot_catch_up_entries)
+    disk = Disk(
+        compacted(member.disk.synced, snapshot, node.log.compacted),
+        compacted(member.disk.written, snapshot, node.log.compacted),
+    )
+    outcome = Outcome(evolve(member, disk=disk, memory=evolve(memory, node=node)))
     return became(group.use("snapshots"), action.member, outcome)
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 from attrs import Attribute, field, frozen
-from attrs.validators import ge, le, optional
+from attrs.validators import deep_iterable, ge, le, optional
 
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
@@ -66,6 +66,10 @@ class RaftConfig:
     ``max_size_per_msg``: bytes of the entries of one MsgApp, None for any number.
     ``heartbeat_timeout``, ``max_inflight_bytes``, ``max_committed_size_per_ready``,
     ``disable_proposal_forwarding``: as in :class:`model.raft.node.NodeConfig`.
+    ``value_sizes``: bytes of the proposed values, by turns; none: as long as their names.
+    ``snapshot_catch_up_entries``: so many entries that a snapshot has stay in the log, for slow
+    followers (etcdserver ``SnapshotCatchUpEntries``). ``late_reports``: the transport's report of a
+    snapshot may come at any time, also after the follower's own answer or the next snapshot.
     """
 
     members: int = field(default=3, validator=[ge(1), le(7)])
@@ -99,6 +103,9 @@ class RaftConfig:
     max_inflight_bytes: int | None = field(default=None, validator=optional(ge(1)))
     max_committed_size_per_ready: int | None = field(default=None, validator=optional(ge(1)))
     disable_proposal_forwarding: bool = False
+    value_sizes: tuple[int, ...] = field(default=(), validator=deep_iterable([ge(1), le(2**16)]))
+    snapshot_catch_up_entries: int = field(default=0, validator=ge(0))
+    late_reports: bool = False
 
     def ids(self) -> tuple[MemberId, ...]:
         """Every server, also those that are no members yet."""

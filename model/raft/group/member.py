@@ -23,7 +23,6 @@ from wavetank.model.raft.group.application import VALUES, Application, ValueList
 from wavetank.model.raft.group.disk import (
     Disk,
     Write,
-    compacted,
     left_after_crash,
     recovered,
     torn_by_crash,
@@ -55,7 +54,6 @@ from wavetank.model.raft.ready import (
     take_ready,
     waits_for_sync,
 )
-from wavetank.model.raft.snapshot import compact
 from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
 from wavetank.model.raft.timers import tick, time_out
@@ -212,23 +210,6 @@ def _snapshot(memory: Memory, application: Application) -> Snapshot:
     term = node.log.term_at(node.applied)
     assert term is not None
     return Snapshot(node.applied, term, node.configuration, application.snapshot(memory.state))
-
-
-def compact_member(member: Member) -> Outcome:
-    """The application saves a snapshot and drops the log up to there. No write is under way.
-
-    The snapshot is synced before the log is cut, so the disk holds both at once.
-    """
-    memory = member.memory
-    assert memory is not None
-    snapshot = snapshot_of(member)
-    node = compact(memory.node, snapshot, snapshot.index)
-    upto = node.log.compacted
-    disk = Disk(
-        compacted(member.disk.synced, snapshot, upto),
-        compacted(member.disk.written, snapshot, upto),
-    )
-    return Outcome(evolve(member, disk=disk, memory=evolve(memory, node=node)))
 
 
 class _Doing:

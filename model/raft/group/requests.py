@@ -22,7 +22,8 @@ class Propose(OfMember):
 
 
 def propose_value(group: RaftGroup, action: Propose) -> Moved:
-    value = f"v{group.used.get('proposals', 0) + 1}"
+    before, sizes = group.used.get("proposals", 0), group.config.value_sizes
+    value = str(before + 1).ljust(sizes[before % len(sizes)], ".") if sizes else f"v{before + 1}"
     return proposed(group, "proposals", action.member, unplaced(value))
 
 

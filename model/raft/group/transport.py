@@ -80,6 +80,10 @@ class ReportSnapshot(OfMember):
 
 
 def _cannot_report_snapshot(group: RaftGroup, action: ReportSnapshot) -> str | None:
+    node = group.node(action.member)
+    may_have_sent = node is not None and node.role is Role.LEADER and node.log.compacted > 0
+    if group.config.late_reports and may_have_sent and action.target != action.member:
+        return None
     progress = _progress(group, action)
     if progress is None or progress.state is not ProgressState.SNAPSHOT:
         return f"member {action.member} has sent no snapshot to {action.target}"

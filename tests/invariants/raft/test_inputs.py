@@ -196,3 +196,12 @@ def test_committed_entries_come_page_by_page_and_make_room() -> None:
     then = RAFT.step(group, ApplyEntry(1)).world
     assert holds("what_is_applied_makes_room", group, then)
     assert said("what_is_applied_makes_room", group, but(then, uncommitted_size=4))
+
+
+def test_a_rejection_names_the_last_entry_that_may_match() -> None:
+    who, asked = member(2, term=3, log=log_of(1, 2, 2)), Message(Type.APP, 1, 2, 3, 1, 3)
+    vague = Message(Type.APP_RESP, 2, 1, 3, 2, 3, reject=True, reject_hint=2)
+    assert holds("a_rejection_skips_whole_terms", *given(who, asked))
+    assert said("a_rejection_skips_whole_terms", *given(who, asked, after_append=(vague,))) == [
+        f"member 2 answers {vague.sentence()}; the last that may match is 1/1"
+    ]

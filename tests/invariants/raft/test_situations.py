@@ -360,7 +360,12 @@ def test_a_situation_is_asked_for_only_where_it_is_possible() -> None:
         member(1), reads=0, changes=0, transfers=0, snapshots=0, async_storage_writes=False
     )
     full = group_of(
-        member(1), async_storage_writes=True, reads=3, snapshots=4, faults=FrozenMap({"reorder": 4})
+        member(1),
+        async_storage_writes=True,
+        late_reports=True,
+        reads=3,
+        snapshots=4,
+        faults=FrozenMap({"reorder": 4}),
     )
     situations = [inv for inv in shipped().values() if inv.kind.value == "sometimes"]
     always_possible = [inv.name for inv in situations if inv.needs is None or inv.needs(bare)]

@@ -208,3 +208,9 @@ def test_the_snapshot_sent_is_of_what_is_applied_now() -> None:
     assert snap.snapshot.data == ("v1", "v2")
     assert node(group, 1).snapshot.data == ("v1",)
     assert memory(at_rest(group), 3).state == ("v1", "v2")
+
+
+def test_a_report_that_comes_after_the_followers_answer_changes_nothing() -> None:
+    assert why_not(after(written(), Compact(1)), ReportSnapshot(1, 2))
+    group = after(written(late_reports=True), Compact(1))
+    assert after(group, ReportSnapshot(1, 2, lost=True)) == group
