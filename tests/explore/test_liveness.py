@@ -11,12 +11,22 @@ from tests.explore.questions import invariant
 from wavetank.explore.explore import explore
 from wavetank.explore.space import Question
 from wavetank.invariants.invariant import Kind
-from wavetank.model.world import Action, Component, Layer, Rule, Transition
+from wavetank.model.world import Action, Component, Layer, Rule, Schedule, Transition
 
 
 @frozen
 class Go(Action):
     by: str
+
+
+@frozen
+class Fall(Go):
+    pass
+
+
+@frozen
+class Round(Action):
+    pass
 
 
 def it_arrives(room: str) -> Iterator[str]:
@@ -31,24 +41,36 @@ def it_arrives(room: str) -> Iterator[str]:
         ("AyB ByA AxZ", ("", "yy")),  # in B it is not
         ("AyB ByC CyB AxZ BxZ", ("y", "yy")),
         ("AxZ ZyZ", None),  # nothing is missing in the loop
-        ("AfB BfA AxZ ByZ", None),  # f is no part of a fair round: faults end
+        ("AfB BfA AxZ ByZ", None),  # f is a fault, and faults end
+        ("AoB BoA AxZ ByZ", ("", "oo")),  # o is none, though no fair round has it
         ("AxZ AfB", ("f", "")),  # a dead end
     ],
 )
 def test_which_loops_are_livelocks(doors: str, lasso: tuple[str, str] | None) -> None:
-    leads = {(room, Go(by)): then for room, by, then in doors.split()}
+    assert lasso_in(doors, Go("x"), Go("y")) == lasso
+
+
+def test_a_schedule_is_not_done_with_its_first_step() -> None:
+    assert lasso_in("AyB ByA AxZ BxZ", Round()) is None
+
+
+def lasso_in(doors: str, *calm: Action) -> Any:
+    leads = {(room, by): then for room, by, then in doors.split()}
     go = Rule(
         Go,
-        lambda room, action: Transition(leads[room, action]),
-        lambda room: ("xyf",),
-        lambda room, action: None if (room, action) in leads else "no such door",
+        lambda room, action: Transition(leads[room, action.by]),
+        lambda room: ("xyo",),
+        lambda room, action: None if (room, action.by) in leads else "no such door",
+    )
+    fall = Rule(Fall, go.step, lambda room: ("f",), go.why_not, fault="fall")
+    both = Schedule(
+        Round, lambda *_: (Go(by) for by in "yx"), why_not=lambda room, _: go.why_not(room, Go("y"))
     )
     parts = (Component("rooms", lambda room: room),)
-    layer = Layer("rooms", object, lambda _: "A", (go,), parts, lambda _: (Go("x"), Go("y")))
+    layer = Layer("rooms", object, lambda _: "A", (go, fall, both), parts, lambda _: calm)
     arrives = invariant(it_arrives, Kind.EVENTUALLY, "rooms", within=9)
     trace: Any = explore(Question(layer, None, (arrives,)), liveness=True).trace
-    found = trace and tuple("".join(go.by for go in way) for way in (trace.actions, trace.loop))
-    assert found == lasso
+    return trace and tuple("".join(go.by for go in way) for way in (trace.actions, trace.loop))
 
 
 def test_a_livelock_is_saved_with_its_loop(wavetank: Callable[..., Any], tmp_path: Path) -> None:

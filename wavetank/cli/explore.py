@@ -20,7 +20,7 @@ from wavetank.counted import counted
 from wavetank.defects.bank import defect_named, shows_in
 from wavetank.defects.defect import Defect
 from wavetank.explore.bounds import UNBOUNDED, question_of
-from wavetank.explore.explore import Explored, explore
+from wavetank.explore.explore import Explored, How, explore
 from wavetank.explore.search import Limits, Means, Progress, Searched
 from wavetank.explore.space import ASKED, Question
 from wavetank.extensions import invariant_named, invariants_for, load_extensions
@@ -54,6 +54,7 @@ FLAGS = {
     "--liveness": "also ask what must come true eventually, from every world: lassos",
     "--depth-first": "deep worlds early, and few that wait; a counterexample may be long",
     "--symmetry": "of worlds that differ by the names of members, clients, nodes or pods, take one",
+    "--spot-checks": "with --symmetry: quicker, for only some worlds are held against their twins",
     "--confluence": "raft: do not tell worlds apart by how far a member has applied",
     "--exact": "compare whole worlds, not a fingerprint of each",
     "--plain": "world by world, also where there are tables",
@@ -114,6 +115,9 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput(f"--workers {options.workers}: expected 1 to {WORKERS_MOST}")
     if options.plain and options.symmetry:
         raise BadInput("--plain takes no shortcut; leave out --symmetry")
+    if options.spot_checks and not options.symmetry:
+        raise BadInput("--spot-checks are of a symmetry; add --symmetry")
+    symmetry: How = "spot checks" if options.spot_checks else "symmetry"
     budget = Budget() if options.budget is None else Budget.parse(options.budget)
     folder = folder_of(options)
     means = Means(options.depth_first, options.workers, options.spill, options.checkpoint)
@@ -124,7 +128,7 @@ def run(options: argparse.Namespace) -> int:
                 defect=defect,
                 limits=Limits(options.depth, budget.steps, budget.seconds),
                 exact=options.exact,
-                how="plain" if options.plain else "symmetry" if options.symmetry else "tables",
+                how="plain" if options.plain else symmetry if options.symmetry else "tables",
                 confluence=options.confluence,
                 liveness=bool(question.of_kind(Kind.EVENTUALLY)),
                 means=means,

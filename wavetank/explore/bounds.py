@@ -63,6 +63,8 @@ def question_of(
     names = {row.name for row in layer.rules if isinstance(row, Rule)} - wanted
     left_out = [*filter(names.__contains__, UNBOUNDED), *(s.name for s in some if not s.fields)]
     some = [each for each in some if each.fields] + [_some(layer, "--only", each) for each in only]
+    for each in some if layer.name == "raft" else ():  # elsewhere names come with time
+        _check_values(layer, config, each)
     kinds = tuple(dict.fromkeys(left_out))
     return Question(layer, config, tuple(invariants), kinds, tuple(some), tuple(at_most))
 
@@ -108,8 +110,17 @@ def _some(layer: Layer[Any], option: str, text: str) -> Some:
     return Some(name, tuple((f, tuple(of.split(","))) for f, _, of in said), option == "--only")
 
 
+def _check_values(layer: Layer[Any], config: Any, some: Some) -> None:
+    row: Any = next(row for row in layer.rules if row.name == some.name)
+    domains = zip(attrs.fields_dict(row.action), row.domains(layer.start(config)), strict=True)
+    for field, domain in domains:
+        known = [str(value) for value in domain]
+        if not set(dict(some.fields).get(field, ())) <= set(known):
+            raise BadInput(f"{shortened(str(some))}: expected as {field} some of {','.join(known)}")
+
+
 def small_config(layer: Layer[Any], **sizes: int) -> Any:
-    """A configuration of the layer that a search can exhaust; a user's own world as it is."""
+    """A configuration of the layer that is as small as can be; a user's own world as it is."""
     if layer.name == "raft":
         return _small_raft()
     if layer.name == "etcd":
@@ -176,6 +187,7 @@ def bounded(layer: Layer[Any], words: Iterable[str], config: Any = None) -> Any:
             if found := [path for path in places if f".{path}".endswith(f".{spelt}")]:
                 name = spelt
                 break
+        found = [path for path in found if _has_effect(layer, config, places[path])]
         if name in found:
             found = [name]
         if not found:
@@ -186,14 +198,25 @@ def bounded(layer: Layer[Any], words: Iterable[str], config: Any = None) -> Any:
             )
         if len(found) > 1:
             raise BadInput(f"{shortened(word)}: there are several: {', '.join(found)}")
-        *way, last = places[found[0]]
-        inner = data
-        for part in way:
-            inner = inner[part]
-        inner[last] = _value(text)
+        _put(data, places[found[0]], _value(text))
     config = build(layer.config, data, "bounds", "$")
     check_config(layer, config, "bounds")
     return config
+
+
+def _put(data: Any, way: tuple[str, ...], value: Any) -> None:
+    for part in way[:-1]:
+        data = data[part]
+    data[way[-1]] = value
+
+
+def _has_effect(layer: Layer[Any], config: Any, way: tuple[str, ...]) -> bool:
+    """Not so a fault among those of an inner configuration whose rules do not have it."""
+    if len(way) < 3 or way[-2] != "faults":
+        return True
+    _put(data := plain(config), way, 1)
+    start = layer.start(build(layer.config, data, "bounds", "$"))
+    return any(row.fault == way[-1] and row.allowed(start) for row in layer.rules)
 
 
 def _value(text: str) -> Any:
@@ -201,29 +224,24 @@ def _value(text: str) -> Any:
     known = {"true": True, "false": False, "none": None}
     if text.lower() in known:
         return known[text.lower()]
-    return int(text) if text.isascii() and text.lstrip("-").isdigit() else text
+    return int(text) if text.isascii() and text.removeprefix("-").isdigit() else text
 
 
-def _places(layer: Layer[Any], config: Any) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """What can be said, by its name: where it stands in the data of the configuration."""
-    faults = {row.fault for row in layer.rules if row.fault is not None}
-    holders = list(_holders(config, ()))
-    for way, held, usual in holders:
-        prefix = "".join(f"{part}." for part in way)
-        for field in attrs.fields(type(held)):
-            if field.name == "faults" and isinstance(held.faults, FrozenMap):
-                others = {name for _, other, then in holders if other is not held for name in then}
-                for name in sorted(faults if len(holders) == 1 else faults - (others - usual)):
-                    yield f"{prefix}{name}", (*way, "faults", name)
-            elif not attrs.has(type(getattr(held, field.name))):
-                yield f"{prefix}{field.name}", (*way, field.name)
+def _places(
+    layer: Layer[Any], config: Any, way: tuple[str, ...] = ()
+) -> Iterator[tuple[str, tuple[str, ...]]]:
+    """What can be said, by its name: where it stands in the data of the configuration.
 
-
-def _holders(config: Any, way: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any, set[str]]]:
-    """The configuration and those within it, each with the faults that it usually has."""
-    usual = getattr(type(config)(), "faults", ())
-    yield way, config, set(usual)
-    for field in attrs.fields(type(config)):
-        inner = getattr(config, field.name)
-        if attrs.has(type(inner)) and not isinstance(inner, FrozenMap) and field.name != "flags":
-            yield from _holders(inner, (*way, field.name))
+    A fault goes by the name of its budget, and by that of each action that spends it.
+    """
+    prefix = "".join(f"{part}." for part in way)
+    for name, value in attrs.asdict(config, recurse=False).items():
+        if name == "faults" and isinstance(value, FrozenMap):
+            for row in layer.rules:
+                if row.fault is not None:
+                    for called in (row.fault, row.name.rpartition(".")[2]):
+                        yield f"{prefix}{called}", (*way, name, row.fault)
+        elif not attrs.has(type(value)):
+            yield f"{prefix}{name}", (*way, name)
+        elif name != "flags":
+            yield from _places(layer, value, (*way, name))

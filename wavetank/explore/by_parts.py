@@ -58,7 +58,6 @@ class ByParts(Space):
         self._hidden = Table[int, Place](lambda frame: self._joined(frame, stand_in))
         self._tables = Table[Hashable, Fork](lambda asked: Fork(0, {}))
         self._last: tuple[Any, Any] = (None, None)
-        self._made = 0
 
     def _weight(self, part: tuple[int, int]) -> int:
         """What a part adds to the number of a place, by its field and the number of its value."""
@@ -170,7 +169,6 @@ class ByParts(Space):
             return
 
     def _asked(self, there: Place, rule: Rule[Any], action: Action | None) -> Any:
-        self._made += 1
         if action is None:
             return tuple(rule.enabled(there.world))
         then = self.plain.step(there, rule, action)
@@ -182,15 +180,14 @@ class ByParts(Space):
         )
 
     def after(self, places: Sequence[int]) -> list[list[int]]:
-        """One step on; a place about which the model was asked is held against its twins."""
+        """One step on; also where all is looked up a twin may read more, so each is asked."""
         found = []
         try:
             for place in places:
-                made = self._made
                 found += super().after([place])
-                if self.renamings is not None and self._made != made:
+                if self.renamings is not None and self.renamings.is_due():
                     twins = self.plain.twins(self._whole(self._fields(place)))
-                    hold_against_twins(self, place, map(self.number, twins[1:]))
+                    hold_against_twins(self, place, map(self.number, twins))
         except LooksFurther:
             raise DoesNotApply("tables", "a step keeps what it was shown") from None
         return found
@@ -204,6 +201,7 @@ class ByParts(Space):
             is_same = False
         if not is_same:
             raise DoesNotApply("tables", "they lead elsewhere than the rules")
+        self.plain.look_again(self._whole(self._fields(place)))
 
     def fingerprints(self, places: Sequence[int]) -> list[int]:
         """The least of the lanes."""

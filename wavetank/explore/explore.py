@@ -17,12 +17,12 @@ from wavetank.defects.defect import Defect
 from wavetank.explore.by_parts import ByParts
 from wavetank.explore.fingerprints import collision_bound
 from wavetank.explore.liveness import Lively
+from wavetank.explore.own_code import own_files, unnoticed_look
 from wavetank.explore.plain import Plain, beginning
 from wavetank.explore.search import ALONE, NO_LIMITS, Limits, Means, Progress, Searched, search
 from wavetank.explore.search.checkpoint import Checkpoint
 from wavetank.explore.space import Broken, DoesNotApply, Question, Space
 from wavetank.explore.symmetry import Renamings, alike_in
-from wavetank.extensions import loaded_extensions
 from wavetank.invariants.checker import Checker
 from wavetank.model.world import Action
 from wavetank.runs.failure import watched
@@ -31,7 +31,8 @@ from wavetank.runs.run import Run
 from wavetank.traces.codec import plain
 from wavetank.traces.trace import Trace
 
-How = Literal["tables", "plain", "symmetry"]
+How = Literal["tables", "plain", "symmetry", "spot checks"]
+SYMMETRIC = ("symmetry", "spot checks")
 
 
 @frozen
@@ -40,13 +41,15 @@ class Method:
 
     ``tables``: the kinds that are left to try, the first in use: ``group``, ``parts``.
     ``symmetry``: the names of what is interchangeable. ``confluence``: silent steps are passed
-    over. ``given_up``: which shortcuts do not apply and why, in words.
+    over. ``given_up``: which shortcuts do not apply and why, in words. ``spot_checks``: not all
+    worlds are held against their twins.
     """
 
     tables: list[str]
     symmetry: list[str] = field(factory=list)
     confluence: bool = False
     given_up: list[str] = field(factory=list)
+    spot_checks: bool = False
 
     def without(self, what: str, why: str) -> Method:
         """The next method, when a check has failed: without that, or else without any shortcut."""
@@ -100,9 +103,10 @@ def explore(
     """Search with the ``defect`` put back, if there is one.
 
     ``exact``: places are known again by all of them, not by a fingerprint. ``how``: by ``tables``
-    where there are any, world by world (``plain``), or by tables and ``symmetry``. ``confluence``:
-    silent steps are passed over. ``liveness``: the question's ``eventually`` invariants are asked
-    too. A shortcut that fails its check is given up, and the search begins again.
+    where there are any, world by world (``plain``), or by tables and ``symmetry``, perhaps with
+    ``spot checks`` only. ``confluence``: silent steps are passed over. ``liveness``: the question's
+    ``eventually`` invariants are asked too. A shortcut that fails its check is given up, and the
+    search begins again.
 
     Raises ``BadInput`` for what does not go together, and for a checkpoint of something else.
     """
@@ -145,7 +149,7 @@ def _check(
 ) -> None:
     shared = {"--workers": means.workers > 1, "--spill": means.spill}
     shared["--checkpoint"] = means.checkpoint
-    symmetry = {"--symmetry": how == "symmetry"}
+    symmetry = {"--symmetry": how in SYMMETRIC}
     is_cut = means.depth_first and limits.depth is not None
     for is_asked, why, others in (
         (exact, "--exact keeps whole worlds in one process", shared | symmetry),
@@ -176,8 +180,11 @@ def _method(question: Question, how: How, confluence: bool) -> Method:
     method = Method([] if how == "plain" else tables, confluence=confluence)
     if confluence and "group" not in method.tables:
         method = method.without("confluence", "it is asked of the tables of the raft world")
-    if how != "symmetry":
+    if method.tables and (look := unnoticed_look(own_files(question))):
+        method = Method([], given_up=[f"without tables{' and confluence' * confluence}: {look}"])
+    if how not in SYMMETRIC:
         return method
+    method = evolve(method, spot_checks=how == "spot checks")
     start, names = _start(question), {rule.name for rule in question.rules}
     alike = [symmetry for symmetry in layer.symmetries if alike_in(start, symmetry)]
     for symmetry in alike:
@@ -193,7 +200,9 @@ def _method(question: Question, how: How, confluence: bool) -> Method:
 
 def _renamings(question: Question, method: Method) -> Renamings | None:
     chosen = [each for each in question.layer.symmetries if each.name in method.symmetry]
-    return Renamings(question, _start(question), chosen) if chosen else None
+    if not chosen:
+        return None
+    return Renamings(question, _start(question), chosen, spot_checks=method.spot_checks)
 
 
 def _space(question: Question, method: Method, renamings: Renamings | None) -> Space:
@@ -211,13 +220,15 @@ def _about(question: Question, defect: Defect | None) -> dict[str, Any]:
         folder = Path(import_module(f"wavetank.{package}").__path__[0])
         for path in sorted(folder.rglob("*.py")):
             code.update(path.read_bytes())
+    for content in sorted(path.read_bytes() for path in own_files(question)):
+        code.update(content)
     further = [(bound.name, bound.most) for bound in question.at_most]
     return {
         "bounds": [question.layer.name, plain(question.config), further],
         "actions": repr((question.without, question.some, question.after)),
         "invariants": [inv.name for inv in question.invariants],
         "defects": defect and defect.id,
-        "code": [code.hexdigest(), *(each.content for each in loaded_extensions())],
+        "code": code.hexdigest(),
     }
 
 

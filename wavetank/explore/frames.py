@@ -16,7 +16,7 @@ import attrs
 
 from wavetank.bad_input import BadInput, nearest
 from wavetank.explore.plain import Place
-from wavetank.explore.stand_ins import StandIn
+from wavetank.explore.stand_ins import is_stand_in
 from wavetank.explore.symmetry import Renamings
 from wavetank.model.annotated import Fields, Hint, Items, Pairs, Places, structure
 from wavetank.model.evolve import evolve
@@ -148,7 +148,7 @@ class Frames:
         return [
             path
             for path, part in self.apart(hidden).items()
-            if type(part) is StandIn and f"{self.name_of(path)}.".startswith(beginnings)
+            if is_stand_in(part) and f"{self.name_of(path)}.".startswith(beginnings)
         ]
 
     def twins(self, renamings: Renamings, path: Path, value: Any) -> list[Part]:

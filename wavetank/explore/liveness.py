@@ -1,7 +1,7 @@
 """What must come true eventually, asked of every world of a search: lassos.
 
 Two questions. From every world the faults end and the layer's fair rounds run, clocks and all,
-until all is reached or they repeat. And no *other* fair order of the same actions may go round
+until all is reached or they repeat. And no *other* fair run without faults may go round
 within the bounds while something is missing: there is such a loop just when a strongly connected
 component of those steps is fair as a whole (Lichtenstein and Pnueli, 1985).
 """
@@ -16,9 +16,9 @@ from wavetank.explore.plain import Place, Plain
 from wavetank.explore.space import ASKED, Broken, Question
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
-from wavetank.model.world import Action
+from wavetank.model.world import Action, Schedule
 from wavetank.runs.calm import calm_down
-from wavetank.runs.loops import owed
+from wavetank.runs.loops import after, is_fault, owed
 
 Way = tuple[Action, ...]
 
@@ -26,11 +26,12 @@ Way = tuple[Action, ...]
 class Node(NamedTuple):
     """A world in the graph of fair steps.
 
-    ``owed``: by the action that is, the step that is made for it and where that leads; None beyond
-    the bounds. ``is_missing``: whether something is not reached. ``values``: what is.
+    ``leads``: where each action does that is no fault, within the bounds. ``owed``: those that are.
+    ``is_missing``: whether something is not reached. ``values``: what is.
     """
 
-    owed: dict[Action, tuple[Action, int | None]]
+    leads: dict[Action, int]
+    owed: Way
     is_missing: bool
     values: Hashable
 
@@ -64,9 +65,19 @@ class Lively(Plain):
             self._came.setdefault(leads[action], (name, action))
             yield action, then
         reached = self._patient.reached(place.world, place.readings)
-        due = owed(self.question.layer, place.world).items()
+        layer = self.question.layer
+        due = owed(layer, place.world)
+        for action in due:
+            if isinstance(layer.rule_of(action), Schedule):
+                leads[action] = self._name(self._after(place, action))
+            elif action not in leads:
+                self.remarks.add(
+                    f"where {layer.name_of(action)} is due and beyond the bounds no other loop is "
+                    "fair: there the layer's own order of the rounds was tried, and no other"
+                )
         self._graph[name] = Node(
-            {action: (small, leads.get(small)) for action, small in due},
+            {action: then for action, then in leads.items() if not is_fault(layer, action)},
+            due,
             any(each.missing for each in reached),
             tuple(each.value for each in reached),
         )
@@ -84,17 +95,20 @@ class Lively(Plain):
                 self._settle.add(shape)
 
     def _round(self, place: Place) -> tuple[Way, Place]:
-        layer, world, readings, done = self.question.layer, place.world, place.readings, []
-        for action in layer.calm(world):
-            if layer.why_not(world, action) is None:
+        layer = self.question.layer
+        done: list[Action] = []
+        for action in layer.calm(place.world):
+            if layer.why_not(place.world, action) is None:
+                place = self._after(place, action, done)
                 done.append(action)
-                try:
-                    for small, moved in layer.transitions(world, action, is_enabled=True):
-                        readings, _ = self._patient.read(readings, world, small, moved)
-                        world = moved.world
-                except Exception:  # the run that is made of it tells what a step throws
-                    raise Broken(*done) from None
-        return tuple(done), Place(world, readings.monitors, readings.ghosts)
+        return tuple(done), place
+
+    def _after(self, place: Place, action: Action, done: Sequence[Action] = ()) -> Place:
+        try:
+            readings, world = after(self._patient, place.readings, place.world, action)
+        except Exception:  # the run that is made of it tells what a step throws
+            raise Broken(*done, action) from None
+        return Place(world, readings.monitors, readings.ghosts)
 
     def lasso(self) -> tuple[Way, Way] | None:
         """The way to a nearest fair loop in which something is missing or moves, and the loop."""
@@ -120,8 +134,8 @@ def _fair_loop(component: dict[int, Node]) -> Way:
     def go_on(is_goal: Callable[[int, Action, int], bool]) -> bool:
         ways = {loop[-1][2] if loop else first: loop[:0]}
         for name in (left := list(ways)):
-            for action, (_, then) in component[name].owed.items():
-                if then is not None and then in component:
+            for action, then in component[name].leads.items():
+                if then in component:
                     way = [*ways[name], (name, action, then)]
                     if is_goal(*way[-1]):
                         loop.extend(way)
@@ -145,7 +159,7 @@ def _fair_loop(component: dict[int, Node]) -> Way:
             return ()
     if loop[-1][2] != first:
         go_on(lambda _name, _action, then: then == first)
-    return tuple(component[name].owed[action][0] for name, action, _ in loop)
+    return tuple(action for _, action, _ in loop)
 
 
 def _components(graph: dict[int, Node]) -> Iterator[list[int]]:
@@ -167,8 +181,7 @@ def _components(graph: dict[int, Node]) -> Iterator[list[int]]:
             bounds.append(len(path))
             path.append(name)
             left.append((name, True))
-            leads = (then for _, then in graph[name].owed.values() if then is not None)
-            left.extend((then, False) for then in leads if then in graph)
+            left.extend((then, False) for then in graph[name].leads.values() if then in graph)
         elif (earlier := at[name]) is not None:
             while bounds[-1] > earlier:
                 bounds.pop()

@@ -10,15 +10,12 @@ from attrs import frozen
 from wavetank.bad_input import BadInput
 from wavetank.explore.fingerprints import Fingerprinter
 from wavetank.explore.space import ASKED, Broken, Question, Space
-from wavetank.explore.symmetry import Renamings, hold_against_twins
+from wavetank.explore.symmetry import Renamings, hold_against_tidied, hold_against_twins
 from wavetank.invariants.asking import Values
 from wavetank.invariants.checker import Checker, Readings
 from wavetank.model.world import Action, NotEnabled, Rule
 from wavetank.runs.failure import BROKEN_OFF, began, ended
 from wavetank.runs.run import Run
-
-ALL_TWINS, TWINS_EVERY = 1000, 16
-"""Under symmetry the first so many places are held against their twins, then one in so many."""
 
 
 @frozen(slots=False)
@@ -44,7 +41,10 @@ def beginning(question: Question, checker: Checker[Any] | None = None) -> Place:
             if run.findings or run.step(action):
                 break
         except (NotEnabled, LookupError) as error:
-            raise BadInput(f"--after: step {number} is beyond these bounds: {error}") from None
+            raise BadInput(
+                f"--after: step {number} is beyond these bounds, or needs the --defect of its "
+                f"trace: {error}"
+            ) from None
     if run.findings:
         raise Broken
     return Place(run.world, run.readings.monitors, run.readings.ghosts)
@@ -63,7 +63,6 @@ class Plain(Space):
         self.checker: Checker[Any] = Checker.of(question.layer, question.of_kind(*ASKED))
         self.renamings = renamings
         self._fingerprint = Fingerprinter()
-        self._expanded = 0
 
     def first(self) -> Place:
         """The initial world."""
@@ -97,12 +96,15 @@ class Plain(Space):
     def after(self, places: Sequence[Place]) -> list[list[Place]]:
         """One step on."""
         found = super().after(places)
-        if self.renamings is not None:
-            for place in places:
-                self._expanded += 1
-                if self._expanded <= ALL_TWINS or not self._expanded % TWINS_EVERY:
-                    hold_against_twins(self, place, self.twins(place))
+        for place in places:
+            if self.renamings is not None and self.renamings.is_due():
+                hold_against_twins(self, place, self.twins(place))
         return found
+
+    def look_again(self, place: Place) -> None:
+        """At what a symmetry takes off a world."""
+        if self.renamings is not None:
+            hold_against_tidied(self, place, lambda then: self.twins(then)[0])
 
     def twins(self, place: Place) -> list[Place]:
         """The place under each renaming."""

@@ -8,7 +8,7 @@ rules needs to be believed.
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
 from functools import cache
 from typing import Any, NoReturn
 
@@ -45,9 +45,15 @@ _OTHERS = (
 )
 for _name in (*_OTHERS.split(), *(side + op for op in _ARITHMETIC.split() for side in ("", "r"))):
     setattr(StandIn, f"__{_name}__", _looked_at)
+Sequence.register(StandIn)  # else a sequence pattern fails without asking for the length
 
 
 @cache
 def stand_in(part: Hashable) -> Any:
     """That for the part of this name."""
     return StandIn(part)
+
+
+def is_stand_in(value: object) -> bool:
+    """Found out without a look at it."""
+    return type(value) is StandIn

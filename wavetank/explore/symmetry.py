@@ -8,7 +8,8 @@ twins. As sums the lanes follow every step by a difference (Zobrist, 1970).
 from __future__ import annotations
 
 import typing
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from inspect import signature
 from itertools import chain, permutations, product
 from math import factorial, prod
@@ -24,6 +25,9 @@ from wavetank.model.renaming import Renamer, Symmetry, exchanging
 
 MOST = 120
 """Renamings that are looked at: those of five things."""
+
+SPOTS_FIRST, SPOTS_EVERY = 1000, 16
+"""With spot checks the first so many places are held against their twins, then one in so many."""
 
 LANE_BYTES = 10
 """Room for the sum of 65,536 fingerprints."""
@@ -50,7 +54,15 @@ class Renamings:
     ``composed[one][other]``: which of them is the one, and then the other.
     """
 
-    def __init__(self, question: Question, start: Any, symmetries: Iterable[Symmetry]) -> None:
+    def __init__(
+        self,
+        question: Question,
+        start: Any,
+        symmetries: Iterable[Symmetry],
+        *,
+        spot_checks: bool = False,
+    ) -> None:
+        self._spot_checks, self._places = spot_checks, 0
         groups = [(each, group) for each in symmetries for group in alike_in(start, each)]
         count = prod(factorial(len(group)) for _, group in groups)
         if count > MOST:
@@ -67,6 +79,12 @@ class Renamings:
         self._hints = {ghost.name: _first_hint(ghost.fold) for ghost in ghosts} | {
             inv.name: _first_hint(inv.check) for inv in question.of_kind(Kind.HISTORY)
         }
+
+    def is_due(self) -> bool:
+        """Whether the next place is held against its twins."""
+        self._places += 1
+        is_spot = self._places <= SPOTS_FIRST or not self._places % SPOTS_EVERY
+        return is_spot or not self._spot_checks
 
     def known(self, way: Renamer, states: Values) -> Values:
         """What monitors or ghosts know, under other names."""
@@ -86,16 +104,41 @@ def _first_hint(function: Callable[..., Any]) -> Any:
     return hints.get(next(iter(signature(function).parameters)), Any)
 
 
+@contextmanager
+def of_twins() -> Iterator[None]:
+    """What breaks in here has held under the first names."""
+    try:
+        yield
+    except Broken:
+        raise DoesNotApply("symmetry", "an invariant breaks under other names only") from None
+
+
 def hold_against_twins(space: Space, place: Any, twins: Iterable[Any]) -> None:
     """Raise :class:`DoesNotApply` unless the twins hold, and go on, as the place does."""
     space.checks["symmetry"] += 1
+    _hold_against(space, place, twins)
+
+
+def hold_against_tidied(space: Space, place: Any, tidied: Callable[[Any], Any]) -> None:
+    """The same of each place one step on, beside what ``Symmetry.tidy`` leaves of it."""
+    for _, then in space.steps(place):
+        if (twin := tidied(then)) != then:
+            try:
+                _leads_to(space, twin)
+            except Broken:  # it has its turn later
+                continue
+            try:
+                _hold_against(space, twin, [then])
+            except DoesNotApply:
+                raise DoesNotApply("symmetry", "what `tidy` takes off makes a difference") from None
+
+
+def _hold_against(space: Space, place: Any, twins: Iterable[Any]) -> None:
     own = _leads_to(space, place)
-    for twin in twins:
-        try:
+    for twin in dict.fromkeys(twins):
+        with of_twins():
             space.ask([twin])
             other = _leads_to(space, twin)
-        except Broken:
-            raise DoesNotApply("symmetry", "an invariant breaks under other names only") from None
         if own.keys() != other.keys():
             action = (own | other)[min(own.keys() ^ other.keys())]
             raise DoesNotApply("symmetry", f"names make a difference when {action.sentence()}")

@@ -88,7 +88,7 @@ def searches(checker: Checker[Any], config: Any, _seed: int, meter: Meter) -> Ru
             room, left = WORLDS * 4 ** (size - 1), meter.left()
             limits = Limits(None, min(room, left.steps or room), left.seconds)
             explored = explore(
-                Question(layer, small, asked, UNBOUNDED), limits=limits, how="symmetry"
+                Question(layer, small, asked, UNBOUNDED), limits=limits, how="spot checks"
             )
             run = Run(layer, small, checker)
             run.follow(() if explored.trace is None else explored.trace.actions)

@@ -42,10 +42,14 @@ def verdict(explored: Explored, means: Means) -> Iterator[str]:
     yield from (*method.given_up, *searched.remarks)
     checks = searched.checks
     if method.symmetry:
+        layer = question.layer
+        start = layer.start(question.config)
         yield (
             f"symmetry of {' and '.join(method.symmetry)}, {explored.renamings} renamings: checked "
             f"in this run, in {counted(checks.get('symmetry', 0), 'world')} and their twins"
         )
+        if any(each.name in method.symmetry and each.tidy(start) for each in layer.symmetries):
+            yield "that nothing depends on what the symmetry takes off a world is spot-checked"
     if method.confluence:
         yield (
             f"confluence of silent steps: checked in this run, of {checks.get('confluence', 0):,} "
@@ -75,16 +79,18 @@ def _bounds(question: Question) -> Iterator[str]:
         left_out.append("what must come true eventually (--liveness)")
     if left_out:
         yield f"left out: {'; '.join(left_out)}"
+    if question.of_kind(Kind.EVENTUALLY) and (question.without or question.some):
+        yield "the fair rounds from each world take all their actions, also those left out"
 
 
 def _words(config: dict[str, Any], unusual: dict[str, Any]) -> Iterator[str]:
-    """All numbers but 0, and whatever else is not as usual."""
+    """All numbers but a usual 0, and whatever else is not as usual."""
     for name, value in config.items():
         if isinstance(value, dict):
             inner = _words(value, unusual.get(name) or {})
             yield from (word if name == "faults" else f"{name}.{word}" for word in inner)
         elif type(value) is int:
-            yield from [f"{name}={value}"] * bool(value)
+            yield from [f"{name}={value}"] * bool(value or name in unusual)
         elif name in unusual and isinstance(value, list):
             yield f"{name}=[{','.join(map(_called, unusual[name]))}]"
         elif name in unusual:
@@ -114,6 +120,14 @@ def _shown(explored: Explored, means: Means) -> str:
         if means.depth_first or explored.method.confluence or explored.question.after:
             return "There may be a shorter way: `wavetank shrink` looks for one."
         return "No shorter way breaks anything within these bounds."
+    method = explored.method
+    if (
+        searched.is_complete
+        and method.spot_checks
+        and method.symmetry
+        and "group" not in method.tables
+    ):
+        return f"Complete if names make no difference where that was not checked: {hold}."
     if searched.is_complete:
         return f"Complete: {hold} in every world that can be come to."
     if means.depth_first and searched.stopped != "depth":

@@ -10,22 +10,30 @@ from typing import TypeVar
 
 from wavetank.invariants.asking import Finding
 from wavetank.invariants.checker import Checker, Readings
-from wavetank.model.world import Action, Layer, Schedule
+from wavetank.model.world import Action, Layer
 from wavetank.runs.calm import CalmVerdict, calm_down
 
 W = TypeVar("W")
 
 
-def owed(layer: Layer[W], world: W) -> dict[Action, Action]:
-    """What is owed in a world, each with the small step that it begins with."""
-    found = {}
-    for action in dict.fromkeys(layer.calm(world)):
-        small = action if layer.why_not(world, action) is None else None
-        while small is not None and isinstance(row := layer.rule_of(small), Schedule):
-            small = next(row.steps(world, small), None)
-        if small is not None:
-            found[action] = small
-    return found
+def owed(layer: Layer[W], world: W) -> tuple[Action, ...]:
+    """What is owed in a world. A schedule is done when it is taken as a whole."""
+    due = dict.fromkeys(layer.calm(world))
+    return tuple(action for action in due if layer.why_not(world, action) is None)
+
+
+def is_fault(layer: Layer[W], action: Action) -> bool:
+    """Whether it is one; all else may happen in a loop, also what no fair round has."""
+    row = layer.rule_of(action)
+    return row is not None and row.fault is not None
+
+
+def after(checker: Checker[W], readings: Readings, world: W, action: Action) -> tuple[Readings, W]:
+    """Both after all small steps of an enabled action."""
+    for small, moved in checker.layer.transitions(world, action, is_enabled=True):
+        readings, _ = checker.read(readings, world, small, moved)
+        world = moved.world
+    return readings, world
 
 
 def go_round(
@@ -48,15 +56,18 @@ def _unsettled(
     wronged, at_first = set(owed(layer, world)), checker.reached(world, readings)
     found: dict[str, Finding] = {}
     for action in loop:
-        due = owed(layer, world)
-        if action not in due.values():
+        if not _is_enabled(layer, world, action) or is_fault(layer, action):
             return ()
-        wronged &= {each for each, small in due.items() if small != action}
+        wronged &= set(owed(layer, world)) - {action}
         for first, now in zip(at_first, checker.reached(world, readings), strict=True):
             if now.missing or now.value != first.value:
                 said = now.missing or (f"it changes from {first.value} to {now.value}, and back",)
                 found.setdefault(now.invariant.name, Finding(now.invariant, said))
-        moved = layer.step(world, action)
-        readings, _ = checker.read(readings, world, action, moved)
-        world = moved.world
+        readings, world = after(checker, readings, world, action)
     return tuple(found.values()) if world == start and not wronged else ()
+
+
+def _is_enabled(layer: Layer[W], world: W, action: Action) -> bool:
+    """No guard is asked about it: a file can name members that are not there."""
+    row = layer.rule_of(action)
+    return action in owed(layer, world) or (row is not None and action in row.enabled(world))

@@ -13,7 +13,7 @@ from wavetank.explore.fingerprints import Numbers, Table
 from wavetank.explore.raft.places import Places
 from wavetank.explore.raft.wire import Done, Link, Queue, Wire
 from wavetank.explore.space import DoesNotApply, Question, Space
-from wavetank.explore.stand_ins import LooksFurther, stand_in
+from wavetank.explore.stand_ins import LooksFurther, is_stand_in, stand_in
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.actions import OfMember
@@ -163,7 +163,7 @@ class Moves:
         self.space.checks["tables"] += 1
         after, wire = moved.world, moved.world.network
         others = (each for each in group.ids if each != member)
-        if not isinstance(wire, Wire) or wire.queues is not group.network.queues:
+        if not isinstance(wire, Wire) or not is_stand_in(wire.queues):
             raise DoesNotApply("tables", f"{rule.name} replaces the network")
         if any(after.members[each] is not group.members[each] for each in others):
             raise DoesNotApply("tables", f"{rule.name} changes another member")

@@ -17,6 +17,7 @@ from wavetank.explore.raft.moves import Open, ask_step
 from wavetank.explore.raft.places import FIELD, REST, Places, mask_of
 from wavetank.explore.space import Broken, DoesNotApply
 from wavetank.explore.stand_ins import LooksFurther, stand_in
+from wavetank.explore.symmetry import of_twins
 from wavetank.invariants.invariant import Invariant
 from wavetank.invariants.raft.majorities import members_of
 from wavetank.model.evolve import evolve
@@ -79,7 +80,7 @@ class Questions:
         self._members_held: set[int] = set()
         self._others_held: set[int] = set()
         self._views_held: set[tuple[int, ...]] = set()
-        self._needs_members = Table(self._ask_without_members)
+        self._needs_members: dict[tuple[Any, ...], bool] = {}
 
     def ask(self, places: Sequence[int]) -> list[int]:
         """Ask all invariants of worlds; the places of which that was not only looked up."""
@@ -158,13 +159,25 @@ class Questions:
 
     def _ask_whole(self, inv: Invariant, place: int) -> bool:
         """Ask one that reads more than members; whether it has looked at them."""
-        reader = self.readers[inv]
-        of_queue, fields = reader.of_queue, self.places.links.values()
-        about = (inv, place & FIELD, *[of_queue[place >> at & FIELD] for at in fields])
+        reader, about = self.readers[inv], self._about(inv, place)
+        if about not in self._needs_members:
+            self._find_out_needs(inv, place)
         if not self._needs_members[about]:
             return False
         self._ask_each(reader, self.places.bundles(place), about, partial(self._of_group, about))
         return True
+
+    def _about(self, inv: Invariant, place: int) -> tuple[Any, ...]:
+        of_queue, fields = self.readers[inv].of_queue, self.places.links.values()
+        return (inv, place & FIELD, *[of_queue[place >> at & FIELD] for at in fields])
+
+    def _find_out_needs(self, inv: Invariant, place: int) -> None:
+        """It is shown members under all names if it wants them under any: twins are asked alike."""
+        abouts = [self._about(inv, twin) for twin in self.places.twins(place)]
+        needs = [self._ask_without_members(abouts[0])]
+        with of_twins():
+            needs += map(self._ask_without_members, abouts[1:])
+        self._needs_members.update(dict.fromkeys(abouts, any(needs)))
 
     def _ask_without_members(self, about: tuple[Any, ...]) -> bool:
         try:

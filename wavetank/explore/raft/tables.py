@@ -6,7 +6,7 @@ further table for what depends on more (room on the links that it sends on, the 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Sized
 from contextlib import suppress
 from functools import partial
 from itertools import islice, product
@@ -21,7 +21,7 @@ from wavetank.explore.raft.places import FIELD, MONITORS, NOTHING, REST, Places,
 from wavetank.explore.raft.questions import KEPT_MOST, Questions, Reader
 from wavetank.explore.raft.wire import Link, queue_after
 from wavetank.explore.space import ASKED, Broken, DoesNotApply, Question, Space
-from wavetank.explore.symmetry import Renamings, hold_against_twins
+from wavetank.explore.symmetry import Renamings, hold_against_twins, of_twins
 from wavetank.invariants.invariant import Kind
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.links import Reorder
@@ -67,6 +67,7 @@ class Tables(Space):
         self._heads = Table[int, int](lambda queue: places.queue(places.queue.values[queue][:1]))
         self._sent = Table(self._difference_on_link)
         self._shared: dict[Any, Table[int, int]] = {}
+        self._open: dict[int, int] = {}
         self._growing: list[Table[int, Any]] = [self._of_members]
         self._grown = 0
 
@@ -120,9 +121,8 @@ class Tables(Space):
 
     def _news(self) -> int:
         """How often the model or an invariant was asked."""
-        return (
-            len(self._alone) + len(self._arriving) + len(self.monitors.told) + self.questions.asked
-        )
+        tables: list[Sized] = [self._alone, self._arriving, self._of_two, self.monitors.told]
+        return sum(len(each) for each in tables) + self.checks["tables"] + self.questions.asked
 
     def _with_twins(self, places: Sequence[int]) -> Iterator[int]:
         """The places; each for which anything had to be asked is held against all its twins."""
@@ -130,19 +130,28 @@ class Tables(Space):
         for place in places:
             yield place
             if news != self._news():
-                hold_against_twins(self, place, self.places.twins(place)[1:])
+                twins = self.places.twins(place)
+                hold_against_twins(self, place, twins[1:])
+                if len({self._looks_further(twin) for twin in twins}) > 1:
+                    raise DoesNotApply("symmetry", "other members are read under some names only")
                 news = self._news()
+
+    def _looks_further(self, place: int) -> tuple[int, int]:
+        """How often rules, and invariants of steps, want other members.
+
+        A twin that wants more would have to be asked again where the place itself is looked up.
+        """
+        fields = self.places.members.items()
+        others = [self._alone[who, place >> at & FIELD, place & FIELD][1] for who, at in fields]
+        rows = (row for about, table in self._tables for row in table[place & about])
+        return sum(map(len, others)), sum(self._open[id(more)] for _, _, more, _ in rows)
 
     def ask(self, places: Sequence[int]) -> None:
         """The invariants of worlds; and the monitors, about what silent steps show."""
         news = self.questions.ask(places)
         if self.places.renamings is not None and news:
-            try:
+            with of_twins():
                 self.questions.ask([twin for each in news for twin in self.places.twins(each)])
-            except Broken:
-                raise DoesNotApply(
-                    "symmetry", "an invariant breaks under other names only"
-                ) from None
         monitors, mask = self.monitors, self._members | FIELD << MONITORS
         for place in {place & mask for place in places} if self.bundles.silent else ():
             untold = [monitors.untold[bundle] for bundle in self.places.bundles(place)]
@@ -298,6 +307,7 @@ class Tables(Space):
             if same not in self._shared:
                 self._shared[same] = Table(partial(self._more, member, step))
                 self._growing.append(self._shared[same])
+                self._open[id(self._shared[same])] = len(step.open)
             rows.append((difference, mask, self._shared[same], label.action))
         return rows
 

@@ -37,7 +37,8 @@ class Wire(Network[Any, Any]):
         )
 
     def _noted(self, method: str, *arguments: Any) -> Wire:
-        return evolve(self, done=(*self.done, (method, arguments)))
+        queues = stand_in("all that is in flight afterwards")
+        return evolve(self, queues=queues, done=(*self.done, (method, arguments)))
 
     def send(self, source: Any, target: Any, message: Any) -> Wire:
         """Noted."""

@@ -1,0 +1,125 @@
+"""Bugs that a shortcut could hide: each is found all the same."""
+
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any, NewType
+
+import pytest
+from attrs import evolve, frozen
+
+from tests.explore.questions import asking, invariant
+from wavetank.bad_input import BadInput
+from wavetank.explore.bounds import question_of
+from wavetank.explore.explore import explore
+from wavetank.explore.search import Limits, Means
+from wavetank.explore.space import Question
+from wavetank.invariants.invariant import Kind
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.renaming import Symmetry
+from wavetank.model.world import Action, Component, Layer, Rule, Transition
+from wavetank.report.explored import verdict
+
+Who = NewType("Who", int)
+ALIKE = Symmetry("counters", Who, lambda start: start.counts)
+
+
+@frozen
+class Counters:
+    counts: FrozenMap[Who, int]
+    box: tuple[str, ...] = ("letter",)
+    is_wrong: bool = False
+
+
+@frozen
+class Count(Action):
+    who: Who
+
+
+def all_is_right(world: Counters) -> Iterator[str]:
+    yield from ["it is not"] * world.is_wrong
+
+
+def counting(goes_wrong: Callable[[Counters, Who], bool], **shortcuts: Any) -> Question:
+    """Three count to five."""
+
+    def count(world: Counters, action: Count) -> Transition[Counters]:
+        counts = world.counts.set(action.who, min(5, world.counts[action.who] + 1))
+        return Transition(evolve(world, counts=counts, is_wrong=goes_wrong(world, action.who)))
+
+    start = Counters(FrozenMap({1: 0, 2: 0, 3: 0}))
+    rules, whole = (Rule(Count, count, lambda _: ((1, 2, 3),)),), (Component("all", lambda w: w),)
+    layer = Layer("counters", object, lambda _: start, rules, whole, lambda _: (), **shortcuts)
+    return Question(layer, None, (invariant(all_is_right, of="all"),))
+
+
+@pytest.mark.parametrize("special", [1, 2, 3])
+def test_one_that_reads_more_than_its_twins(special: int) -> None:
+    def goes_wrong(world: Counters, who: Who) -> bool:
+        return who == special and world.counts[who] == 2 and {*world.counts.values()} == {2, 4, 5}
+
+    question = counting(goes_wrong, parts=("counts.*",), symmetries=(ALIKE,))
+    assert explore(question, how="symmetry").trace is not None
+
+
+def test_a_verdict_says_that_it_rests_on_spot_checks() -> None:
+    explored = explore(asking("etcd clients=2 requests=0"), how="spot checks")
+    assert any(line.startswith("Complete if names") for line in verdict(explored, Means()))
+
+
+def test_a_symmetry_that_takes_off_what_matters() -> None:
+    tidy = evolve(ALIKE, tidy=lambda _: {Counters: lambda world: evolve(world, box=())})
+    question = counting(lambda w, who: bool(w.box) and w.counts[who] == 1, symmetries=(tidy,))
+    assert "`tidy`" in explore(question, how="symmetry").method.given_up[0]
+
+
+def test_a_sequence_pattern_is_a_look_at_a_part() -> None:
+    def goes_wrong(world: Counters, who: Who) -> bool:
+        match world.box:
+            case [_]:
+                return tuple(world.counts.values()) == (3, 4, 2)
+        return False
+
+    explored = explore(counting(goes_wrong, parts=("counts.*", "box")))
+    assert explored.trace is not None
+    assert not explored.method.given_up
+
+
+def test_an_invariant_of_steps_that_reads_all_links() -> None:
+    def looks(before: Any, action: Action, after: Any) -> Iterator[str]:
+        yield from ["too many"] * (len(after) > 6)
+
+    asked = invariant(looks, Kind.TRANSITION, reads=lambda group: group.network.queues)
+    explored = explore(asking("raft", asked), limits=Limits(2))
+    assert "looks reads the links" in explored.method.given_up[0]
+
+
+def test_an_invariant_that_reads_members_for_one_link_only() -> None:
+    def one_hears_early(group: Any) -> Iterator[str]:
+        asked = any(each.type.name == "VOTE" for each in group.network.waiting(3, 1))
+        yield from ["it does not"] * bool(asked and group.node(3).applied and group.node(2).applied)
+
+    assert explore(asking("raft proposals=0", invariant(one_hears_early)), how="symmetry").trace
+
+
+def test_what_a_users_code_imports_counts_too(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
+) -> None:
+    (tmp_path / "my_law.py").write_text("import my_words\ndef law(group): return ()\n")
+    (tmp_path / "my_words.py").write_text("KIND = type(())\n")
+    monkeypatch.syspath_prepend(tmp_path)
+    question = asking("raft members=1", invariant(__import__("my_law").law))
+    request.addfinalizer(lambda: [sys.modules.pop(name) for name in ("my_law", "my_words")])
+    means = Means(checkpoint=tmp_path / "run")
+    assert "my_words.py, line 1" in explore(question, means=means).method.given_up[0]
+    (tmp_path / "my_words.py").write_text("KIND = tuple\n")
+    with pytest.raises(BadInput, match="code"):
+        explore(question, means=means)
+
+
+def test_a_bound_that_would_cover_nothing_is_refused() -> None:
+    assert "lose_readiness" in [rule.name for rule in asking("kube lose_readiness=1").rules]
+    with pytest.raises(BadInput, match="has no bound"):
+        asking("full kube.tear=1")
+    with pytest.raises(BadInput, match="some of 1,2,3"):
+        question_of(asking("raft").layer, (), (), only=["time_out member=9"])

@@ -1,0 +1,65 @@
+"""The user's own source files on which a search depends, and what in them tables cannot see."""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections.abc import Iterator
+from importlib.util import resolve_name
+from pathlib import Path
+from types import ModuleType
+
+from wavetank.explore.space import Question
+from wavetank.extensions import loaded_extensions
+
+
+def own_files(question: Question) -> list[Path]:
+    """Those of its extensions, rules and invariants, with all that they import but libraries."""
+    extensions = loaded_extensions()
+    paths = {str(each.path) for each in extensions}
+    modules = sys.modules.copy()
+    left = [name for name, each in modules.items() if _file_of(each) in paths]
+    left += [each.given for each in extensions]
+    functions = (*(r.step for r in question.rules), *(inv.check for inv in question.invariants))
+    left += [getattr(each, "__module__", "") for each in functions]
+    packages = {name.partition(".")[0] for name in left}
+    files: set[Path] = set()
+    while left:
+        name = left.pop()
+        package, file = name.partition(".")[0], Path(_file_of(modules.get(name)))
+        is_library = package in sys.stdlib_module_names or "site-packages" in file.parts
+        if package == "wavetank" or (is_library and package not in packages):
+            continue
+        if file.suffix == ".py" and file.is_file() and file not in files:
+            files.add(file)
+            left += _imported(modules[name], file)
+    return sorted(files)
+
+
+def _file_of(module: object) -> str:
+    return getattr(module, "__dict__", {}).get("__file__") or ""
+
+
+def _imported(module: ModuleType, file: Path) -> Iterator[str]:
+    """All names in its import statements that may be those of modules."""
+    for node in ast.walk(ast.parse(file.read_bytes())):
+        if isinstance(node, ast.Import):
+            yield from (each.name for each in node.names)
+        elif isinstance(node, ast.ImportFrom) and (module.__package__ or not node.level):
+            name = resolve_name("." * node.level + (node.module or ""), module.__package__)
+            yield from (name, *(f"{name}.{each.name}" for each in node.names))
+
+
+def unnoticed_look(files: list[Path]) -> str | None:
+    """The first place that tells values apart without asking them, so that no stand-in raises."""
+    for file in files:
+        for node in ast.walk(ast.parse(file.read_bytes())):
+            match node:
+                case ast.Call(func=ast.Name(id="type" | "id" as name), args=[_]):
+                    what = f"{name}(); it does notice isinstance() and __class__"
+                case ast.MatchMapping():
+                    what = "a mapping pattern"
+                case _:
+                    continue
+            return f"{file.name}, line {node.lineno}: no stand-in notices {what}"
+    return None
