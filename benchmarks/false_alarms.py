@@ -1,0 +1,37 @@
+"""Hunts in a clean world: ``python benchmarks/false_alarms.py WORLD FIRST_SEED LAST_SEED``.
+
+Each is ``wavetank hunt --world WORLD --seed SEED --budget 100000``, which counts the actions that
+it draws. Beside them stand the small steps that the invariants were asked about: those of which
+the actions are made, and those of the calm phases. The exit code is that of the last alarm.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+from side_by_side import SmallSteps
+
+from wavetank.cli import main
+from wavetank.runs.run import Run
+
+SMALL = SmallSteps()
+
+
+def uncounted(*about: Any, doorsteps: Any = Run.doorsteps) -> Iterator[Any]:
+    """To find where in an action a situation began, its steps are made a second time."""
+    count = SMALL.count
+    yield from doorsteps(*about)
+    SMALL.count = count
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 4 or not all(map(str.isdecimal, sys.argv[2:])):
+        sys.exit(__doc__)
+    Run.doorsteps = uncounted  # type: ignore[method-assign]
+    hunt, code = ["hunt", "--world", sys.argv[1], "--budget", "100000"], 0
+    for seed in range(int(sys.argv[2]), int(sys.argv[3]) + 1):
+        code = main([*hunt, "--seed", str(seed)]) or code
+        print(f"{SMALL.count:,} small steps so far", flush=True)
+    sys.exit(code)
