@@ -13,15 +13,16 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.requests import Delete
-from wavetank.model.client.observed import Asked, ReconcileRan
+from wavetank.model.api.workloads import ReplicaSet
+from wavetank.model.apiserver.requests import Create, Delete, Get
+from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
-SCHEDULER = ProcessName("scheduler")
+SCHEDULER, REPLICA_SETS = ProcessName("scheduler"), ProcessName("replicaset-controller")
 
 EXPECT = ("replicaset-controller", "daemonset-controller", "job-controller")
 """Who makes pods, and waits until its cache shows them."""
@@ -58,7 +59,7 @@ def who_deletes_a_pod_waits_for_it_to_go(
     """A ReplicaSet's controller notes each pod that it deletes, while its cache still counts it."""
     for seen in observed:
         request, name = seen.request, seen.process
-        if name != "replicaset-controller" or not isinstance(request, Delete):
+        if name != REPLICA_SETS or not isinstance(request, Delete):
             continue
         pod = after.informers[Pod.kind][name].objects.get(request.key)
         rs = after.informers["ReplicaSet"][name].objects.get(str(seen.key))
@@ -69,6 +70,65 @@ def who_deletes_a_pod_waits_for_it_to_go(
             continue
         if request.uid not in getattr(after.processes[name].memory.get(owner.uid), "deletions", ()):
             yield f"{seen.sentence()}, and will count it again at its next look"
+
+
+def _uid_of_owner(pod: Any) -> str:
+    owner = controller_of(pod)
+    return "" if owner is None else owner.uid
+
+
+@transition(
+    "kube",
+    source="replica_set.go: addPod, deleteRS, manageReplicas [RS-1]",
+    sees=(Notified, Answered, Asked),
+    by=(REPLICA_SETS,),
+)
+def expected_pods_are_counted_one_by_one(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
+) -> Iterator[str]:
+    """A pod that appears, or is refused amid a batch, is one less; who is gone expects none."""
+    was, now = (plane.processes[REPLICA_SETS].memory or {} for plane in (before, after))
+    match observed:
+        case [Notified(events=[event])] if event.kind == Pod.kind:
+            uid, due = _uid_of_owner(event.obj), int(event.type == "ADDED")
+        case [Answered(request=Create() as made) as answered, Asked(request=Create())]:
+            uid, due = _uid_of_owner(made.obj), int(not answered.response.ok)
+        case [Notified(events=[event])] if event.type == "DELETED":
+            if event.obj.metadata.uid in now:
+                yield f"{observed[0].sentence()}, and keeps what that has expected"
+            return
+        case _:
+            return
+    if uid in was and uid in now and (fewer := was[uid].creations - now[uid].creations) != due:
+        yield f"{observed[0].sentence()}; it expects {fewer} pods fewer of {uid}, not {due}"
+
+
+@transition(
+    "kube",
+    source="replica_set.go: deletePod, claimPods; controller_utils.go: ExpectationsTimeout [RS-2]",
+    sees=(Notified, Asked, ReconcileRan),
+    by=(REPLICA_SETS,),
+)
+def a_replica_set_is_looked_at_for_a_reason(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
+) -> Iterator[str]:
+    """It is read to adopt, and synced again while it expects pods; not for an orphan that goes."""
+    process = after.processes[REPLICA_SETS]
+    match observed:
+        case [Notified(events=[event]) as seen] if event.kind == Pod.kind:
+            goes = event.type == "DELETED" or is_deleting(event.obj)
+            is_orphan = goes and not any(map(_uid_of_owner, filter(None, (event.old, event.obj))))
+            if is_orphan and len(process.queue) > len(before.processes[REPLICA_SETS].queue):
+                yield f"{seen.sentence()}, and takes up a ReplicaSet for that"
+        case [*_, Asked(request=Get()) as asked] if all(map(_uid_of_owner, asked.view.list(Pod))):
+            yield f"{asked.sentence()}, and knows of no orphan"
+        case [*_, ReconcileRan(requeue_after=None) as ran] if ran.note.endswith("pods"):
+            rs = after.informers[ReplicaSet.kind][REPLICA_SETS].objects.get(str(ran.key))
+            expected = (
+                rs and ran.key not in process.queue and process.memory.get(rs.obj.metadata.uid)
+            )
+            if expected and (expected.creations > 0 or expected.deletions):
+                yield f"{ran.sentence()}; should its watch never show them, it waits for ever"
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))

@@ -35,6 +35,13 @@ def gives(value):
     return lambda right: lambda *_, **__: value
 
 
+def never_again(right):
+    def sync(*given, **more):
+        return evolve((yield from right(*given, **more)), requeue_after=None)
+
+    return sync
+
+
 def idles(value=None):
     """A program that asks nothing."""
 
@@ -108,6 +115,18 @@ MISTAKES = {
         "controllers.expectations._expect",
         idles(),
         Scale("default/web", 1),
+    ),
+    "expected_pods_are_counted_one_by_one": (
+        "ports",
+        "controllers.expectations._lowered",
+        lambda right: lambda memory, uid, count=0, **more: right(memory, uid, 2 * count, **more),
+        Scale("default/web", 5),
+    ),
+    "a_replica_set_is_looked_at_for_a_reason": (
+        "ports",
+        "controllers.replica_set._sync",
+        never_again,
+        Scale("default/web", 5),
     ),
     "only_orphans_are_taken_in": (
         "owners",
