@@ -134,12 +134,12 @@ def test_a_step_that_is_not_possible_is_named_with_the_reason_and_rebase_finds_a
     trace: Path, folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     parts = json.loads(trace.read_text())
-    parts["actions"].insert(2, {"do": "restart", "member": 2})
+    parts["actions"].insert(1, {"do": "restart", "member": 1})
     parts["digests"] = []
     stale = folder / "stale.json"
     stale.write_text(json.dumps(parts))
     assert main(["replay", str(stale)]) == 3
-    assert "(step 3): member 2 restarts: member 2 is up" in capsys.readouterr().out
+    assert "(step 2): member 1 restarts: member 1 is up" in capsys.readouterr().out
     assert main(["replay", str(stale), "--rebase"]) == 1
     assert "rebased to " in capsys.readouterr().out
     assert stale.exists()

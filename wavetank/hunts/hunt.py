@@ -351,8 +351,8 @@ class _Hunt:
             trace = trace_of(best, self.defect, driver, self.seed)
         named = zip(self.ground.names, self.ground.variants, strict=False)
         variant = next((name for name, config in named if config is run.config), "")
-        known, self.causes = self.causes, grouped((*self.causes, Cause(trace, variant)))
-        if len(self.causes) > len(known):
+        self.causes = grouped((*self.causes, Cause(trace, variant)))
+        if self.causes[-1].trace is trace:
             self._tell(found=trace)
 
     def _polish(

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from enum import Enum
 from itertools import combinations, islice
 from typing import Any
@@ -17,6 +18,7 @@ from typing import Any
 import attrs
 
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.group.config import RaftConfig
 from wavetank.model.renaming import renamed
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action, Layer
@@ -29,6 +31,9 @@ COUNTED = {"spares": 0, "learners": 0, "members": 1, "clients": 1, "api_servers"
 
 LISTED = ("edits", "static_pods", "objects", "spare_nodes", "nodes")
 """Those that list who does."""
+
+EXCHANGED = ("client", "key")
+"""Fields of actions whose values are mere names."""
 
 PLAINER_MOST = 6
 """Actions of other kinds that are tried in the place of one."""
@@ -92,8 +97,8 @@ def use_plainer_kinds(attempts: Attempts[Any]) -> None:
 
 
 def rename(attempts: Attempts[Any]) -> None:
-    """Exchange two members, clients or nodes wherever that names the lower one first; or let the
-    lower member or client do the part of both."""
+    """Exchange two members, clients, keys or nodes wherever that names the lower one first; or let
+    the lower member, client or key do the part of both."""
     for swap in list(_swaps(attempts.best)):
         improves(attempts, [swap(action) for action in attempts.best.actions])
 
@@ -114,12 +119,12 @@ def _swaps(run: Run[Any]) -> Iterator[Callable[[Any], Action]]:
     highest = max((i for action in run.actions for i in members_in(action)), default=0)
     for one, two in combinations(range(1, highest + 1), 2):
         yield from map(_of_members, ({one: two, two: one}, {two: one}))
-    for action in {type(each): each for each in run.actions}.values():
-        row = run.layer.rule_of(action)
-        if row is not None and list(_fields(action))[:1] == ["client"]:
-            for one, two in combinations(row.domains(run.world)[0], 2):
-                yield from map(_of_clients, ({one: two, two: one}, {two: one}))
-            break
+    for field in EXCHANGED:
+        action = next((each for each in run.actions if field in _fields(each)), None)
+        row = action and run.layer.rule_of(action)
+        values = row.domains(run.world)[list(_fields(action)).index(field)] if row else ()
+        for one, two in combinations(values, 2):
+            yield from (_of_field(field, other) for other in ({one: two, two: one}, {two: one}))
     said = repr(run.actions)
     names = [node.metadata.name for node in _nodes_of(run.config)]
     named = [name for name in names if name in said]
@@ -136,10 +141,10 @@ def _of_members(other: dict[int, int]) -> Callable[[Any], Action]:
     return lambda action: renamed(action, {MemberId: lambda i: other.get(i, i)})
 
 
-def _of_clients(other: dict[Any, Any]) -> Callable[[Any], Action]:
+def _of_field(field: str, other: dict[Any, Any]) -> Callable[[Any], Action]:
     return lambda action: (
-        attrs.evolve(action, client=other[action.client])
-        if getattr(action, "client", None) in other
+        attrs.evolve(action, **{field: other[getattr(action, field)]})
+        if getattr(action, field, None) in other
         else action
     )
 
@@ -173,6 +178,21 @@ def drop_bystanders(attempts: Attempts[Any], *, each_needed: bool = False) -> No
     )
 
 
+def drop_members(attempts: Attempts[Any]) -> None:
+    """A group with a member less, where the same is said of it; there may be less to do then."""
+    best = attempts.best
+    group = getattr(best.config, "raft", best.config)
+    if attempts.calm or not isinstance(group, RaftConfig) or group.members == 1:
+        return
+    less: Any = attrs.evolve(group, members=group.members - 1)
+    with suppress(ValueError, LookupError, InvariantThrows):  # there is no such world, or member
+        less = less if group is best.config else attrs.evolve(best.config, raft=less)
+        run = attempts.breaks_in(less, best.actions)
+        if run is not None and run.actions and _gist(run) == _gist(best):
+            attempts.keep(run)
+            drop_members(attempts)
+
+
 def _does(attempts: Attempts[Any], config: Any, each_needed: bool) -> bool:
     """Whether the story is the same in this configuration, which is then that of the best run."""
     best = attempts.best
@@ -190,8 +210,12 @@ def _does(attempts: Attempts[Any], config: Any, each_needed: bool) -> bool:
 
 def _gist(run: Run[Any]) -> tuple[str, str]:
     """Verdict and evidence, but for numbers: revisions and uids are others with fewer objects."""
-    said = re.sub(r"\d+( \d+)*", "", run.findings[0].evidence[0])
-    return "" if run.calm is None else run.calm.verdict, said
+    return "" if run.calm is None else run.calm.verdict, unnumbered(run.findings[0].evidence)
+
+
+def unnumbered(evidence: Sequence[str]) -> str:
+    """The first sentence without its numbers."""
+    return re.sub(r"\d+( \d+)*", "", "".join(evidence[:1]))
 
 
 def _lessen(config: Any, usual: Any, struck: Counter[str], does: Callable[[Any], bool]) -> None:

@@ -209,18 +209,23 @@ def refusal(layer: Layer[Any], world: Any, action: Action) -> str | None:
     A file can name members and objects that were never there, and a shrunk run a node that it
     has not added.
     """
-    rule = layer.rule_of(action)
     try:
         return layer.why_not(world, action)
     except Exception:
-        names = [f.name for f in fields(type(action))]  # type: ignore[arg-type]
-        domains = () if rule is None else rule.domains(world)
-        for name, domain in zip(names, domains, strict=False):
-            value = getattr(action, name)
-            if value not in domain:
-                known = ", ".join(repr(each) for each in domain)
-                return f"{name} {value!r} does not exist; there are: {known}"
-        raise
+        if (unknown := unknown_value(layer, world, action)) is None:
+            raise
+        return unknown
+
+
+def unknown_value(layer: Layer[Any], world: Any, action: Action) -> str | None:
+    rule = layer.rule_of(action)
+    names = [f.name for f in fields(type(action))]  # type: ignore[arg-type]
+    for name, domain in zip(names, () if rule is None else rule.domains(world), strict=False):
+        value = getattr(action, name)
+        if value not in domain:
+            known = ", ".join(repr(each) for each in domain)
+            return f"{name} {value!r} does not exist; there are: {known}"
+    return None
 
 
 def after_all_of(layer: Layer[Any], world: Any, action: Action) -> Any:

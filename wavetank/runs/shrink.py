@@ -25,6 +25,7 @@ from wavetank.model.world import Action, Layer, Schedule
 from wavetank.runs.attempts import Attempts, Enough
 from wavetank.runs.normal_form import (
     drop_bystanders,
+    drop_members,
     improves,
     members_in,
     put_in_order,
@@ -97,6 +98,7 @@ def shrink(
                     use_plainer_kinds,
                     rename,
                     put_in_order,
+                    drop_members,
                     _delete_chunks,
                     _simplify,
                 )
@@ -214,6 +216,17 @@ def _use_schedules(attempts: Attempts[W]) -> None:
                 if end > position + 1:
                     attempts.shortens([*actions[:position], word, *actions[end:]])
             position += 1
+        _say_instead(attempts, word)
+
+
+def _say_instead(attempts: Attempts[W], word: Action) -> None:
+    """A story that has the word needs no kind for which it can stand: to stop waiting, say."""
+    for kind in dict.fromkeys(map(type, attempts.best.actions)):
+        actions = attempts.best.actions
+        if word in actions and kind is not type(word):
+            run = attempts.breaks([word if type(each) is kind else each for each in actions])
+            if run is not None and len(run.actions) <= len(actions):
+                attempts.keep(run)
 
 
 def _simplify(attempts: Attempts[W]) -> None:
