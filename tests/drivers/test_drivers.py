@@ -11,6 +11,8 @@ from wavetank.bad_input import BadInput
 from wavetank.defects.bank import put_back
 from wavetank.drivers.choice import Choice
 from wavetank.drivers.corpus import read_corpus, write_corpus
+from wavetank.drivers.known_steps import KnownSteps
+from wavetank.drivers.pool import Pool
 from wavetank.drivers.random_walk import episodes
 from wavetank.hunts.kill_table import Shot, Shots, figures
 from wavetank.hunts.order import Order
@@ -21,11 +23,13 @@ from wavetank.model.cluster.servers import CrashServer, RestartServer
 from wavetank.model.cluster.users import AddNode
 from wavetank.model.cluster.work import CatchUp, Relist
 from wavetank.model.etcd.client_actions import Put, PutAll
-from wavetank.model.raft.group.rules import Sync, TimeOut
+from wavetank.model.raft.group.rules import Cut, Sync, TimeOut
 from wavetank.model.worlds.kube import KUBE
 from wavetank.model.worlds.raft import RAFT
 from wavetank.runs.run import Run, refusal
 from wavetank.runs.shrink import shrink
+from wavetank.shipped import shipped
+from wavetank.traces.keep import Meanwhile, keep
 from wavetank.traces.trace_file import read_trace
 
 
@@ -50,6 +54,36 @@ def test_equal_causes_give_equal_traces_without_bystanders() -> None:
     one, two = canonical("R20", 0), canonical("R20", 1)
     assert (one.actions, one.config) == (two.actions, two.config)
     assert (len(one.actions), one.config.members, dict(one.config.faults)) == (6, 2, {})
+
+
+def test_a_group_is_as_small_as_the_story_allows() -> None:
+    run = canonical("R6", 0)
+    assert (len(run.actions), run.config.members) == (4, 1)
+
+
+def test_a_way_of_a_damaged_corpus_is_passed_over() -> None:
+    run = Run(RAFT, RAFT.config(), Checker.of(RAFT, ()))
+    assert Pool(Random(0)).follow(run, [Cut(1, 9), TimeOut(1)]).actions == [TimeOut(1)]
+
+
+def test_a_step_is_made_once_for_all_cases_that_begin_alike() -> None:
+    known, start = KnownSteps(), Run(RAFT, RAFT.config(), Checker.of(RAFT, ()))
+    one, two, other = runs = [Run.resume(start) for _ in range(3)]
+    for run, member in zip(runs, (1, 1, 2), strict=True):
+        for action in (TimeOut(member), TimeOut(3)):
+            known.take(run, RAFT.rule_of(action), action)
+    assert one.world is two.world != other.world
+    assert one.actions == two.actions
+
+
+def test_what_was_saved_on_the_way_gives_way_but_not_what_was_there(tmp_path: Path) -> None:
+    old, early, last = map(read_trace, sorted(shipped(Path("traces")).glob("raft-*"))[:3])
+    keep([old], tmp_path)
+    meanwhile = Meanwhile(tmp_path)
+    meanwhile.save(old)
+    meanwhile.save(early)
+    meanwhile.give_way_to([last])
+    assert [read_trace(each) for each in sorted(tmp_path.iterdir())] == [old, last]
 
 
 def test_servers_nodes_and_objects_that_need_not_take_part_go() -> None:

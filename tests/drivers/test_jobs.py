@@ -8,11 +8,13 @@ from typing import Any
 
 import pytest
 
+from wavetank.cli.hunt import report
 from wavetank.hunts import rounds
 from wavetank.hunts.hunt import Progress
 from wavetank.hunts.on_dask import OnDask
 from wavetank.hunts.order import Order
 from wavetank.hunts.rounds import Whole, carry_out, hunt_by, tasks_of
+from wavetank.hunts.workers import Processes
 
 WORDS = {"world": "raft", "defect": "R3", "seed": 7, "budget": "4000"}
 
@@ -45,13 +47,39 @@ def test_tasks_share_the_steps_of_the_budget() -> None:
     assert len({task.words["seed"] for task in tasks}) == 3
 
 
+def test_what_a_task_finds_is_told_before_it_ends() -> None:
+    whole = Whole(Order.of(**WORDS), WORDS, findings_max=9)
+
+    def interrupt(now: Progress) -> None:
+        if now.found is not None and not steps:
+            steps.append(now.steps)
+            raise KeyboardInterrupt
+
+    class Mute(Processes):
+        def stop(self) -> Any:
+            return ()
+
+    steps: list[int] = []
+    assert hunt_by(Mute(1), whole, interrupt).traces
+    assert steps == [0]
+
+
+def test_a_hunt_without_a_run_is_undecided() -> None:
+    class Idle(Processes):
+        def wait(self, seconds: float) -> None:
+            return None
+
+    words = {"budget": "0.01s"}
+    assert report(hunt_by(Idle(1), Whole(Order.of(**words), words)), None, as_json=False) == 3
+
+
 def test_a_dask_worker_that_is_killed_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     distributed = pytest.importorskip("distributed")
     monkeypatch.setattr(rounds, "TASK_STEPS", 40)
     words = {
         "defect": "R26",
         "invariant": "pre_candidates_keep_term_and_vote",
-        "budget": "160",
+        "budget": "80",
         "samples": 99,
     }
     whole = Whole(Order.of(**words), words)

@@ -37,7 +37,7 @@ def test_events_lead_through_a_lock_that_chance_does_not_open() -> None:
         for place, digit in enumerate("1323121332"):
             if data.draw(st.sampled_from("0123")) != digit:
                 return
-            event(f"{place} is right")
+            event("right up to", place)
         raise PermissionError
 
     with pytest.raises(PermissionError):

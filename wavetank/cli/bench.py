@@ -122,6 +122,9 @@ def _show(rows: list[dict[str, Any]], *, clean: bool) -> None:
             *([row["clean"]] if clean else []),
         )
     show_table(table)
+    for row in rows:
+        if others := sorted(set(row["broke"]) - set(defect_named(row["id"]).breaks)):
+            say(f"{row['id']} by {row['driver']} broke what it does not name: {', '.join(others)}")
 
 
 def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots) -> dict[str, Any]:

@@ -30,7 +30,7 @@ from wavetank.report.words import (
     undone_line,
     unreached_line,
 )
-from wavetank.traces.keep import Kept, keep, why_not_writable
+from wavetank.traces.keep import Kept, Meanwhile, keep, why_not_writable
 from wavetank.worlds import SMALLEST
 
 EPILOG = """\
@@ -152,6 +152,8 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput(f"--jobs {options.jobs}: expected a number from 1 to {JOBS_MOST}")
     if options.jobs is not None and options.operator:
         raise BadInput("--jobs: with --operator there is one process; leave out one of them")
+    if options.dask == "":
+        raise BadInput("--dask: expected the address of a scheduler, like tcp://127.0.0.1:8786")
     if options.jobs is not None and options.dask:
         raise BadInput("--jobs: with --dask the cluster says how many work; leave out one of them")
     if options.driver == "explore" and (options.jobs or options.dask or options.samples):
@@ -194,12 +196,13 @@ def run(options: argparse.Namespace) -> int:
         if why is not None:
             raise BadInput(f"--corpus {why}")
         order = evolve(order, corpus=read_corpus(options.corpus, order.layer.name))
+    meanwhile = Meanwhile(folder)
     with progress(order.name) as show:
 
         def on_progress(now: Progress) -> None:
             show(now)
             if now.found is not None:
-                keep((now.found,), folder)
+                meanwhile.save(now.found)
             if now.learned and options.corpus is not None:
                 write_corpus(options.corpus, now.learned)
 
@@ -213,6 +216,7 @@ def run(options: argparse.Namespace) -> int:
             whole = Whole(order, words, tuple(options.extensions), findings)
             crew = OnDask(options.dask) if options.dask else Processes(options.jobs)
             result = hunt_by(crew, whole, on_progress)
+    meanwhile.give_way_to(result.traces)
     return report(result, folder, as_json=options.json)
 
 
@@ -263,7 +267,7 @@ def report(result: HuntResult, folder: Path | None, *, as_json: bool) -> int:
         return 1
     if result.interrupted:
         return 130
-    return 3 if result.traces or result.is_missed or result.left_out else 0
+    return 3 if result.traces or result.is_missed or result.left_out or not result.episodes else 0
 
 
 def _held(result: HuntResult) -> list[str]:
@@ -274,6 +278,8 @@ def _held(result: HuntResult) -> list[str]:
     number = counted(len(asked), "invariant")
     if result.interrupted:
         first = f"interrupted: {number} had not broken until then."
+    elif not result.episodes:
+        first = "undecided: the time was up before any worker had made a run."
     elif result.is_missed:
         first = f"{result.defect} is put back and was not found: {number} did not notice it."
     else:

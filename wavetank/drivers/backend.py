@@ -46,7 +46,8 @@ class TankProvider(PrimitiveProvider):
         self._new_case(None)
 
     def _new_case(self, case: ConjectureData | None) -> None:
-        self._case, self._origin, self._events = case, "", 0
+        self._case, self._origin = case, ""
+        self._events: dict[str, Any] = {}
         self._made: list[Any] = []
         self._next: deque[Any] = deque()
         if case is not None and case._random is not None:
@@ -91,14 +92,16 @@ class TankProvider(PrimitiveProvider):
 
     def _note_events(self) -> None:
         """Keep the way to each event that the test has told since its last choice."""
-        if self._case is None or len(self._case.events) == self._events:
+        if self._case is None or self._case.events == self._events:
             return
-        for name, payload in list(self._case.events.items())[self._events :]:
+        for name, payload in self._case.events.items():
+            if self._events.get(name) == payload:
+                continue
             event = f"{name}: {payload}" if payload != "" else name
             if event in self._ways or len(self._ways) < EVENTS_MOST:
                 self._visits[event] = self._visits.get(event, 0) + 1
                 self._ways.setdefault(event, deque(maxlen=SIZE)).append(tuple(self._made))
-        self._events = len(self._case.events)
+        self._events = dict(self._case.events)
 
     def _draw(self, kind: type[Any], name: str, constraints: Any) -> Any:
         self._note_events()

@@ -17,7 +17,7 @@ from wavetank.invariants.checker import Checker, Readings
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action, Rule
-from wavetank.runs.run import Run
+from wavetank.runs.run import Run, unknown_value
 
 W = TypeVar("W")
 
@@ -46,11 +46,16 @@ class Pool(Generic[W]):
         self._askers: dict[Invariant, Checker[W]] = {}
 
     def follow(self, run: Run[W], actions: Iterable[Action]) -> Run[W]:
-        """The run after those of the actions that are possible; its situations are kept."""
+        """The run after those of the actions that are possible; its situations are kept.
+
+        They come from a file: one with a value that no driver would draw is not possible.
+        """
         for action in actions:
             world, readings = run.world, run.readings
-            if run.findings or (run.try_step(action) and run.findings):
+            if run.findings:
                 break
+            if unknown_value(run.layer, world, action) or not run.try_step(action) or run.findings:
+                continue
             if run.readings.unreached is not readings.unreached:
                 self.keep_last(run, world, readings)
         return run

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
 from pathlib import Path
 from statistics import median
 from typing import Any
@@ -75,6 +76,7 @@ def figures(shots: list[Shot]) -> dict[str, Any]:
     return {
         "found": len(found),
         "seeds": len(shots),
+        "broke": dict(Counter(shot.invariant for shot in found)),
         "median_steps": middle([shot.steps for shot in found]),
         "median_seconds": middle([shot.seconds for shot in found]),
         "max_seconds": max((round(shot.seconds, 3) for shot in found), default=None),

@@ -25,6 +25,8 @@ from wavetank.hunts.hunt import HuntResult, Progress
 from wavetank.hunts.order import Order
 from wavetank.traces.trace_file import dump_trace, load_trace
 
+SOURCE = "a process of the hunt"
+
 LOOK_EVERY = 0.5
 """Seconds between two looks at the clock."""
 
@@ -67,16 +69,24 @@ class Part:
     traces: tuple[str, ...]
 
 
+@frozen
+class Found:
+    """A ``trace``, as text, of the task of this ``number``, which is not over yet."""
+
+    number: int
+    trace: str
+
+
 class Crew(Protocol):
     """Who does tasks: processes of this machine, or the workers of a cluster."""
 
     def give(self, task: Task) -> None:
         """Somebody will do it."""
 
-    def wait(self, seconds: float) -> Part | None:
-        """The next part; None when none comes in so many seconds."""
+    def wait(self, seconds: float) -> Part | Found | None:
+        """The next news; None when none comes in so many seconds."""
 
-    def stop(self) -> Iterator[Part]:
+    def stop(self) -> Iterator[Part | Found]:
         """Everybody ends; what they have until then."""
 
     def close(self) -> None:
@@ -89,7 +99,7 @@ def _with(extensions: tuple[str, ...]) -> None:
     load_extensions(extensions)
 
 
-def carry_out(task: Task) -> Part:
+def carry_out(task: Task, on_progress: Callable[[Progress], None] = lambda now: None) -> Part:
     """Run one task, wherever it is."""
     _with(task.extensions)
     order: Order = evolve(Order.of(**task.words), but=task.but, corpus=task.ways)
@@ -97,7 +107,7 @@ def carry_out(task: Task) -> Part:
         order = evolve(
             order, budget=evolve(order.budget, seconds=max(task.until - time.time(), 0.001))
         )
-    result = order.carry_out(task.findings)
+    result = order.carry_out(task.findings, on_progress)
     traces = tuple(dump_trace(trace) for trace in result.traces)
     return Part(task.number, evolve(result, traces=(), invariants=()), traces)
 
@@ -152,6 +162,8 @@ def hunt_by(
                 merged.take(part)
             for number in sorted(merged.waiting):
                 merged.merge(number)
+            for found in merged.early:
+                merged.add(found.trace)
     return merged.result()
 
 
@@ -163,6 +175,7 @@ class _Merged:
         self.on_progress = on_progress
         self.began = time.monotonic()
         self.waiting: dict[int, Part] = {}
+        self.early: list[Found] = []
         self.causes: tuple[Cause, ...] = ()
         self.broken: Counter[str] = Counter()
         self.ways = whole.order.corpus or {}
@@ -192,10 +205,15 @@ class _Merged:
     def is_over(self) -> bool:
         return len(self.done) >= self.whole.findings_max or self.is_late
 
-    def take(self, part: Part | None) -> None:
-        """A part has come; it waits until those before it are there."""
-        if part is not None:
-            self.waiting[part.number] = part
+    def take(self, news: Part | Found | None) -> None:
+        """A part waits until those before it are there; a trace is told at once, to be saved."""
+        if isinstance(news, Found):
+            if news.number >= len(self.parts) and news.number not in self.waiting:
+                self.early.append(news)
+                self._tell(found=load_trace(news.trace, SOURCE))
+        elif news is not None:
+            self.waiting[news.number] = news
+            self.early = [each for each in self.early if each.number != news.number]
         self._tell()
 
     def _tell(self, **news: Any) -> None:
@@ -215,12 +233,16 @@ class _Merged:
         self.ways = corpus.merged(self.ways, part.result.learned)
         self._tell(learned=part.result.learned)
         for text, (variant, times) in zip(part.traces, part.result.counts, strict=True):
-            trace = load_trace(text, "a process of the hunt")
-            if trace.invariant not in self.done and len(self.done) < self.whole.findings_max:
-                self.broken[trace.invariant] += times
-                self.causes = grouped((*self.causes, Cause(trace, variant, times)))
-                if self.causes[-1].trace is trace:
-                    self._tell(found=trace)
+            self.add(text, variant, times)
+
+    def add(self, text: str, variant: str = "", times: int = 1) -> None:
+        """Count a trace, if more of its invariant are wanted."""
+        trace = load_trace(text, SOURCE)
+        if trace.invariant not in self.done and len(self.done) < self.whole.findings_max:
+            self.broken[trace.invariant] += times
+            self.causes = grouped((*self.causes, Cause(trace, variant, times)))
+            if self.causes[-1].trace is trace:
+                self._tell(found=trace)
 
     def result(self) -> HuntResult:
         """All of it as the result of one hunt."""

@@ -8,19 +8,41 @@ from __future__ import annotations
 
 import multiprocessing
 import signal
+import sys
 import time
 from collections import Counter, deque
 from collections.abc import Iterator
 from contextlib import suppress
-from multiprocessing.connection import wait
+from functools import partial
+from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any
 
 from wavetank.bad_input import BadInput
-from wavetank.hunts.rounds import LAST_WORDS, Part, Task, carry_out
+from wavetank.hunts.hunt import Progress
+from wavetank.hunts.rounds import LAST_WORDS, Found, Part, Task, carry_out
+from wavetank.traces.trace_file import dump_trace
 
 DEATHS_MOST = 3
 """A task of which so many processes have died is not tried again."""
+
+
+def _tell(pipe: Any, task: Task, now: Progress) -> None:
+    if now.found is not None:
+        pipe.send(Found(task.number, dump_trace(now.found)))
+    if pipe.poll():  # nothing is sent to who is busy: the other end is gone
+        raise EOFError
+
+
+def heard(pipe: Any) -> Part | Found | None:
+    """What a process says next; None if it has died. Raises its ``BadInput``."""
+    try:
+        said: Part | Found | str = pipe.recv()
+    except (EOFError, OSError):
+        return None
+    if isinstance(said, str):
+        raise BadInput(said)
+    return said
 
 
 def _work(pipe: Any) -> None:
@@ -30,7 +52,8 @@ def _work(pipe: Any) -> None:
         while True:
             signal.signal(signal.SIGTERM, signal.default_int_handler)
             try:
-                part = carry_out(pipe.recv())
+                task = pipe.recv()
+                part = carry_out(task, partial(_tell, pipe, task))
             except BadInput as error:
                 pipe.send(str(error))
                 return
@@ -54,15 +77,17 @@ class Processes:
         """Somebody will do it."""
         self._tasks.append(task)
 
-    def wait(self, seconds: float) -> Part | None:
-        """The next part; None when none comes in so many seconds."""
+    def wait(self, seconds: float) -> Part | Found | None:
+        """The next news; None when none comes in so many seconds."""
         while self._tasks and len(self._busy) < self._jobs:
             pipe = next((p for p in self._processes if p not in self._busy), None) or self._start()
             self._busy[pipe] = self._tasks.popleft()
             with suppress(OSError):  # it has died, which is heard below
                 pipe.send(self._busy[pipe])
         for pipe in wait(list(self._busy), seconds):
-            task, part = self._busy.pop(pipe), self._heard(pipe)
+            if isinstance(part := heard(pipe), Found):
+                return part
+            task = self._busy.pop(pipe)
             if part is not None and not part.result.interrupted:
                 return part
             self._processes.pop(pipe).join()
@@ -72,14 +97,16 @@ class Processes:
             self._tasks.appendleft(task)
         return None
 
-    def stop(self) -> Iterator[Part]:
+    def stop(self) -> Iterator[Part | Found]:
         """Everybody ends; what they have until then."""
         for process in self._processes.values():
             process.terminate()
         until = time.monotonic() + LAST_WORDS
         for pipe in self._busy:
-            if pipe.poll(max(until - time.monotonic(), 0)) and (part := self._heard(pipe)):
-                yield part
+            while pipe.poll(max(until - time.monotonic(), 0)) and (news := heard(pipe)):
+                yield news
+                if isinstance(news, Part):
+                    break
 
     def close(self) -> None:
         """Nobody is left."""
@@ -96,11 +123,6 @@ class Processes:
         theirs.close()
         return ours
 
-    def _heard(self, pipe: Any) -> Part | None:
-        try:
-            said: Part | str = pipe.recv()
-        except (EOFError, OSError):
-            return None
-        if isinstance(said, str):
-            raise BadInput(said)
-        return said
+
+if __name__ == "__main__":
+    _work(Connection(int(sys.argv[1])))

@@ -45,6 +45,26 @@ def keep(traces: Sequence[Trace], folder: Path | None) -> Kept:
     return Kept(tuple(paths), complaint)
 
 
+class Meanwhile:
+    """What is saved in ``folder`` while a hunt goes on, lest it be killed."""
+
+    def __init__(self, folder: Path | None) -> None:
+        self._folder = folder
+        self._made: set[Path] = set()
+
+    def save(self, trace: Trace) -> None:
+        """One more; a file that was there already is not ours."""
+        if self._folder is not None:
+            before = set(self._folder.glob("*.json"))
+            self._made |= set(keep((trace,), self._folder).saved) - before
+
+    def give_way_to(self, traces: Sequence[Trace]) -> None:
+        """These are what the hunt tells in the end: once they are saved, our others go."""
+        kept = keep(traces, self._folder)
+        for path in () if kept.complaint else self._made - set(kept.saved):
+            path.unlink(missing_ok=True)
+
+
 def why_not_writable(folder: Path) -> str | None:
     """Why no trace could be saved in ``folder`` (which need not exist yet); None: it could.
 
