@@ -13,7 +13,7 @@ from attrs import frozen
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.pods import counts_for
-from wavetank.invariants.kube.rollouts import bounds_of, is_of_its_template, owned_by
+from wavetank.invariants.kube.rollouts import bounds_of, is_of_its_template, is_scaling, owned_by
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
@@ -70,9 +70,6 @@ REPLICA_SETS = "replicaset-controller"
 
 EXPIRY_SECONDS = 300
 """After so long the controller gives up waiting for what it has not seen."""
-
-DESIRED = "deployment.kubernetes.io/desired-replicas"
-"""The annotation that says how many replicas its Deployment had when a ReplicaSet was scaled."""
 
 
 PODS_COUNTED = (ReconcileBegan, Asked, Answered, ApiEvent)
@@ -190,7 +187,7 @@ def scale_down_never_counts_on_unavailable_pods(
         return resized
     owned = {rs.metadata.name: rs for rs in owned_by(deployment, seen.view.list(ReplicaSet))}
     new = next((rs for rs in owned.values() if is_of_its_template(rs, deployment)), None)
-    if new is None or any(_is_scaling(rs, deployment) for rs in owned.values()):
+    if new is None or any(is_scaling(rs, deployment) for rs in owned.values()):
         return resized
     if any(rs.status.available_replicas > rs.spec.replicas for rs in owned.values()):
         return resized
@@ -205,11 +202,6 @@ def scale_down_never_counts_on_unavailable_pods(
             f"{unavailable} of them new and not available; {least} must be able to be"
         )
     return resized
-
-
-def _is_scaling(rs: Any, deployment: Any) -> bool:
-    desired = rs.metadata.annotations.get(DESIRED)
-    return bool(rs.spec.replicas > 0 and desired != str(deployment.spec.replicas))
 
 
 @history(

@@ -24,8 +24,9 @@ from wavetank.invariants.kube.views import stored, stored_keys
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
+from wavetank.model.apiserver.requests import Bind
 from wavetank.model.apiserver.watch_cache import EVERYTHING
-from wavetank.model.client.observed import ReconcileBegan
+from wavetank.model.client.observed import Answered, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.etcd.mvcc import Store
@@ -95,13 +96,20 @@ def missed_at_a_restart(
     return uids | {p.metadata.uid for p in after.objects(Pod.kind) if p.spec.node_name} - shown
 
 
-@ghost("kube", start=lambda plane: frozenset[str](), sees=(Bound,))
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(Bound, Answered))
 def bound_unawares(
-    uids: frozenset[str], before: ControlPlane, seen: Bound, after: ControlPlane
+    uids: frozenset[str], before: ControlPlane, seen: Bound | Answered, after: ControlPlane
 ) -> frozenset[str]:
-    """The uids of the pods whose binding took effect while its answer was lost."""
+    """The uids of the pods whose binding took effect while its answer was lost.
+
+    Over a replicated etcd it may do so before or after a time-out, or the end of its scheduler.
+    """
+    if isinstance(seen, Answered):
+        if after.etcd is None or not isinstance(seen.request, Bind) or not seen.request.uid:
+            return uids
+        return uids | {seen.request.uid} if seen.response.code in (503, 504) else uids
     is_lost = before.faults.left.get("lose answer") != after.faults.left.get("lose answer")
-    return uids | {seen.uid} if is_lost else uids
+    return uids | {seen.uid} if is_lost or seen.by.endswith(", given up") else uids
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))

@@ -17,6 +17,9 @@ from wavetank.model.evolve import evolve
 HASH = "pod-template-hash"
 """The label by which the pods of one version are told from those of another."""
 
+DESIRED = "deployment.kubernetes.io/desired-replicas"
+"""The annotation that says how many replicas its Deployment had when a ReplicaSet was scaled."""
+
 
 @frozen
 class Bounds:
@@ -59,6 +62,12 @@ def owned_by(deployment: Deployment, sets: Iterable[ReplicaSet]) -> list[Replica
     """Those of the ReplicaSets that are the Deployment's, going or not, the oldest first."""
     found = [rs for rs in sets if is_owned(rs, deployment)]
     return sorted(found, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
+
+
+def is_scaling(rs: ReplicaSet, deployment: Deployment) -> bool:
+    """Whether the ReplicaSet has pods, and was last scaled for another size of the Deployment."""
+    desired = rs.metadata.annotations.get(DESIRED)
+    return rs.spec.replicas > 0 and desired != str(deployment.spec.replicas)
 
 
 def is_of_its_template(rs: ReplicaSet, deployment: Deployment) -> bool:

@@ -14,6 +14,7 @@ from attrs import frozen
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.pods import counts_for
+from wavetank.invariants.kube.rollouts import is_scaling
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
@@ -39,12 +40,14 @@ class Sums:
     """What a Deployment's ReplicaSets come to in one sync.
 
     ``before``: pods in all when it began; ``most``: so many there may be; ``sizes``: of each
-    ReplicaSet, as it was asked for so far.
+    ReplicaSet, as it was asked for so far. ``largest``: where there are too many when a new size is
+    to be shared out, the ReplicaSets of which one has to make up for what the others get.
     """
 
     before: int = 0
     most: int = 0
     sizes: FrozenMap[str, int] = FrozenMap()
+    largest: tuple[str, ...] = ()
 
 
 @history(
@@ -60,7 +63,9 @@ def a_rollout_stays_within_its_surge(
     """A Deployment asks for no more pods than its surge allows, and for no version while paused.
 
     Where there were more already, with the orphans that it takes in, it adds none. It is held to
-    that in the end: within a sync one ReplicaSet may grow before another shrinks.
+    that in the end: within a sync one ReplicaSet may grow before another shrinks. But a new size
+    is shared out by what each has noted, and the largest cannot give more than all it has for the
+    sum to be right (``scale`` in sync.go): then too many may become more.
     """
     if seen.process != DEPLOYMENTS:
         return sums
@@ -68,7 +73,7 @@ def a_rollout_stays_within_its_surge(
         return sums if seen.response.ok else Sums()
     if isinstance(seen, ReconcileRan):
         after = sum(sums.sizes.values())
-        if after > max(sums.before, sums.most):
+        if after > max(sums.before, sums.most) and all(sums.sizes[it] for it in sums.largest):
             yield f"{seen.sentence()}: {after} pods in all, {sums.most} may be"
         return Sums()
     owner = seen.view.get(Deployment, str(seen.key))
@@ -84,19 +89,19 @@ def a_rollout_stays_within_its_surge(
     sizes = sums.sizes.set(request.obj.metadata.name, request.obj.spec.replicas)
     is_taken_in = isinstance(request, Update) and request.obj.metadata.name not in sums.sizes
     found = request.obj.spec.replicas if is_taken_in else 0
-    return Sums(sums.before + found, sums.most, sizes)
+    return Sums(sums.before + found, sums.most, sizes, sums.largest)
 
 
 def _sums(view: View, owner: Deployment) -> Sums:
     uid, spec = owner.metadata.uid, owner.spec
-    sizes = {
-        rs.metadata.name: rs.spec.replicas
-        for rs in view.list(ReplicaSet, owner.metadata.namespace)
-        if _is_owned(rs, uid)
-    }
+    owned = [rs for rs in view.list(ReplicaSet, owner.metadata.namespace) if _is_owned(rs, uid)]
+    sizes = {rs.metadata.name: rs.spec.replicas for rs in owned}
     rolls = spec.strategy.type == "RollingUpdate"
     surge = _share(spec.strategy.max_surge, spec.replicas) if rolls else 0
-    return Sums(sum(sizes.values()), spec.replicas + surge, FrozenMap(sizes))
+    before, most = sum(sizes.values()), spec.replicas + surge
+    shares = before > most and (spec.paused or any(is_scaling(rs, owner) for rs in owned))
+    largest = tuple(name for name in sizes if shares and sizes[name] == max(sizes.values()))
+    return Sums(before, most, FrozenMap(sizes), largest)
 
 
 def _is_owned(obj: Any, uid: str) -> bool:

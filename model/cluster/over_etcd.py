@@ -220,6 +220,8 @@ def connect(plane: ControlPlane, name: str, member: MemberId) -> Moved:
     further than the API server has seen.
     """
     server = evolve(plane.servers[name], member=member)
+    if server.cache is not None:
+        server = evolve(server, listing="")  # the watch may pass that list before it arrives
     plane = _disconnected(plane, server)
     seen: Seen = ()
     if server.cache is not None:

@@ -16,7 +16,7 @@ from wavetank.model.apiserver.api_server import ApiServer, follow, start_api_ser
 from wavetank.model.client.process import changed
 from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.handling import GONE
+from wavetank.model.cluster.handling import GONE, with_handling
 from wavetank.model.cluster.informers import disconnect
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
@@ -206,7 +206,11 @@ def _why_not_restart(plane: ControlPlane, action: RestartServer) -> str | None:
 
 
 def _reconnect(cast: Cast, plane: ControlPlane, action: Reconnect) -> Moved:
+    """What was still done for it, though it waits no longer, ends with the connection."""
     plane = _close_watches(cast, plane, action.process)
+    for name, number in plane.server_of(action.process).handling:
+        if name == action.process and number < 0:
+            plane = with_handling(plane, name, number, None)
     connections = plane.connections.set(action.process, action.server)
     return Transition(evolve(plane, connections=connections))
 
