@@ -15,7 +15,7 @@ from wavetank.invariants.kube.views import machines
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.machines.machine import Machine
 from wavetank.model.machines.observed import PodStarted
 from wavetank.model.sorts import ProcessName
@@ -73,7 +73,7 @@ def a_pod_is_removed_when_nothing_of_it_runs(
     for seen in observed:
         if seen.verb != "deleted" or seen.kind != Pod.kind or not seen.by.startswith(KUBELET):
             continue
-        machine = after.machines[seen.by.removeprefix(KUBELET).removesuffix(", given up")]
+        machine = after.machines[seen.by.removeprefix(KUBELET).removesuffix(GIVEN_UP)]
         there = machine.pods.get(seen.uid)
         if there is not None and there.state != "stopped":
             yield f"{seen.sentence()}, while its containers are {there.state}"

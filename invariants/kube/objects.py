@@ -28,7 +28,7 @@ from wavetank.model.apiserver.requests import Bind
 from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.observed import Answered, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import ApiEvent, Bound
+from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent, Bound
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.sorts import ProcessName
@@ -109,7 +109,7 @@ def bound_unawares(
             return uids
         return uids | {seen.request.uid} if seen.response.code in (503, 504) else uids
     is_lost = before.faults.left.get("lose answer") != after.faults.left.get("lose answer")
-    return uids | {seen.uid} if is_lost or seen.by.endswith(", given up") else uids
+    return uids | {seen.uid} if is_lost or seen.by.endswith(GIVEN_UP) else uids
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))

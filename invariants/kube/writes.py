@@ -18,7 +18,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Create, Delete, Update, UpdateStatus
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.same import once
@@ -218,9 +218,13 @@ def a_gated_pod_is_not_bound(
 def restarts_are_not_forgotten(
     before: ControlPlane, action: Action, after: ControlPlane, observed: Events
 ) -> Iterator[str]:
-    """How often a container was started again only grows."""
+    """How often a container was started again only grows.
+
+    But a kubelet's write has no precondition but the uid: one that it has given up, and that the
+    API server goes on trying, may land after its next.
+    """
     for event, was, now in _updated(observed):
-        if not isinstance(now, Pod):
+        if not isinstance(now, Pod) or event.by == f"kubelet-{now.spec.node_name}{GIVEN_UP}":
             continue
         counts = {each.name: each.restart_count for each in was.status.container_statuses}
         for each in now.status.container_statuses:

@@ -13,6 +13,9 @@ from wavetank.model.world import Observation
 if TYPE_CHECKING:
     from wavetank.model.apiserver.http import HttpRequest
 
+GIVEN_UP = ", given up"
+"""After the name of a writer who waited no longer when the write took effect."""
+
 
 @frozen(slots=False)
 class ApiEvent(Observation):

@@ -18,6 +18,7 @@ from wavetank.model.apiserver.watch_cache import fill, receive
 from wavetank.model.client.process import changed
 from wavetank.model.cluster.cluster import ControlPlane, Sent
 from wavetank.model.cluster.commit import moved_on
+from wavetank.model.cluster.observed import GIVEN_UP
 from wavetank.model.cluster.processes import with_process
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.observed import Executed
@@ -129,7 +130,7 @@ def _truth(plane: ControlPlane, observed: Iterable[Observation]) -> tuple[Contro
             if sent is None:
                 plane = evolve(plane, store=each.store)
                 continue
-            by = sent.process if _waits(plane, each.request.id) else f"{sent.process}, given up"
+            by = sent.process if _waits(plane, each.request.id) else sent.process + GIVEN_UP
             plane, written = moved_on(plane, each.store, by, sent.request)
             plane = evolve(plane, sent=plane.sent.discard(each.request.id))
             seen += written
@@ -137,11 +138,11 @@ def _truth(plane: ControlPlane, observed: Iterable[Observation]) -> tuple[Contro
 
 
 def _waits(plane: ControlPlane, call: str) -> bool:
-    """Whether a handler still waits for the answer to this call."""
+    """Whether a handler still waits for the answer to this call, and a program for that."""
     return any(
-        handling.call == call
+        handling.call == call and number >= 0
         for server in plane.servers.values()
-        for handling in server.handling.values()
+        for (_, number), handling in server.handling.items()
     )
 
 
