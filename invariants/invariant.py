@@ -240,6 +240,7 @@ def history(
     anomaly: str = "",
     sees: tuple[type[Any], ...] | None = None,
     by: tuple[str, ...] = (),
+    of: tuple[str, ...] = (),
     ghosts: tuple[Ghost[Any], ...] = (),
 ) -> Callable[[F], F]:
     """Declare a monitor over all that is observed.
@@ -248,8 +249,9 @@ def history(
     and returns its next state, a frozen value (the same object when the observation does not
     concern it). ``sees``: the kinds of observation that concern it at all; None: every kind.
     ``by``: the processes that do, by how their names begin; what has no ``process`` is told anyway.
+    ``of``: the same for the ``kind`` of an observation, by its whole name.
     """
-    more: dict[str, Any] = {"start": start, "sees": sees, "by": by, "ghosts": ghosts}
+    more: dict[str, Any] = {"start": start, "sees": sees, "by": by, "of": of, "ghosts": ghosts}
     return lambda f: _declare(f, component, Kind.HISTORY, source, anomaly=anomaly, **more)
 
 

@@ -228,7 +228,12 @@ def a_watch_needs_what_was_compacted(world: EtcdWorld) -> bool:
     )
 
 
-@eventually("watch", source="etcd API: a watch delivers every event", within=40)
+def _rounds_to_catch_up(world: EtcdWorld) -> int:
+    """A round delivers what a stream holds, and each call may have written a revision."""
+    return 40 + world.asked // world.config.stream_capacity
+
+
+@eventually("watch", source="etcd API: a watch delivers every event", within=_rounds_to_catch_up)
 def watches_catch_up(world: EtcdWorld) -> Iterator[str]:
     """Every client with a watch on a running server has seen all changes of that server."""
     for name, client in world.clients.items():

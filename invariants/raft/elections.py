@@ -134,21 +134,20 @@ def pre_candidates_keep_term_and_vote(
             )
 
 
-def _whole(group: RaftGroup) -> RaftGroup:
-    return group
-
-
-@always("raft", source="dissertation 3.10: leadership transfer, step 2", reads=_whole)
-def a_transferee_has_caught_up(group: RaftGroup) -> Iterator[str]:
-    """Who is told to stand at once has all that is in the log of the leader that says so."""
-    for (source, target), queue in group.network.queues.items():
-        for message in queue:
-            if message.type is not MessageType.TIMEOUT_NOW:
+@transition("raft", source="dissertation 3.10: leadership transfer, step 2", when=members_of)
+def a_transferee_has_caught_up(
+    before: RaftGroup, action: Action, after: RaftGroup
+) -> Iterator[str]:
+    """Who is told to stand at once has all that is then in the log of the leader that says so."""
+    for source, _, leader in nodes_changed(before.members, after.members):
+        target = leader.transferee
+        if target == NONE:
+            continue
+        earlier = len(before.network.waiting(source, target))
+        for message in after.network.waiting(source, target)[earlier:]:
+            if message.type is not MessageType.TIMEOUT_NOW or leader.term != message.term:
                 continue
-            leader = group.node(source)
-            if leader is None or leader.transferee != target or leader.term != message.term:
-                continue
-            disk = group.members[target].disk.synced
+            disk = after.members[target].disk.synced
             last = leader.log.last_index
             if disk.term <= leader.term and disk.log.last_index < last:
                 yield (

@@ -14,6 +14,7 @@ from wavetank.invariants.invariant import eventually
 from wavetank.invariants.raft.majorities import (
     everybody_in,
     is_quorum,
+    leads_within,
     nodes_of,
     voters_in,
 )
@@ -76,7 +77,8 @@ def _is_left_behind(group: RaftGroup) -> bool:
 
     A leader that removes itself, or gives up its vote, applies that first and steps down. Those
     who do not know yet that it is committed still count it as a voter; with two voters (or half a
-    joint configuration of one) they cannot be elected without it, and its log is longer.
+    joint configuration of one) they cannot be elected without it, and its log is longer. One who
+    does know is of no help if its own log is shorter than theirs.
     """
     nodes = nodes_of(group.members)
     furthest = max(nodes, key=lambda node: node.applied, default=None)
@@ -84,7 +86,21 @@ def _is_left_behind(group: RaftGroup) -> bool:
         return False
     voters = voters_in(furthest.configuration)
     stay = [node for node in nodes if node.id in voters]
-    return all(not is_quorum(node.configuration, voters) for node in stay)
+    best = max(map(_end_of_log, stay), default=None)
+    return not any(is_quorum(n.configuration, voters) for n in stay if _end_of_log(n) == best)
+
+
+def _end_of_log(node: Node) -> tuple[int, int]:
+    return node.log.last_term, node.log.last_index
+
+
+def _owed(leader: Node) -> int:
+    """How far a leader must commit its log.
+
+    One that stays without a vote does not count again what was acknowledged before it lost that
+    (raft.go ``switchToConfig``), and no further acknowledgement need come.
+    """
+    return leader.log.last_index if leads_within(leader) else leader.commit
 
 
 @eventually(
@@ -156,7 +172,7 @@ def members_converge(group: RaftGroup) -> Iterator[str]:
         if node is None or (node.log.last_index, node.log.last_term) != last:
             has = "nothing" if node is None else _entries(node)
             yield f"member {member_id} has {has}, its leader {last[0]}"
-        elif node.applied < node.log.last_index:
+        elif node.applied < _owed(leader):
             yield f"member {node.id} has applied {node.applied} of {_entries(node)}"
 
 
@@ -201,6 +217,7 @@ def nothing_waits_for_ever(group: RaftGroup) -> Iterator[str]:
         yield f"leader {leader.id} hands over to {leader.transferee}"
     if (
         leader.uncommitted_size
+        and _owed(leader) == leader.log.last_index
         and group.used.get("proposals")
         and group.config.max_uncommitted_size
     ):

@@ -12,12 +12,15 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.observed import (
     BecameLeader,
     Committed,
+    Handled,
     ReadConfirmed,
     ReadInvoked,
 )
+from wavetank.model.raft.message import MessageType
 from wavetank.model.world import Observation
 
 SEEN = (BecameLeader, Committed, ReadInvoked, ReadConfirmed)
+ASKED = MessageType.READ_INDEX
 
 
 @frozen
@@ -26,6 +29,7 @@ class ReadFloors:
 
     ``floors``: by read; ``floors_by_term``: by read, how far was committed in which term.
     ``lone``: the terms that began with a leader that was the only voter.
+    ``usurped``: the reads that came to a leader without a vote, while another was the only voter.
     """
 
     committed: int = 0
@@ -33,6 +37,14 @@ class ReadFloors:
     floors: FrozenMap[str, int] = FrozenMap()
     floors_by_term: FrozenMap[str, FrozenMap[int, int]] = FrozenMap()
     lone: frozenset[int] = frozenset()
+    usurped: frozenset[str] = frozenset()
+
+    def is_answered_unasked(self, seen: ReadConfirmed) -> bool:
+        """Whether a leader has asked nobody though it should, because there is one voter (W4).
+
+        etcd-io/raft does not look whether that voter is the leader itself.
+        """
+        return seen.context in self.usurped or self.is_of_a_lone_beginner(seen)
 
     def is_of_a_lone_beginner(self, seen: ReadConfirmed) -> bool:
         """Whether a lone voter may have answered that had yet to commit anything of its term.
@@ -49,6 +61,10 @@ def _noted(floors: ReadFloors, seen: Observation) -> ReadFloors:
     if isinstance(seen, BecameLeader):
         alone = len(seen.configuration.voters) == 1 and not seen.configuration.outgoing
         return evolve(floors, lone=floors.lone | {seen.term}) if alone else floors
+    if isinstance(seen, Handled) and seen.given.type is ASKED:
+        node, now = seen.before, seen.before.configuration
+        if node.leader == node.id not in now.voters and len(now.voters) == 1 and not now.outgoing:
+            return evolve(floors, usurped=floors.usurped | {seen.given.context})
     if isinstance(seen, Committed):
         last = seen.entries[-1].index
         known = floors.by_term.get(seen.term, 0)
@@ -82,17 +98,19 @@ def _stale(floors: ReadFloors, seen: ReadConfirmed) -> str:
     "raft",
     source="dissertation, section 6.4; etcd-io/raft read_only.go",
     start=ReadFloors(),
-    sees=SEEN,
+    sees=(*SEEN, Handled),
+    of=(ASKED.value,),
 )
 def read_index_is_fresh(floors: ReadFloors, seen: Observation) -> Generator[str, None, ReadFloors]:
     """A read that a quorum confirms includes all that was committed when it was asked.
 
-    Not asked of a lone voter whose term has just begun (W4), see ``docs/raft.md``.
+    Not asked of a lone voter whose term has just begun, nor of a leader that has left its vote to a
+    lone voter (W4), see ``docs/raft.md``.
     """
     if (
         isinstance(seen, ReadConfirmed)
         and not seen.on_lease
-        and not floors.is_of_a_lone_beginner(seen)
+        and not floors.is_answered_unasked(seen)
     ):
         stale = _stale(floors, seen)
         if stale:
@@ -104,14 +122,15 @@ def read_index_is_fresh(floors: ReadFloors, seen: Observation) -> Generator[str,
     "raft",
     source="dissertation, section 6.4, step 1; etcd-io/raft raft.go, IsSingleton",
     start=ReadFloors(),
-    sees=SEEN,
+    sees=(*SEEN, Handled),
+    of=(ASKED.value,),
     anomaly="W4",
 )
 def reads_of_a_lone_voter_are_fresh(
     floors: ReadFloors, seen: Observation
 ) -> Generator[str, None, ReadFloors]:
     """A read of a lone voter includes all that was committed when it was asked. Not so in etcd."""
-    if isinstance(seen, ReadConfirmed) and floors.is_of_a_lone_beginner(seen):
+    if isinstance(seen, ReadConfirmed) and floors.is_answered_unasked(seen):
         stale = _stale(floors, seen)
         if stale:
             yield stale

@@ -9,6 +9,7 @@ from attrs import frozen
 from wavetank.model.etcd.backend import after_batch
 from wavetank.model.etcd.client_actions import ASK_FOR_ALL, CLIENT_RULES
 from wavetank.model.etcd.cluster import EtcdWorld, cannot_commit_backend, commit_backend
+from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.lease_actions import LEASE_RULES, PassSecond, RunLessor, counts_leases
 from wavetank.model.etcd.operator_actions import OPERATE
 from wavetank.model.etcd.quiet import REPLICATE, REPLICATE_AROUND
@@ -65,14 +66,17 @@ def _run(world: EtcdWorld, action: RunCompaction) -> Transition[EtcdWorld]:
 
 
 def chores(world: EtcdWorld) -> Iterator[Action]:
-    """What servers do by themselves in a fair round; seconds pass while clients have leases."""
+    """What servers do by themselves in a fair round; seconds pass while clients have leases.
+
+    Not for those of a server that was removed, which never hears of their end.
+    """
     ids = world.group.ids
     if works_behind(world):
         yield from (kind(each) for kind in (OpenSnapshot, RunCompaction) for each in ids)
     if counts_leases(world):
-        ttls = {
-            n: each.ttl for _, there in world.servers() for n, each in there.store.leases.items()
-        }
+        members = newest_configuration(world.group).members()
+        stores = [there.store for each, there in world.servers() if each in members]
+        ttls = {n: lease.ttl for store in stores for n, lease in store.leases.items()}
         yield from (RunLessor(each) for each in ids for _ in ttls)
         if any(ttl <= world.config.lease_ttl for ttl in ttls.values()):
             yield PassSecond()

@@ -1,10 +1,16 @@
 """The fair rounds of etcd end what can be ended: a client does not wait for what cannot come."""
 
+from attrs import evolve
+
 from wavetank.extensions import invariants_for
+from wavetank.hunts.etcd_variants import CHANGING, VARIANTS
 from wavetank.invariants.checker import Checker
-from wavetank.model.etcd.client_actions import Put
+from wavetank.model.etcd.client_actions import AskFor, Put
 from wavetank.model.etcd.cluster import EtcdConfig
+from wavetank.model.etcd.lease_actions import PassSecond, UseLease
+from wavetank.model.etcd.operator_actions import Operate
 from wavetank.model.etcd.quiet import Replicate
+from wavetank.model.etcd.watch_actions import OpenWatch
 from wavetank.model.raft.group.rules import Compact, Cut, TimeOut
 from wavetank.model.worlds.etcd import ETCD
 from wavetank.runs.run import Run
@@ -26,3 +32,29 @@ def test_a_client_gives_up_when_its_server_gets_the_write_in_a_snapshot() -> Non
         assert not run.findings
     assert not run.settle()
     assert run.calm is not None and run.calm.verdict == "reached"
+
+
+def after_each_replicated(config: EtcdConfig, *actions) -> Run:
+    run = Run(ETCD, config, Checker.of(ETCD, invariants_for(ETCD)))
+    for action in (TimeOut(1), *actions):
+        assert not run.step(action)
+        assert not run.follow([Replicate()])
+    return run
+
+
+def test_no_seconds_pass_for_a_lease_that_only_a_removed_server_has() -> None:
+    """They would for ever, and the checkpoints of a long lease would let no log rest."""
+    run = after_each_replicated(
+        evolve(VARIANTS["checkpoints"], raft=CHANGING, operator=VARIANTS["members"].operator),
+        UseLease("client 1", 1, "a lease"),
+        AskFor("client 1", 1, "a lease"),
+        Operate(1, "remove {}", 2),
+    )
+    assert not run.settle()
+    assert PassSecond() not in ETCD.calm(run.calm.world)
+
+
+def test_a_narrow_stream_takes_a_round_for_each_revision() -> None:
+    config = evolve(VARIANTS["every request"], stream_capacity=1)
+    run = after_each_replicated(config, OpenWatch("client 1", 1), *[Put("client 1", 1, "a")] * 42)
+    assert not run.settle()

@@ -133,7 +133,10 @@ VARIANTS = {
 
 
 def drawn(random: Random) -> RaftConfig:
-    """Any group: each switch is on or off, each family of requests and faults there or not."""
+    """Any group: each switch is on or off, each family of requests and faults there or not.
+
+    No write is torn where the members change: that is anomaly W5.
+    """
 
     def some(most: int, chance: float = 0.4) -> int:
         return random.randint(1, most) if random.random() < chance else 0
@@ -160,7 +163,7 @@ def drawn(random: Random) -> RaftConfig:
         step_down_on_removal=bool(some(1, 0.8)),
         async_storage_writes=bool(some(1, 0.3)),
         clock_skew=some(2, 0.3) or None,
-        faults=FrozenMap({**faults, "tear": some(2, 0.15)}),
+        faults=FrozenMap({**faults, "tear": some(2, 0.15) * (not changes)}),
         minority_stays_down=bool(some(1)),
         joint_demotions=bool(some(1)),
         max_size_per_msg=some(24, 0.3) or None,

@@ -7,6 +7,7 @@ from attrs import frozen
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.raft.group.actions import Moved, OfMember, is_down, members
+from wavetank.model.raft.group.disk import left_after_crash
 from wavetank.model.raft.group.group import RaftGroup, became
 from wavetank.model.raft.group.member import Outcome, crash_member, restart_member, tear_member
 from wavetank.model.sorts import MemberId
@@ -29,13 +30,23 @@ def _go_down(group: RaftGroup, member: MemberId, outcome: Outcome) -> Moved:
     return became(evolve(group, network=group.network.without(member)), member, outcome)
 
 
+def _cannot_crash(group: RaftGroup, action: Crash) -> str | None:
+    """What is known to break etcd's Raft is left to ``tear``, which a run has to ask for."""
+    if action.kept == "part" and group.config.changes:
+        left = left_after_crash(group.members[action.member].disk, action.kept).synced
+        committed = max(left.commit, left.snapshot.index)
+        if sum(e.change is not None for e in left.log.entries if e.index > committed) > 1:
+            return "only a tear leaves two changes without their commit index (anomaly W5)"
+    return is_down(group, action)
+
+
 def crash(group: RaftGroup, action: Crash) -> Moved:
     member = action.member
     return _go_down(group, member, crash_member(group.members[member], member, action.kept))
 
 
 CRASH: Rule[RaftGroup] = fault_rule(
-    "crash", Crash, crash, lambda group: (*members(group), KEPT), is_down, weight=2
+    "crash", Crash, crash, lambda group: (*members(group), KEPT), _cannot_crash, weight=2
 )
 
 

@@ -221,6 +221,7 @@ def test_a_pre_candidate_that_only_asks_or_is_told_of_a_later_term_then() -> Non
 
 TWO_ENTRIES = log_of(2, 2)
 NOW = Message(MessageType.TIMEOUT_NOW, 1, 2, 2)
+BEFORE = group_of(leader(1, term=2, log=TWO_ENTRIES), member(2, term=2), member(3, term=2))
 
 
 def hands_over(transferee, log: Log = TWO_ENTRIES, told: Message = NOW, to: int = 2):
@@ -231,14 +232,14 @@ def hands_over(transferee, log: Log = TWO_ENTRIES, told: Message = NOW, to: int 
 
 def test_a_member_that_lacks_an_entry_is_told_to_stand() -> None:
     group = hands_over(member(2, term=2, log=log_of(2)))
-    assert said("a_transferee_has_caught_up", group) == [
+    assert said("a_transferee_has_caught_up", BEFORE, group) == [
         "leader 1 tells member 2 to stand, which has 1 of its 2 entries"
     ]
 
 
 def test_what_is_only_in_its_page_cache_does_not_count() -> None:
     group = hands_over(member(2, term=2, log=log_of(2, 2), synced=log_of(2)))
-    assert said("a_transferee_has_caught_up", group) == [
+    assert said("a_transferee_has_caught_up", BEFORE, group) == [
         "leader 1 tells member 2 to stand, which has 1 of its 2 entries"
     ]
 
@@ -267,27 +268,29 @@ def test_what_is_only_in_its_page_cache_does_not_count() -> None:
     ],
 )
 def test_a_transferee_that_has_caught_up_or_is_none_any_more(group) -> None:
-    assert holds("a_transferee_has_caught_up", group)
+    assert holds("a_transferee_has_caught_up", BEFORE, group)
 
 
 def test_nothing_is_asked_of_a_leader_that_is_down_since() -> None:
     group = hands_over(member(2, term=2, log=log_of(2)))
     (first, second, third) = group.members.values()
-    assert said("a_transferee_has_caught_up", group)
-    assert holds("a_transferee_has_caught_up", sending(group_of(down(first), second, third), NOW))
+    assert said("a_transferee_has_caught_up", BEFORE, group)
+    assert holds(
+        "a_transferee_has_caught_up", BEFORE, sending(group_of(down(first), second, third), NOW)
+    )
 
 
 def test_what_is_behind_another_message_on_the_link_is_looked_at_too() -> None:
     heartbeat = Message(MessageType.HEARTBEAT, 1, 2, 2)
     group = hands_over(member(2, term=2, log=log_of(2)), told=heartbeat)
-    assert len(said("a_transferee_has_caught_up", sending(group, NOW))) == 1
+    assert len(said("a_transferee_has_caught_up", BEFORE, sending(group, NOW))) == 1
 
 
 def test_a_crash_takes_a_transferee_back_no_further_than_what_it_acknowledged() -> None:
-    group = at_rest(led(transfers=1))
-    group = after(group, TransferLeadership(1, 2))
+    before = at_rest(led(transfers=1))
+    group = after(before, TransferLeadership(1, 2))
     assert [m.type for m in group.network.waiting(1, 2)] == [MessageType.TIMEOUT_NOW]
-    assert holds("a_transferee_has_caught_up", group)
+    assert holds("a_transferee_has_caught_up", before, group)
 
 
 # -- a_transferring_leader_takes_no_proposals -------------------------------------------------
