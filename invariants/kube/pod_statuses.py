@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.back_offs import goes_on, is_static
 from wavetank.invariants.kube.pods import has_ended, is_ready
@@ -141,28 +142,39 @@ def a_pods_status_is_what_there_is(
             yield f"{seen.sentence()}: {key_of(pod)}: {difference}"
 
 
+@ghost("kube", start=lambda plane: frozenset[str](), sees=(Answered,))
+def statuses_in_doubt(
+    uids: frozenset[str], before: ControlPlane, seen: Answered, after: ControlPlane
+) -> frozenset[str]:
+    """Of the objects whose status a kubelet has last written in vain, for all it knows."""
+    if seen.process[:8] != KUBELET or not isinstance(seen.request, UpdateStatus):
+        return uids
+    uid = seen.request.obj.metadata.uid
+    return uids ^ {uid} if seen.response.ok == (uid in uids) else uids
+
+
 @transition(
     "kube",
     source="pkg/kubelet/status: a status is written when it changes",
-    sees=(Answered, Asked),
+    sees=(Asked,),
     by=(KUBELET,),
+    ghosts=(statuses_in_doubt,),
 )
 def kubelets_write_what_has_changed(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    observed: tuple[Answered | Asked, ...],
+    observed: tuple[Asked, ...],
+    in_doubt: frozenset[str],
 ) -> Iterator[str]:
     """A kubelet tells nothing that the API says already, and its cache shows.
 
-    But right after a write that has failed it cannot know what the API says.
+    But within a sync in which a write has failed it cannot know what the API says.
     """
     for seen in observed:
         if seen.process[:8] != KUBELET or not isinstance(seen.request, UpdateStatus):
             continue
-        if isinstance(seen, Answered):
-            if not seen.response.ok:
-                return
+        if not seen.first and seen.request.obj.metadata.uid in in_doubt:
             continue
         obj = seen.request.obj
         known, there = seen.view.get(type(obj), key_of(obj)), after.object(obj.kind, key_of(obj))
