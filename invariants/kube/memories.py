@@ -131,6 +131,24 @@ def a_replica_set_is_looked_at_for_a_reason(
                 yield f"{ran.sentence()}; should its watch never show them, it waits for ever"
 
 
+@transition(
+    "kube",
+    source="KEP-5647: stale controller handling [RS-1]",
+    sees=(Answered,),
+    by=(*EXPECT, "statefulset-controller"),
+)
+def who_makes_a_pod_waits_for_its_version(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
+) -> Iterator[str]:
+    """Since Kubernetes 1.36 a controller notes how far its cache has to come, to show a new pod."""
+    for seen in observed if after.config.stale_controller_consistency else ():
+        made = seen.response
+        if isinstance(seen.request, Create) and made.ok and isinstance(made.obj, Pod):
+            noted = after.processes[seen.process].written.values()
+            if all(each.get(Pod.kind, 0) < made.resource_version for each in noted):
+                yield f"{seen.sentence()} at {made.resource_version}, for which it will not wait"
+
+
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,))
 def may_miss_a_pod(
     owners: frozenset[str], before: ControlPlane, seen: ApiEvent, after: ControlPlane

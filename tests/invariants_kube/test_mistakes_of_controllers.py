@@ -128,6 +128,12 @@ MISTAKES = {
         never_again,
         Scale("default/web", 5),
     ),
+    "who_makes_a_pod_waits_for_its_version": (
+        "ports",
+        "client.consistency.with_answer",
+        lambda right: lambda written, *_: written,
+        Scale("default/web", 5),
+    ),
     "only_orphans_are_taken_in": (
         "owners",
         "controllers.adoption.orphans_of",

@@ -64,6 +64,7 @@ stories:
   victim-gone-unseen: {counts: [create Pod], rounds: "pod(a); set(1) | HOLD Pod; kill(a); size(0) | size(2) | FREE Pod"}
   first-refused: HOLD Pod; fails(Pod, create); set(4) | FREE Pod
   second-refused: HOLD Pod; fails(Pod, create) after=1; set(8) | FREE Pod
+  one-of-two-refused: HOLD Pod; fails(Pod, create) after=1; set(2) | touch | FREE Pod
   fourth-refused: HOLD Pod; fails(Pod, create) after=3; set(9) | FREE Pod
   last-refused: fails(Pod, create) after=3; set(5) | HOLD Pod; size(6) | touch
   creations-refused: REFUSE Pod create after=1; set(3) | touch | ALLOW Pod create; touch
