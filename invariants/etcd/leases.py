@@ -11,7 +11,7 @@ from operator import attrgetter
 from attrs import frozen
 
 from wavetank.invariants.etcd.lease_times import LeaseTimes
-from wavetank.invariants.etcd.servers import stores_to_converge
+from wavetank.invariants.etcd.servers import rounds_to_serve, stores_to_converge
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history, sometimes
 from wavetank.invariants.raft.majorities import nodes_of
@@ -131,7 +131,9 @@ def a_lease_ends_in_time_whoever_leads(config: EtcdConfig, timed: Timed) -> Iter
 
 
 @eventually(
-    "lease", source="etcd Lease API: expiry", within=lambda world: 40 + world.config.lease_ttl
+    "lease",
+    source="etcd Lease API: expiry",
+    within=lambda world: rounds_to_serve(world) + world.config.lease_ttl,
 )
 def leases_expire(world: EtcdWorld) -> Iterator[str]:
     """The leases of clients' own that nobody keeps alive are gone from every member."""

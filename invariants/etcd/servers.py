@@ -10,6 +10,7 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.invariants.invariant import always, eventually, sometimes, transition
+from wavetank.invariants.raft.liveness import rounds_to_settle
 from wavetank.invariants.raft.majorities import Members, changed
 from wavetank.model.etcd.cluster import EtcdWorld
 from wavetank.model.etcd.hosting import backend_of, newest_configuration, server_of
@@ -21,6 +22,11 @@ from wavetank.model.world import Action
 def members_of(world: EtcdWorld) -> Members:
     """The members of the group, each with its server."""
     return world.group.members
+
+
+def rounds_to_serve(world: EtcdWorld) -> int:
+    """Fair rounds within which the group below has settled."""
+    return rounds_to_settle(world.group)
 
 
 def servers_and_disks(world: EtcdWorld) -> object:
@@ -142,7 +148,7 @@ def a_request_has_an_unknown_outcome(world: EtcdWorld) -> bool:
     )
 
 
-@eventually("etcd", source="etcd KV API guarantees: availability", within=40)
+@eventually("etcd", source="etcd KV API guarantees: availability", within=rounds_to_serve)
 def every_request_is_answered_or_given_up(world: EtcdWorld) -> Iterator[str]:
     """No client waits for ever for a server that has its request.
 
@@ -165,7 +171,9 @@ def stores_to_converge(world: EtcdWorld) -> dict[int, Store]:
     }
 
 
-@eventually("etcd", source="etcd KV API guarantees: durability, availability", within=40)
+@eventually(
+    "etcd", source="etcd KV API guarantees: durability, availability", within=rounds_to_serve
+)
 def stores_converge(world: EtcdWorld) -> Iterator[str]:
     """All members have the same store; nothing is promised while a link is broken for good."""
     stores = stores_to_converge(world)

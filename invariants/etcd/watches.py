@@ -12,7 +12,7 @@ from collections.abc import Generator, Iterator
 from attrs import frozen
 
 from wavetank.invariants.etcd.answers import origin_of, was_not_taken
-from wavetank.invariants.etcd.servers import servers_and_disks
+from wavetank.invariants.etcd.servers import rounds_to_serve, servers_and_disks
 from wavetank.invariants.etcd.specification import KeySpace, outcome_of
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history, sometimes
@@ -230,7 +230,7 @@ def a_watch_needs_what_was_compacted(world: EtcdWorld) -> bool:
 
 def _rounds_to_catch_up(world: EtcdWorld) -> int:
     """A round delivers what a stream holds, and each call may have written a revision."""
-    return 40 + world.asked // world.config.stream_capacity
+    return rounds_to_serve(world) + world.asked // world.config.stream_capacity
 
 
 @eventually("watch", source="etcd API: a watch delivers every event", within=_rounds_to_catch_up)

@@ -25,8 +25,23 @@ from wavetank.model.sorts import MemberId
 
 ROUNDS = 40
 
+PLAIN_TIMEOUT = 7
+"""Ticks within which every election timer of the plain group fires."""
+
 LASTING = 16
 """More than two election timeouts: a member that nobody leads stands within one."""
+
+
+def rounds_to_settle(group: RaftGroup) -> int:
+    """``ROUNDS``; more in proportion where timeouts are longer, and for work that has piled up.
+
+    The narrowest window carries an entry a round; the slowest application applies one.
+    """
+    longest = max(group.config.election_timeout + len(group.ids), PLAIN_TIMEOUT)
+    disks = [member.disk.written for member in group.members.values()]
+    entries = max(disk.log.last_index for disk in disks) - min(disk.commit for disk in disks)
+    writes = max(len(each.memory.writes) if each.memory else 0 for each in group.members.values())
+    return ROUNDS * longest // PLAIN_TIMEOUT + entries + writes
 
 
 def _leader(group: RaftGroup) -> Node | None:
@@ -106,7 +121,7 @@ def _owed(leader: Node) -> int:
 @eventually(
     "raft",
     source="etcd-io/raft doc.go, on groups of two; dissertation 4.2.2",
-    within=ROUNDS,
+    within=rounds_to_settle,
     anomaly="W3",
 )
 def a_group_outlives_its_leaders_leaving(group: RaftGroup) -> Iterator[str]:
@@ -115,7 +130,7 @@ def a_group_outlives_its_leaders_leaving(group: RaftGroup) -> Iterator[str]:
         yield "nobody leads: who stays counts on votes of members that have left"
 
 
-@eventually("raft", source="Raft paper, section 5.2: a leader is elected", within=ROUNDS)
+@eventually("raft", source="Raft paper, section 5.2: a leader is elected", within=rounds_to_settle)
 def a_leader_is_elected(group: RaftGroup) -> Iterator[str]:
     """One member leads, and all other members follow it.
 
@@ -136,7 +151,7 @@ def a_leader_is_elected(group: RaftGroup) -> Iterator[str]:
 @eventually(
     "raft",
     source="dissertation 4.2.3 and 9.6; Howard and Abraham 2020; etcd-io/raft raft.go",
-    within=2 * ROUNDS,
+    within=lambda group: ROUNDS + rounds_to_settle(group),
     lasting=LASTING,
 )
 def a_leader_stays(group: RaftGroup) -> Generator[str, None, Hashable]:
@@ -157,7 +172,7 @@ def a_leader_stays(group: RaftGroup) -> Generator[str, None, Hashable]:
     return f"member {leader.id} in term {leader.term}"
 
 
-@eventually("raft", source="Raft paper, section 5.3: followers catch up", within=ROUNDS)
+@eventually("raft", source="Raft paper, section 5.3: followers catch up", within=rounds_to_settle)
 def members_converge(group: RaftGroup) -> Iterator[str]:
     """All members have the same log as their leader, all of it committed and applied."""
     if group.broken or _outsiders_may_disturb(group) or _is_left_behind(group):
@@ -180,7 +195,9 @@ def _entries(node: Node) -> str:
     return counted(node.log.last_index, "entry", "entries")
 
 
-@eventually("raft", source="Raft paper, section 6; etcd-io/raft raft.go AutoLeave", within=ROUNDS)
+@eventually(
+    "raft", source="Raft paper, section 6; etcd-io/raft raft.go AutoLeave", within=rounds_to_settle
+)
 def joint_configurations_are_left(group: RaftGroup) -> Iterator[str]:
     """A joint configuration that is to be left without being told is left.
 
@@ -200,7 +217,7 @@ def joint_configurations_are_left(group: RaftGroup) -> Iterator[str]:
         yield f"member {leader.id} leads in {now.sentence()}"
 
 
-@eventually("raft", source="dissertation 3.10 and 6.4", within=ROUNDS)
+@eventually("raft", source="dissertation 3.10 and 6.4", within=rounds_to_settle)
 def nothing_waits_for_ever(group: RaftGroup) -> Iterator[str]:
     """A leader confirms the reads that it was asked for, ends its transfer, and has room again.
 

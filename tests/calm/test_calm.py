@@ -4,12 +4,14 @@ from collections.abc import Callable, Generator, Hashable
 from typing import Any
 
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.world import Action, Component, Layer, Rule, Transition
 from wavetank.runs.calm import CalmVerdict, calm_down
+from wavetank.runs.run import Run
+from wavetank.runs.shrink import shrink
 
 
 @frozen
@@ -99,3 +101,21 @@ def test_what_is_missing_for_ever_is_a_livelock_within_the_bound_and_late_beyond
     assert calm(never).verdict == "livelock"
     late = calm(never, within=1)
     assert (late.verdict, late.findings[0].evidence) == ("not_reached", ("all of it",))
+
+
+def test_what_goes_missing_only_while_another_is_waited_for_is_shrunk_too() -> None:
+    def early(wheel: Wheel):
+        yield from ["too late"] * (wheel.turns >= 10)
+
+    def late(wheel: Wheel):
+        yield from ["too early"] * (wheel.turns < 10)
+
+    layer = evolve(WHEEL, shape=lambda wheel: wheel)
+    both = [
+        Invariant(each.__name__, "wheel", Kind.EVENTUALLY, "this test", each, "Doc.", within=20)
+        for each in (early, late)
+    ]
+    run = Run(layer, Wheel(), Checker.of(layer, both))
+    run.follow([Turn()] * 4)
+    assert [each.invariant.name for each in run.settle()] == ["early"]
+    assert len(shrink(run).run.actions) <= 1

@@ -104,7 +104,7 @@ def test_the_invariants_of_raft_are_told_with_kind_bound_and_source() -> None:
             inv = INVARIANTS[name]
             assert cells[1] == inv.kind.value, name
             assert cells[-1] == inv.source, name
-            assert len(cells) == 3 or int(cells[2]) == inv.within, name
+            assert len(cells) == 3 or int(cells[2]) == inv.rounds(RAFT.start(RaftConfig())), name
             told[name] = inv
     kinds = {inv.kind.value for inv in told.values()}
     assert kinds == {"always", "transition", "history", "eventually"}

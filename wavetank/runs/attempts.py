@@ -17,6 +17,16 @@ class Enough(Exception):
     """The time that shrinking may take is over."""
 
 
+def _least_checker(run: Run[W], invariant: Invariant) -> Checker[W]:
+    """That of the invariant alone, unless it goes missing only while the calm waits for others."""
+    alone = Checker.of(run.layer, (invariant,))
+    awaited = [each for each in run.checker.invariants if each.kind is Kind.EVENTUALLY]
+    if invariant.kind is not Kind.EVENTUALLY or len(awaited) < 2:
+        return alone
+    again = Run(run.layer, run.config, alone)
+    return alone if again.follow(run.actions) or again.settle() else Checker.of(run.layer, awaited)
+
+
 class Attempts(Generic[W]):
     """The ``best`` run that breaks ``invariant``, and the ``count`` of the runs that were tried.
 
@@ -35,7 +45,7 @@ class Attempts(Generic[W]):
         self.calm = invariant.kind is Kind.EVENTUALLY
         self.count = 0
         self._on_progress, self._enough = on_progress, enough
-        self._checker = Checker.of(run.layer, (invariant,))
+        self._checker = _least_checker(run, invariant)
         self._start = Run(run.layer, run.config, self._checker)
         self._along: list[tuple[W, Readings]] = []
         self._failed: set[tuple[Action, ...]] = set()

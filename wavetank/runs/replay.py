@@ -86,13 +86,14 @@ def _asked(trace: Trace, layer: Layer[Any], *, only: bool) -> tuple[Invariant, .
 def replay(trace: Trace) -> Replay:
     """Run the trace with its defect in place and see whether it breaks what it says it breaks.
 
-    Where its own invariant holds now, all others are asked as well.
+    Where its own invariant holds now, all others are asked as well: the calm lasts until the last
+    of them is reached, and its own may be missing again by then.
     """
     with put_back(defect_of(trace)), watched(_patience(trace)):
         own = _replay(trace, only=True)
         if own.outcome == "holds":
             others = _replay(trace, only=False)
-            return others if others.outcome == "other" else own
+            return others if others.findings else own
         return own
 
 
@@ -198,7 +199,15 @@ def story(trace: Trace) -> Iterator[Moment | CalmVerdict[Any]]:
         if findings:
             return
     if _is_liveness(trace, layer):
-        yield go_round(checker, readings, world, trace.loop)
+        calm = go_round(checker, readings, world, trace.loop)
+        yield calm if calm.findings else _longer_calm(trace, layer) or calm
+
+
+def _longer_calm(trace: Trace, layer: Layer[Any]) -> CalmVerdict[Any] | None:
+    """The calm that waits for all invariants, if that of the trace is missing at its end."""
+    run = Run(layer, trace.config, Checker.of(layer, _asked(trace, layer, only=False)))
+    findings = run.follow(trace.actions) or run.settle(trace.loop)
+    return run.calm if any(each.invariant.name == trace.invariant for each in findings) else None
 
 
 def rebase(trace: Trace) -> Trace | None:

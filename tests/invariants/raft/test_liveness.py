@@ -16,7 +16,7 @@ from tests.invariants.raft.by_hand import (
     shipped,
     value_of,
 )
-from tests.raft.world.driving import after, at_rest, led, node
+from tests.raft.world.driving import after, led, node
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.invariants.checker import Checker
 from wavetank.model.evolve import evolve
@@ -168,7 +168,7 @@ def test_a_member_that_ran_ahead_is_taken_back() -> None:
 
 def test_a_member_that_ran_ahead_stays_outside_when_its_leader_is_never_told() -> None:
     verdict = calm("a_leader_is_elected", run_ahead(), "R14")
-    assert (verdict.verdict, verdict.rounds) == ("not_reached", 40)
+    assert (verdict.verdict, verdict.rounds) == ("not_reached", 41)
     assert evidence(verdict) == ["member 3 does not follow 1"]
 
 
@@ -337,12 +337,14 @@ def test_it_stays_joint_for_ever_when_only_who_entered_would_leave() -> None:
 # -- their bounds -----------------------------------------------------------------------------
 
 
-def test_every_bound_leaves_room_for_several_elections() -> None:
+@pytest.mark.parametrize("changes", [{}, {"members": 5, "learners": 2, "election_timeout": 7}])
+def test_every_bound_leaves_room_for_several_elections(changes) -> None:
     """A term without a winner takes at most the longest timeout and a round of votes."""
-    config = at_rest(led()).config
+    group = led(**changes)
+    config = group.config
     longest = config.election_timeout + len(config.ids())
     for name in ("a_leader_is_elected", "members_converge", "joint_configurations_are_left"):
-        assert shipped()[name].within >= 5 * longest
+        assert shipped()[name].rounds(group) >= 5 * longest
 
 
 # -- a leader that leaves a group of two --------------------------------------------------------
