@@ -17,7 +17,7 @@ from wavetank.model.apiserver.requests import Delete, Update
 from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action, Observation
 
@@ -126,7 +126,11 @@ def orphans_stay(
 ) -> Iterator[str]:
     """What a deletion with the policy Orphan leaves behind is not collected for that owner."""
     for seen in observed:
-        if seen.by not in COLLECTORS or not isinstance(seen.request, Delete) or seen.before is None:
+        if (
+            seen.by.removesuffix(GIVEN_UP) not in COLLECTORS
+            or not isinstance(seen.request, Delete)
+            or seen.before is None
+        ):
             continue
         gone = left.owners.get(seen.uid, ())
         for owner in seen.before.metadata.owner_references:

@@ -18,7 +18,7 @@ from wavetank.model.apiserver.requests import Delete
 from wavetank.model.apiserver.watch_cache import EVERYTHING
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
@@ -55,7 +55,11 @@ def what_an_owner_holds_is_not_collected(
     One that is itself on its way out and waits for what it owns does not hold it.
     """
     for seen in observed:
-        if seen.by not in COLLECTORS or not isinstance(seen.request, Delete) or seen.before is None:
+        if (
+            seen.by.removesuffix(GIVEN_UP) not in COLLECTORS
+            or not isinstance(seen.request, Delete)
+            or seen.before is None
+        ):
             continue
         for reference in seen.before.metadata.owner_references:
             owner = _owner_there(before, seen.before, reference)
@@ -126,7 +130,7 @@ def a_dependent_keeps_the_owners_that_hold_it(
 ) -> Iterator[str]:
     """The garbage collector strikes out only owners that are gone or on their way out."""
     for seen in observed:
-        if seen.by in COLLECTORS and seen.verb == "updated":
+        if seen.by.removesuffix(GIVEN_UP) in COLLECTORS and seen.verb == "updated":
             kept = {each.uid for each in seen.obj.metadata.owner_references}
             for each in seen.before.metadata.owner_references:
                 owner = None if each.uid in kept else _owner_there(before, seen.before, each)
