@@ -55,8 +55,8 @@ def test_a_member_that_does_not_exist_is_not_enabled(trace: Trace, action: Sync 
 
 def test_the_first_step_whose_state_differs_is_named(trace: Trace) -> None:
     digests = list(trace.digests)
-    digests[3] = "0" * 16
-    assert replay(evolve(trace, digests=tuple(digests))).drifted == 3
+    digests[1] = "0" * 16
+    assert replay(evolve(trace, digests=tuple(digests))).drifted == 1
 
 
 def test_the_saved_digests_are_those_of_the_model_with_the_defect(trace: Trace) -> None:
