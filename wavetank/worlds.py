@@ -108,6 +108,7 @@ OF_ETCD = (
     "wavetank.invariants.etcd.refinement",
     "wavetank.invariants.etcd.leases",
     "wavetank.invariants.etcd.administration",
+    "wavetank.invariants.etcd.operations",
 )
 OF_KUBE = (
     "wavetank.invariants.kube.admission",

@@ -133,3 +133,19 @@ def a_leader_knows_its_own_log(old: Node, given: Message, new: Node) -> Iterator
             yield "begins to lead with ticks or reads of an earlier term"
     if changes and new.pending_conf_index < changes[-1]:
         yield f"may have a change at {changes[-1]}, and waits for {new.pending_conf_index}"
+
+
+@of_inputs(source="Raft paper, figure 2: volatile state on leaders; etcd-io/raft raft.go reset")
+def nothing_outlasts_an_office(old: Node, given: Message, new: Node) -> Iterator[str]:
+    """Who begins or ceases to lead has no bytes, reads, transfer or followers of before."""
+    if old.role is new.role or Role.LEADER not in (old.role, new.role):
+        return
+    others = [each for peer, each in new.progress.items() if peer != new.id]
+    kept = {
+        "its count of uncommitted bytes": new.uncommitted_size,
+        "reads that wait for a quorum": new.pending_reads,
+        "a transfer": new.transferee,
+        "what it knew of its followers": any(p.match or p.pending_snapshot for p in others),
+    }
+    for what in filter(kept.get, kept):
+        yield f"becomes a {new.role.value} in term {new.term}, and keeps {what}"

@@ -5,7 +5,17 @@ from __future__ import annotations
 from attrs import field, frozen
 from attrs.validators import deep_iterable, ge, in_
 
-SUBJECTS = ("compaction", "defragmentation", "alarms", "auth", "members", "leader", "status")
+SUBJECTS = (
+    "compaction",
+    "defragmentation",
+    "alarms",
+    "auth",
+    "members",
+    "leader",
+    "status",
+    "users",
+    "corruption",
+)
 """What an operator can be busy with."""
 
 

@@ -13,14 +13,23 @@ from attrs import frozen
 from wavetank.model.etcd.auth import CLIENTS, ROOT
 from wavetank.model.etcd.auth_requests import (
     AuthDisable,
+    Authenticate,
     Permission,
+    RoleAdd,
+    RoleDelete,
     RoleGrantPermission,
     RoleRevokePermission,
+    UserAdd,
+    UserChangePassword,
+    UserDelete,
+    UserGrantRole,
+    UserRevokeRole,
 )
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.cluster import EtcdWorld, send
 from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.maintenance_requests import (
+    CORRUPT,
     NOSPACE,
     Alarm,
     Defragment,
@@ -45,6 +54,8 @@ from wavetank.model.world import Action, Rule, Transition
 
 OPERATOR = "operator"
 """His name as a client."""
+
+_USER = "client 1"
 
 _Task = Callable[[Store, MemberId], Request]
 
@@ -82,6 +93,27 @@ _TASKS: Mapping[str, Mapping[str, _Task]] = {
         "tell its status": lambda store, _: Status(),
         "list the members": lambda store, _: MemberList(),
     },
+    "users": {
+        "take the role from client 1": lambda store, _: UserRevokeRole(_USER, CLIENTS),
+        "give the role to client 1": lambda store, _: UserGrantRole(_USER, CLIENTS),
+        "make client 1 root": lambda store, _: UserGrantRole(_USER, ROOT),
+        "change the password of client 1": lambda store, _: UserChangePassword(_USER, "another"),
+        "give client 1 a token": lambda store, _: Authenticate(_USER),
+        "delete client 1": lambda store, _: UserDelete(_USER),
+        "add client 1": lambda store, _: UserAdd(_USER),
+        "delete the role of clients": lambda store, _: RoleDelete(CLIENTS),
+        "add the role of clients": lambda store, _: RoleAdd(CLIENTS),
+        "let clients only write": lambda store, _: RoleGrantPermission(
+            CLIENTS, Permission("write", *prefixed(""))
+        ),
+        "let clients read from a up to b": lambda store, _: RoleGrantPermission(
+            CLIENTS, Permission("read", "a", "b")
+        ),
+    },
+    "corruption": {
+        "raise CORRUPT for {}": lambda store, member: Alarm("activate", CORRUPT, member),
+        "end CORRUPT for {}": lambda store, member: Alarm("deactivate", CORRUPT, member),
+    },
 }
 """By subject and name; ``{}`` stands for a member."""
 
@@ -102,7 +134,8 @@ class Operate(Action):
         return f"an operator asks server {self.server} to {task}"
 
 
-def _tasks(world: EtcdWorld) -> Mapping[str, _Task]:
+def tasks_of(world: EtcdWorld) -> Mapping[str, _Task]:
+    """Those that the operator of this world has, by name."""
     subjects = world.config.operator.subjects
     return {name: task for subject in subjects for name, task in _TASKS[subject].items()}
 
@@ -113,7 +146,7 @@ def _cannot_operate(world: EtcdWorld, action: Operate) -> str | None:
         return f"the run is bounded to {most} requests of an operator"
     if node is None or not node.leader:
         return f"server {action.server} is down or knows no leader"
-    if action.task not in _tasks(world):
+    if action.task not in tasks_of(world):
         return "the operator has no such task"
     voters = newest_configuration(world.group).voters
     if action.task == "remove {}" and action.target in voters and len(voters) == 2:
@@ -125,7 +158,7 @@ def _cannot_operate(world: EtcdWorld, action: Operate) -> str | None:
 def _operate(world: EtcdWorld, action: Operate) -> Transition[EtcdWorld]:
     server = world.server(action.server)
     assert server is not None
-    request = _tasks(world)[action.task](server.store, action.target)
+    request = tasks_of(world)[action.task](server.store, action.target)
     group = world.group.use(OPERATOR)
     call = Call(f"o{group.used[OPERATOR]}", OPERATOR, request, user=ROOT)
     moved = send(evolve(world, group=group), call, action.server)
@@ -138,7 +171,7 @@ def _operate(world: EtcdWorld, action: Operate) -> Transition[EtcdWorld]:
 OPERATE: Rule[EtcdWorld] = Rule(
     Operate,
     _operate,
-    lambda world: (world.group.ids, tuple(_tasks(world)), world.group.ids),
+    lambda world: (world.group.ids, tuple(tasks_of(world)), world.group.ids),
     _cannot_operate,
     weight=12,
     allowed=lambda world: bool(world.config.operator.subjects),

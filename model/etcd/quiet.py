@@ -6,23 +6,13 @@ and nothing else. No clock ticks and no timer fires, so what needs a new leader 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from functools import lru_cache
-
 from attrs import frozen
 
 from wavetank.model.etcd.cluster import EtcdWorld
-from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.group.rules import RULES, Apply, Deliver, HearDisk, Sync
+from wavetank.model.raft.group.rules import Apply
+from wavetank.model.raft.group.work import PASSES_MOST, is_possible, turns
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Action, Row, Schedule, Steps
-
-PASSES_MOST = 12
-"""Passes over all members of one :class:`Replicate` at most; a write takes about three."""
-
-_ROWS: dict[type[Action], Row[RaftGroup]] = {
-    row.action: row for row in RULES if row.action in (Deliver, Sync, HearDisk, Apply)
-}
+from wavetank.model.world import Action, Schedule, Steps
 
 
 @frozen
@@ -46,28 +36,10 @@ class ReplicateAround(Action):
         return f"etcd's members replicate all that is under way; {self.server} applies none of it"
 
 
-def _turns(group: RaftGroup) -> Iterator[Action]:
-    """What may move now: each link's oldest message, each disk, each state machine."""
-    for source, target in group.network.queues:
-        yield Deliver(source, target)
-    yield from _chores(tuple(group.members), group.config.async_storage_writes)
-
-
-@lru_cache(maxsize=64)
-def _chores(members: tuple[MemberId, ...], hear: bool) -> tuple[Action, ...]:
-    """What members may do by themselves; only those with an asynchronous disk hear of it."""
-    kinds = (Sync, HearDisk, Apply) if hear else (Sync, Apply)
-    return tuple(kind(member) for kind in kinds for member in members)
-
-
-def _possible(group: RaftGroup, action: Action) -> bool:
-    return _ROWS[type(action)].why_not(group, action) is None
-
-
 def is_quiet(world: EtcdWorld, but: Action | None = None) -> bool:
     """Whether nothing moves without a clock, a client or a fault, ``but`` for one step."""
     return not any(
-        _possible(world.group, action) and action != but for action in _turns(world.group)
+        is_possible(world.group, action) and action != but for action in turns(world.group)
     )
 
 
@@ -75,8 +47,8 @@ def replication(world: EtcdWorld, but: Action | None = None) -> Steps[EtcdWorld]
     """Deliver, sync and apply in turn until all is quiet (or for so many passes); never ``but``."""
     for _ in range(PASSES_MOST):
         moved = False
-        for action in tuple(_turns(world.group)):
-            if _possible(world.group, action) and action != but:
+        for action in tuple(turns(world.group)):
+            if is_possible(world.group, action) and action != but:
                 world = yield action
                 moved = True
         if not moved:

@@ -126,5 +126,10 @@ WISHES: Mapping[str, Callable[[About], Request]] = {
         success=(Put(about.one, about.value), Put(f"{about.one}2", about.value, lease=LEASE))
     ),
     "more time for the lease": lambda about: LeaseKeepAlive(LEASE),
+    "a write if all keys are older": lambda about: _if(
+        Compare(*prefixed("")[:1], "mod_revision", about.now, "<", TO_THE_END),
+        Put(about.other, about.value),
+        _all(),
+    ),
 }
 """What is asked for, by name. New ones go to the end."""

@@ -9,6 +9,7 @@ from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.client_actions import GiveUp, oldest_call
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld, react, start_etcd
 from wavetank.model.etcd.hosting import newest_configuration
+from wavetank.model.etcd.stories import STORIES
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.raft.group.chores import COMPACT
 from wavetank.model.raft.group.form import form_of
@@ -118,7 +119,7 @@ ETCD: Layer[EtcdWorld] = Layer(
     name="etcd",
     config=EtcdConfig,
     start=start_etcd,
-    rules=(*RULES, *lifted_raft_rules()),
+    rules=(*RULES, *lifted_raft_rules(), *STORIES),
     components=(
         Component("raft", _group),
         Component("etcd", lambda world: world),

@@ -21,6 +21,7 @@ from wavetank.model.raft.group.rules import (
     Sync,
     Tick,
 )
+from wavetank.model.raft.group.stories import STORIES
 from wavetank.model.raft.group.symmetry import of_members
 from wavetank.model.world import Action, Component, Layer
 
@@ -55,7 +56,7 @@ RAFT: Layer[RaftGroup] = Layer(
     name="raft",
     config=RaftConfig,
     start=start_group,
-    rules=RULES,
+    rules=(*RULES, *STORIES),
     components=(Component("raft", lambda group: group),),
     calm=calm_raft,
     shape=form_of,

@@ -14,6 +14,7 @@ from wavetank.model.etcd import client_actions as client
 from wavetank.model.etcd.actions import RunCompaction
 from wavetank.model.etcd.cluster import CHOSEN_LEASES, EtcdWorld
 from wavetank.model.etcd.errors import NO_SPACE, NOT_FOR_LEARNERS, UNHEALTHY
+from wavetank.model.etcd.hosting import hosting
 from wavetank.model.etcd.lease_actions import LOCK, PassSecond, RunLessor, UseLease
 from wavetank.model.etcd.lease_requests import LeaseTimeToLive
 from wavetank.model.etcd.lessor import FAILOVER_EXTENSION, Countdown
@@ -22,12 +23,14 @@ from wavetank.model.etcd.member_requests import MemberList, MemberRemove
 from wavetank.model.etcd.operator_actions import Operate
 from wavetank.model.etcd.quiet import Replicate, is_quiet
 from wavetank.model.etcd.requests import Put, PutReply, Range, Refused, Request
+from wavetank.model.etcd.server import read_locally
 from wavetank.model.etcd.snapshot_actions import HealLate, OpenSnapshot
+from wavetank.model.etcd.stories import AskAfterTask, MissChanges
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ChangeType, ConfChangeSingle
 from wavetank.model.raft.group.rules import Crash, Isolate, Restart, Tick, TimeOut
-from wavetank.model.world import Action
+from wavetank.model.world import Action, Transition
 from wavetank.model.worlds.etcd import ETCD
 from wavetank.runs.run import Run
 
@@ -179,7 +182,57 @@ MISTAKES: list[tuple[str, str, Any, str, tuple[Action, ...]]] = [
             ReceiveWatch(ONE),
         ),
     ),
+    (
+        "a_request_changes_just_what_it_names",
+        "alarms.after_alarm",
+        lambda raised, request: (((request.member, request.kind),), ()),
+        "many alarms",
+        (Operate(1, "raise NOSPACE for {}", 1), Operate(1, "raise NOSPACE for {}", 2)),
+    ),
+    (
+        "a_request_changes_just_what_it_names",
+        "leases._noted",
+        lambda leases, *_: leases,
+        "one lessor",
+        (UseLease(ONE, 1, "a lease"), SECOND),
+    ),
+    (
+        "a_request_changes_just_what_it_names",
+        "auth._without",
+        lambda held, _: held,
+        "users",
+        (Operate(1, "delete the role of clients", 1),),
+    ),
+    (
+        "just_what_is_forbidden_is_refused",
+        "permissions.checked_operations",
+        lambda txn: txn.success,
+        "restrictions",
+        (AskAfterTask(ONE, 1, "let clients only read"),),
+    ),
+    (
+        "no_server_answers_for_a_quorum_alone",
+        "serving._by_raft",
+        lambda group, server, call, is_logged: Transition(
+            hosting(group, read_locally(server, call))
+        ),
+        "leases",
+        (client.Get(ONE, 1, "a"),),
+    ),
+    (
+        "watch_reliable",
+        "server.recovered_watch",
+        lambda watch, store: evolve(watch, sent=store.revision),
+        "missed changes",
+        (MissChanges(ONE, 2, "end NOSPACE for {}"),),
+    ),
 ]
+
+
+def test_a_leader_that_has_restarted_sends_a_store_that_is_ahead_of_its_snapshot() -> None:
+    world = story("missed changes", MissChanges(ONE, 2, "compact the history", restarts=True))
+    snapshot = world.group.members[2].disk.synced.snapshot
+    assert snapshot.index < snapshot.data.consistent_index
 
 
 @pytest.mark.parametrize("mistake", MISTAKES, ids=lambda each: each[1])

@@ -56,13 +56,52 @@ VARIANTS: Mapping[str, EtcdConfig] = {
     "slow applies": EtcdConfig(
         requests=24, servers=ServerConfig(slow_applies=True), raft=evolve(_SOUND, members=2)
     ),
+    "missed changes": EtcdConfig(
+        requests=24,
+        servers=_BEHIND,
+        operator=OperatorConfig(("alarms", "auth", "compaction")),
+        raft=evolve(CUT_OFF, terms=6, stories=True, faults=raft_variants.OUTAGES),
+    ),
+    "restrictions": EtcdConfig(
+        requests=48,
+        operator=OperatorConfig(("auth",)),
+        raft=evolve(_SOUND, members=1, stories=True),
+    ),
+    "many alarms": EtcdConfig(
+        requests=8,
+        watches=0,
+        operator=OperatorConfig(("alarms", "corruption"), 32),
+        raft=evolve(_SOUND, members=2),
+    ),
+    "users": EtcdConfig(
+        clients=1,
+        requests=36,
+        watches=0,
+        operator=OperatorConfig(("auth", "users"), 32),
+        raft=evolve(_SOUND, members=1, stories=True),
+    ),
+    "a learner": EtcdConfig(
+        requests=4,
+        watches=0,
+        operator=OperatorConfig(("members",), 24),
+        raft=evolve(CHANGING, members=1, learners=1, spares=0, faults=FrozenMap()),
+    ),
+    "one lessor": evolve(
+        _LEASES,
+        clients=1,
+        requests=48,
+        watches=0,
+        lease_ttl=4,
+        servers=ServerConfig(counts_leases=True, checkpoint_interval=1),
+        raft=evolve(_RAFT, members=1),
+    ),
 }
 """All of them, by name."""
 
 
 def drawn_group(random: Random) -> RaftConfig:
     """Any group that etcd runs on: its size, its switches, and which faults there are."""
-    any_group, is_guarded = raft_variants.drawn(random), random.random() < 0.5
+    any_group, is_guarded = raft_variants.any_group(random), random.random() < 0.5
     return evolve(
         random.choice((_RAFT, _RAFT, CUT_OFF, _SOUND)),
         members=random.choice((1, 2, 3, 3, 3, 5)),
@@ -78,6 +117,10 @@ def drawn(random: Random) -> EtcdConfig:
     """Any cluster: what two of the variants are about at once, for any clients, over any group."""
     one, two = random.sample([EtcdConfig(), *VARIANTS.values()], 2)
     subjects = tuple(dict.fromkeys((*one.operator.subjects, *two.operator.subjects)))
+    servers = ServerConfig(*map(max, astuple(one.servers), astuple(two.servers)))
+    if servers.counts_leases:  # no lease expires under CORRUPT
+        subjects = tuple(each for each in subjects if each != "corruption")
+    group = CHANGING if "members" in subjects else drawn_group(random)
     return evolve(
         one,
         clients=random.randint(1, 3),
@@ -85,7 +128,7 @@ def drawn(random: Random) -> EtcdConfig:
         keys=random.choice((("a",), ("a", "b"), ("a", "b", "c"))),
         watch_ids=random.choice((("w1",), ("w1", "w2"))),
         stream_capacity=random.choice((1, 2, 4)),
-        servers=ServerConfig(*map(max, astuple(one.servers), astuple(two.servers))),
+        servers=servers,
         operator=evolve(one.operator, subjects=subjects),
-        raft=CHANGING if "members" in subjects else drawn_group(random),
+        raft=one.raft if one.raft.stories and group is not CHANGING else group,
     )

@@ -22,6 +22,10 @@ def _only(**changes: Any) -> RaftConfig:
 _GUARDED = {"pre_vote": True, "check_quorum": True}
 _LOSSY = FrozenMap({"crash": 1, "cut": 2, "drop": 6, "duplicate": 4, "reorder": 4})
 _FEW = FrozenMap({"crash": 1, "cut": 1})
+OUTAGES = FrozenMap({"crash": 2, "cut": 3, "drop": 64, "duplicate": 2, "reorder": 2})
+"""Faults enough to lose all that is sent to a member while it is cut off."""
+
+_BEHIND = _only(terms=8, proposals=16, snapshots=6, entries_max=4, stories=True, faults=OUTAGES)
 
 VARIANTS = {
     "replication": _only(entries_max=2, faults=_LOSSY.update({"crash": 2, "tear": 1})),
@@ -128,11 +132,34 @@ VARIANTS = {
         joint_demotions=True,
         faults=FrozenMap(),
     ),
+    "torn-writes": _only(
+        members=1, learners=1, terms=8, proposals=16, faults=FrozenMap({"tear": 6})
+    ),
+    "left-behind": _BEHIND,
+    "left-behind-writing": evolve(_BEHIND, async_storage_writes=True),
+    "silent-learner": evolve(_BEHIND, members=1, learners=1, check_quorum=True),
+    "amid-changes": _only(
+        terms=8,
+        changes=8,
+        reads=12,
+        transfers=8,
+        joint_demotions=True,
+        stories=True,
+        faults=_FEW,
+    ),
 }
 """By name."""
 
 
 def drawn(random: Random) -> RaftConfig:
+    """Any group; now and then with stories, and with the bounds that they need."""
+    group = any_group(random)
+    if group.members + group.learners == 1 or random.random() > 0.05:
+        return group
+    return evolve(group, terms=8, proposals=16, snapshots=6, stories=True, faults=OUTAGES)
+
+
+def any_group(random: Random) -> RaftConfig:
     """Any group: each switch is on or off, each family of requests and faults there or not.
 
     No write is torn where the members change: that is anomaly W5.

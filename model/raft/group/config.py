@@ -70,6 +70,7 @@ class RaftConfig:
     ``snapshot_catch_up_entries``: so many entries that a snapshot has stay in the log, for slow
     followers (etcdserver ``SnapshotCatchUpEntries``). ``late_reports``: the transport's report of a
     snapshot may come at any time, also after the follower's own answer or the next snapshot.
+    ``stories``: long ways to rare states are single actions too (``stories.py``).
     """
 
     members: int = field(default=3, validator=[ge(1), le(7)])
@@ -106,6 +107,7 @@ class RaftConfig:
     value_sizes: tuple[int, ...] = field(default=(), validator=deep_iterable([ge(1), le(2**16)]))
     snapshot_catch_up_entries: int = field(default=0, validator=ge(0))
     late_reports: bool = False
+    stories: bool = False
 
     def ids(self) -> tuple[MemberId, ...]:
         """Every server, also those that are no members yet."""

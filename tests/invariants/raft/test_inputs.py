@@ -205,3 +205,11 @@ def test_a_rejection_names_the_last_entry_that_may_match() -> None:
     assert said("a_rejection_skips_whole_terms", *given(who, asked, after_append=(vague,))) == [
         f"member 2 answers {vague.sentence()}; the last that may match is 1/1"
     ]
+
+
+def test_a_deposed_leader_keeps_nothing_of_its_office() -> None:
+    beat = Message(Type.HEARTBEAT, 3, 1, 3)
+    assert holds("nothing_outlasts_an_office", *given(LEADER, beat))
+    assert said("nothing_outlasts_an_office", *given(LEADER, beat, uncommitted_size=2)) == [
+        "member 1 becomes a follower in term 3, and keeps its count of uncommitted bytes"
+    ]

@@ -1,0 +1,77 @@
+"""What requests do to users and roles (etcd documentation, "Role-based access control").
+
+Rules of this file: all that is known of them is a set of facts, which a request adds to or takes
+from.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from wavetank.model.etcd import auth_requests as asked
+from wavetank.model.etcd.auth import Auth
+from wavetank.model.etcd.requests import Request
+
+Fact = tuple[str, ...]
+
+
+def _facts(auth: Auth) -> set[Fact]:
+    facts: set[Fact] = {("enabled",)} if auth.enabled else set()
+    facts |= {("user", user, "has a token") for user in auth.sessions}
+    facts |= {("user", user, "has the password", word) for user, word in auth.passwords.items()}
+    for user, roles in auth.users.items():
+        facts |= {("user", user), *(("user", user, "has the role", role) for role in roles)}
+    for role, held in auth.roles.items():
+        facts |= {("role", role), *(("role", role, p.key, p.range_end, p.kind) for p in held)}
+    return facts
+
+
+def _ended(auth: Auth, request: Request | None) -> list[Fact]:
+    """How the facts begin that are no more."""
+    match request:
+        case asked.AuthDisable():
+            return [("enabled",), *(("user", user, "has a token") for user in auth.users)]
+        case asked.UserDelete(user):
+            return [("user", user)]
+        case asked.UserChangePassword(user):
+            return [("user", user, "has a token"), ("user", user, "has the password")]
+        case asked.UserRevokeRole(user, role):
+            return [("user", user, "has the role", role)]
+        case asked.RoleDelete(role):
+            return [("role", role), *(("user", user, "has the role", role) for user in auth.users)]
+        case asked.RoleRevokePermission(role, key, end) | asked.RoleGrantPermission(
+            role, asked.Permission(_, key, end)
+        ):
+            return [("role", role, key, end)]
+    return []
+
+
+def _begun(request: Request | None) -> set[Fact]:
+    match request:
+        case asked.AuthEnable():
+            return {("enabled",)}
+        case asked.Authenticate(user):
+            return {("user", user, "has a token")}
+        case asked.UserAdd(user, word) | asked.UserChangePassword(user, word):
+            return {("user", user), ("user", user, "has the password", word)}
+        case asked.UserGrantRole(user, role):
+            return {("user", user, "has the role", role)}
+        case asked.RoleAdd(role):
+            return {("role", role)}
+        case asked.RoleGrantPermission(role, asked.Permission(kind, key, end)):
+            return {("role", role, key, end, kind)}
+    return set()
+
+
+def wrong_rights(old: Auth, done: Request | None, new: Auth) -> Iterator[str]:
+    """What is amiss after a request was ``done`` (None: refused), in words.
+
+    Of a role with several permissions that begin at one key, a grant need not replace any.
+    """
+    had, has, ended = _facts(old), _facts(new), _ended(old, done)
+    due = {fact for fact in had if all(fact[: len(e)] != e for e in ended)} | _begun(done)
+    if isinstance(done, asked.RoleGrantPermission):
+        keys = [each.key for each in old.roles.get(done.name, ())]
+        due |= had & has if keys.count(done.permission.key) > 1 else set()
+    for fact in sorted(has ^ due):
+        yield f"{' '.join(fact)!r} is {'so' if fact in has else 'not so'}, against what was asked"

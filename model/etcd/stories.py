@@ -1,0 +1,147 @@
+"""Long ways to rare states of etcd, each as one action.
+
+Rules of this file: as in ``raft/group/stories.py``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+
+from attrs import frozen
+
+from wavetank.model.etcd.actions import RULES, CommitBackend
+from wavetank.model.etcd.client_actions import Ask, AskFor, Put, cannot_ask
+from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.operator_actions import Operate, tasks_of
+from wavetank.model.etcd.quiet import Replicate, is_quiet
+from wavetank.model.etcd.snapshot_actions import OpenSnapshot
+from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
+from wavetank.model.etcd.wishes import WISHES
+from wavetank.model.raft.group import rules as raft
+from wavetank.model.raft.group.stories import leader_of
+from wavetank.model.raft.group.work import PASSES_MOST, is_possible, turns
+from wavetank.model.sorts import MemberId
+from wavetank.model.world import Action, Schedule, Steps
+
+_Part = Generator[Action, EtcdWorld, EtcdWorld]
+_ROWS = {row.action: row for row in RULES}
+
+
+def _try(world: EtcdWorld, *actions: Action) -> _Part:
+    for action in actions:
+        row = _ROWS.get(type(action))
+        if row.why_not(world, action) is None if row else is_possible(world.group, action):
+            world = yield action
+    return world
+
+
+def _one_by_one(world: EtcdWorld, *actions: Action) -> _Part:
+    return _try(world, *(step for action in actions for step in (action, Replicate())))
+
+
+def _around(world: EtcdWorld, server: MemberId) -> _Part:
+    """All is replicated; the server applies none of it."""
+    busy = raft.Apply(server)
+    for _ in range(PASSES_MOST):
+        if is_quiet(world, busy):
+            break
+        world = yield from _try(world, *(each for each in turns(world.group) if each != busy))
+    return world
+
+
+@frozen
+class MissChanges(Ask):
+    """The server that a client watches is cut off, and learns from a snapshot what it has missed.
+
+    That is a write, a lease, and an operator's ``task``. ``restarts``: the leader makes the
+    snapshot just after a restart, when its backend is ahead of what its node has applied.
+    """
+
+    task: str
+    restarts: bool = False
+
+    def sentence(self) -> str:
+        whose = "a leader that has restarted" if self.restarts else "the leader"
+        return f"server {self.server} misses some changes, and gets a snapshot of {whose}"
+
+
+def _cannot_miss(world: EtcdWorld, action: MissChanges) -> str | None:
+    group = world.group
+    if leader_of(group) in (0, action.server) or group.network.cut:
+        return "the others could not go on"
+    return None if is_possible(group, raft.Isolate(action.server)) else "no link may be cut"
+
+
+def _miss(world: EtcdWorld, action: MissChanges) -> Steps[EtcdWorld]:
+    client, server, leader = action.client, action.server, leader_of(world.group)
+    put, watch = Put(client, leader, world.config.keys[0]), world.config.watch_ids[0]
+    world = yield from _try(world, Replicate(), OpenWatch(client, server, "", watch))
+    missed = put, AskFor(client, leader, "a lease"), Operate(leader, action.task, leader)
+    world = yield from _one_by_one(world, raft.Isolate(server), *missed)
+    if action.restarts:
+        world = yield from _try(
+            world, CommitBackend(leader), raft.Crash(leader), raft.Restart(leader)
+        )
+        has = world.group.members[server].disk.written.log.last_index
+        lacks = has + 1 - node.applied if (node := world.group.node(leader)) else 0
+        world = yield from _try(world, *[raft.ApplyEntry(leader)] * lacks)
+    world = yield from _try(world, raft.Compact(leader), raft.TimeOut(leader))
+    world = yield from _around(world, leader)
+    network = world.group.network
+    lost = [raft.Drop(*link) for link in network.cut for _ in network.waiting(*link)]
+    world = yield from _try(world, *lost, raft.Heal(), raft.Tick(leader))
+    world = yield from _around(world, leader)
+    world = yield from _one_by_one(world, OpenSnapshot(server), put)
+    yield from _try(world, *(FillStream(client, watch), ReceiveWatch(client, watch)) * 2)
+
+
+@frozen
+class AskAfterTask(Ask):
+    """A client has keys with a lease and without; an operator does a ``task``; all is asked for."""
+
+    task: str
+
+    def sentence(self) -> str:
+        task = Operate(self.server, self.task, self.server).sentence()
+        return f"{self.client} writes, {task}, and {self.client} asks for everything"
+
+
+def _cannot_ask_after(world: EtcdWorld, action: AskAfterTask) -> str | None:
+    is_enough = world.config.requests - world.asked >= len(WISHES)
+    return cannot_ask(world, action) if is_enough else "too few requests are left"
+
+
+def _ask_after(world: EtcdWorld, action: AskAfterTask) -> Steps[EtcdWorld]:
+    who = action.client, action.server
+    yield from _one_by_one(
+        world,
+        *(AskFor(*who, wish) for wish in ("a lease", "a put with the lease")),
+        Put(*who, world.config.keys[-1]),
+        Operate(action.server, action.task, action.server),
+        *(AskFor(*who, wish) for wish in reversed(tuple(WISHES))),
+    )
+
+
+def _tasks(world: EtcdWorld) -> tuple[tuple[object, ...], ...]:
+    return tuple(world.clients), world.group.ids, tuple(tasks_of(world))
+
+
+STORIES: tuple[Schedule[EtcdWorld], ...] = (
+    Schedule(
+        MissChanges,
+        _miss,
+        lambda world: (*_tasks(world), (False, True)),
+        _cannot_miss,
+        weight=48,
+        allowed=lambda world: world.group.config.stories and world.group.config.snapshots > 0,
+    ),
+    Schedule(
+        AskAfterTask,
+        _ask_after,
+        _tasks,
+        _cannot_ask_after,
+        weight=48,
+        allowed=lambda world: world.group.config.stories and world.config.requests >= len(WISHES),
+    ),
+)
+"""Only where the group's configuration has ``stories``, and there is an operator."""

@@ -1,0 +1,177 @@
+"""Long ways to rare states, each as one action: a random walk seldom keeps to one for fifty steps.
+
+Rules of this file: a story is a schedule of the group's own small steps, within the bounds and the
+faults of the run; a step that is not possible is left out. It ends where much is still under way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+
+from attrs import frozen
+
+from wavetank.model.raft.group import rules as raft
+from wavetank.model.raft.group.actions import OfMember, why_spent
+from wavetank.model.raft.group.administration import CHANGES, JOINTLY
+from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.group.work import PASSES_MOST, is_possible, turns
+from wavetank.model.raft.node import NONE
+from wavetank.model.sorts import MemberId
+from wavetank.model.world import Action, Schedule, Steps
+
+_Part = Generator[Action, RaftGroup, RaftGroup]
+
+
+def leader_of(group: RaftGroup) -> MemberId:
+    """Who leads the latest term of those that are led; 0 for nobody."""
+    nodes = filter(None, map(group.node, group.ids))
+    return max(((n.term, n.id) for n in nodes if n.leader == n.id), default=(0, NONE))[1]
+
+
+def _try(group: RaftGroup, *actions: Action) -> _Part:
+    for action in actions:
+        if is_possible(group, action):
+            group = yield action
+    return group
+
+
+def _work(group: RaftGroup, *actions: Action, but: tuple[Action, ...] = ()) -> _Part:
+    """These actions, and then all that moves by itself, ``but`` for some steps."""
+    group = yield from _try(group, *actions)
+    for _ in range(PASSES_MOST):
+        before = group
+        group = yield from _try(group, *(each for each in turns(group) if each not in but))
+        if group is before:
+            break
+    return group
+
+
+@frozen
+class FallBehind(OfMember):
+    """A member is cut off while the others go on, and then hears of the leader again.
+
+    ``heir``: who is to lead meanwhile. ``tail``: entries that the member has last, and does not
+    know committed. ``compacted``: entries after those it knows that the leader drops from its log.
+    ``outages``: how often; its disk finishes nothing from the first on, if it is asynchronous.
+    """
+
+    heir: MemberId
+    tail: int = 0
+    compacted: int = 0
+    outages: int = 1
+
+    def sentence(self) -> str:
+        often = " twice" * (self.outages > 1)
+        compacts = " and compacts its log" * bool(self.compacted)
+        return f"member {self.member} is cut off{often}, while {self.heir} goes on{compacts}"
+
+
+def _cannot_fall_behind(group: RaftGroup, action: FallBehind) -> str | None:
+    heir = group.node(action.heir)
+    may_lead = heir is not None and heir.id in heir.configuration.voters
+    if action.heir == action.member or not may_lead or group.network.cut:
+        return "the others could not go on"
+    if not is_possible(group, raft.Isolate(action.member)):
+        return "no link may be cut"
+    return why_spent(group, "proposals")
+
+
+def _fall_behind(group: RaftGroup, action: FallBehind) -> Steps[RaftGroup]:
+    member, config = action.member, group.config
+    slow = (raft.Sync(member),) if config.async_storage_writes else ()
+    if action.tail and leader_of(group) != action.heir:
+        group = yield from _work(group, raft.TimeOut(member))
+    if not leader_of(group):
+        group = yield from _work(group, raft.TimeOut(action.heir))
+    if leader := leader_of(group):
+        group = yield from _work(group, raft.Propose(leader), but=slow)
+        group = yield from _try(
+            group, *(raft.Propose(leader), raft.Deliver(leader, member)) * action.tail
+        )
+    for _ in range(action.outages):
+        group = yield from _outage(group, action, slow)
+
+
+def _outage(group: RaftGroup, action: FallBehind, slow: tuple[Action, ...]) -> _Part:
+    member, heir, config = action.member, action.heir, group.config
+    held = (*slow, raft.Apply(heir))
+    group = yield from _work(group, raft.Isolate(member), but=held)
+    group = yield from _work(group, raft.TimeOut(heir), raft.Propose(heir), but=held)
+    for _ in range(config.election_timeout if config.check_quorum else 0):
+        group = yield from _work(group, raft.Tick(heir), but=held)
+    if action.compacted:
+        applied = (raft.ApplyEntry(heir),) * action.compacted
+        group = yield from _try(group, *applied, raft.Compact(heir))
+    group = yield from _try(group, raft.ReportUnreachable(heir, member), raft.Propose(heir))
+    lost = [raft.Drop(*link) for link in group.network.cut for _ in group.network.waiting(*link)]
+    group = yield from _try(group, *lost, raft.ReportSnapshot(heir, member, lost=True), raft.Heal())
+    group = yield from _try(group, *(raft.Tick(heir),) * config.heartbeat_timeout)
+    for _ in range(PASSES_MOST):
+        was = group.node(member)
+        group = yield from _try(group, raft.Deliver(member, heir), raft.Deliver(heir, member))
+        now = group.node(member)
+        if was is None or now is None or now.log != was.log:
+            break
+        if not slow:
+            group = yield from _try(group, raft.Sync(member), raft.Sync(heir))
+    return group
+
+
+@frozen
+class AskAmidChange(OfMember):
+    """The leader is asked for something just before it applies a change, and just after.
+
+    ``change``: what is done with the member, as in ``ChangeMember``. ``request``: a ``read``, a
+    ``proposal``, or a ``transfer`` to that member.
+    """
+
+    change: str
+    request: str
+
+    def sentence(self) -> str:
+        return f"a {self.request} meets a change of member {self.member} ({self.change})"
+
+
+def _cannot_ask_amid(group: RaftGroup, action: AskAmidChange) -> str | None:
+    if not (leader := leader_of(group)):
+        return "nobody leads"
+    change = raft.ChangeMember(leader, action.change, action.member)
+    return None if is_possible(group, change) else "that change cannot be asked for"
+
+
+def _ask_amid(group: RaftGroup, action: AskAmidChange) -> Steps[RaftGroup]:
+    leader = leader_of(group)
+    request = {
+        "read": raft.ReadIndex(leader),
+        "proposal": raft.Propose(leader),
+        "transfer": raft.TransferLeadership(leader, action.member),
+    }[action.request]
+    group = yield from _work(group)
+    change = raft.ChangeMember(leader, action.change, action.member)
+    group = yield from _work(group, change, but=(raft.Apply(leader),))
+    yield from _try(group, request, raft.Apply(leader), request)
+
+
+STORIES: tuple[Schedule[RaftGroup], ...] = (
+    Schedule(
+        FallBehind,
+        _fall_behind,
+        lambda group: (group.ids, group.ids, (0, 2, 3), (0, 1, 2), (1, 2)),
+        _cannot_fall_behind,
+        weight=8,
+        allowed=lambda group: group.config.stories and group.config.snapshots > 0,
+    ),
+    Schedule(
+        AskAmidChange,
+        _ask_amid,
+        lambda group: (
+            group.ids,
+            tuple(JOINTLY if group.config.joint_demotions else CHANGES),
+            ("read", "proposal", "transfer"),
+        ),
+        _cannot_ask_amid,
+        weight=24,
+        allowed=lambda group: group.config.stories and group.config.changes > 0,
+    ),
+)
+"""Only where the configuration has ``stories``."""
