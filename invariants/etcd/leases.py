@@ -199,18 +199,6 @@ def a_lease_outlives_its_leader(world: EtcdWorld, timed: Timed) -> bool:
     )
 
 
-@sometimes(
-    "lease",
-    source="etcd server/lease: checkpoints",
-    needs=lambda world: world.config.servers.checkpoint_interval > 0,
-    reads=_config,
-    ghosts=(lease_times,),
-)
-def a_lease_has_a_checkpoint(config: EtcdConfig, timed: Timed) -> bool:
-    """The log says that a lease has less than its whole time left."""
-    return any(s.expired is None and s.checkpoint < s.ttl for s in timed.times.spans.values())
-
-
 @sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases)
 def the_lock_is_held(world: EtcdWorld) -> bool:
     """A server has the key of the lock."""

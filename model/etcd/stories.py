@@ -12,6 +12,7 @@ from attrs import frozen
 from wavetank.model.etcd.actions import RULES, CommitBackend
 from wavetank.model.etcd.client_actions import Ask, AskFor, Put, cannot_ask
 from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.lease_actions import PassSecond, RunLessor, UseLease, counts_leases
 from wavetank.model.etcd.operator_actions import Operate, tasks_of
 from wavetank.model.etcd.quiet import Replicate, is_quiet
 from wavetank.model.etcd.snapshot_actions import OpenSnapshot
@@ -53,8 +54,8 @@ def _around(world: EtcdWorld, server: MemberId) -> _Part:
 class MissChanges(Ask):
     """The server that a client watches is cut off, and learns from a snapshot what it has missed.
 
-    That is a write, a lease, and an operator's ``task``. ``restarts``: the leader makes the
-    snapshot just after a restart, when its backend is ahead of what its node has applied.
+    That is a write, a lease, an alarm and an operator's ``task``. ``restarts``: the leader makes
+    the snapshot just after a restart, when its backend is ahead of what its node has applied.
     """
 
     task: str
@@ -67,17 +68,21 @@ class MissChanges(Ask):
 
 def _cannot_miss(world: EtcdWorld, action: MissChanges) -> str | None:
     group = world.group
-    if leader_of(group) in (0, action.server) or group.network.cut:
+    if leader_of(group) == action.server or len(group.ids) == 1 or group.network.cut:
         return "the others could not go on"
     return None if is_possible(group, raft.Isolate(action.server)) else "no link may be cut"
 
 
 def _miss(world: EtcdWorld, action: MissChanges) -> Steps[EtcdWorld]:
-    client, server, leader = action.client, action.server, leader_of(world.group)
+    client, server = action.client, action.server
+    leader = leader_of(world.group) or next(each for each in world.group.ids if each != server)
     put, watch = Put(client, leader, world.config.keys[0]), world.config.watch_ids[0]
-    world = yield from _try(world, Replicate(), OpenWatch(client, server, "", watch))
+    world = yield from _one_by_one(
+        world, raft.TimeOut(leader), OpenWatch(client, server, "", watch)
+    )
     missed = put, AskFor(client, leader, "a lease"), Operate(leader, action.task, leader)
-    world = yield from _one_by_one(world, raft.Isolate(server), *missed)
+    alarm, disarm = (Operate(leader, f"{do} NOSPACE for {{}}", server) for do in ("raise", "end"))
+    world = yield from _one_by_one(world, raft.Isolate(server), *missed, alarm)
     if action.restarts:
         world = yield from _try(
             world, CommitBackend(leader), raft.Crash(leader), raft.Restart(leader)
@@ -91,7 +96,7 @@ def _miss(world: EtcdWorld, action: MissChanges) -> Steps[EtcdWorld]:
     lost = [raft.Drop(*link) for link in network.cut for _ in network.waiting(*link)]
     world = yield from _try(world, *lost, raft.Heal(), raft.Tick(leader))
     world = yield from _around(world, leader)
-    world = yield from _one_by_one(world, OpenSnapshot(server), put)
+    world = yield from _one_by_one(world, OpenSnapshot(server), disarm, put)
     yield from _try(world, *(FillStream(client, watch), ReceiveWatch(client, watch)) * 2)
 
 
@@ -122,6 +127,24 @@ def _ask_after(world: EtcdWorld, action: AskAfterTask) -> Steps[EtcdWorld]:
     )
 
 
+@frozen
+class RenewLate(Ask):
+    """A client takes the lock with a new lease, and renews that after ``seconds``."""
+
+    seconds: int
+
+    def sentence(self) -> str:
+        return f"{self.client} takes the lock, and renews its lease after {self.seconds} s"
+
+
+def _renew_late(world: EtcdWorld, action: RenewLate) -> Steps[EtcdWorld]:
+    uses = ("a lease", "the lock", "a keepalive")
+    lease, lock, keepalive = (UseLease(action.client, action.server, use) for use in uses)
+    lessor = RunLessor(leader_of(world.group) or action.server)
+    waits = (PassSecond(), lessor, lessor) * action.seconds
+    yield from _one_by_one(world, lease, lock, *waits, keepalive)
+
+
 def _tasks(world: EtcdWorld) -> tuple[tuple[object, ...], ...]:
     return tuple(world.clients), world.group.ids, tuple(tasks_of(world))
 
@@ -143,5 +166,13 @@ STORIES: tuple[Schedule[EtcdWorld], ...] = (
         weight=48,
         allowed=lambda world: world.group.config.stories and world.config.requests >= len(WISHES),
     ),
+    Schedule(
+        RenewLate,
+        _renew_late,
+        lambda world: (tuple(world.clients), world.group.ids, (1, 2, 4)),
+        cannot_ask,
+        weight=24,
+        allowed=lambda world: world.group.config.stories and counts_leases(world),
+    ),
 )
-"""Only where the group's configuration has ``stories``, and there is an operator."""
+"""Only where the group's configuration has ``stories``."""

@@ -25,7 +25,7 @@ from wavetank.model.etcd.quiet import Replicate, is_quiet
 from wavetank.model.etcd.requests import Put, PutReply, Range, Refused, Request
 from wavetank.model.etcd.server import read_locally
 from wavetank.model.etcd.snapshot_actions import HealLate, OpenSnapshot
-from wavetank.model.etcd.stories import AskAfterTask, MissChanges
+from wavetank.model.etcd.stories import AskAfterTask, MissChanges, RenewLate
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ChangeType, ConfChangeSingle
@@ -194,7 +194,7 @@ MISTAKES: list[tuple[str, str, Any, str, tuple[Action, ...]]] = [
         "leases._noted",
         lambda leases, *_: leases,
         "one lessor",
-        (UseLease(ONE, 1, "a lease"), SECOND),
+        (RenewLate(ONE, 1, seconds=1),),
     ),
     (
         "a_request_changes_just_what_it_names",

@@ -59,11 +59,12 @@ VARIANTS: Mapping[str, EtcdConfig] = {
     "missed changes": EtcdConfig(
         requests=24,
         servers=_BEHIND,
-        operator=OperatorConfig(("alarms", "auth", "compaction")),
+        operator=OperatorConfig(("alarms", "auth", "compaction"), 16),
         raft=evolve(CUT_OFF, terms=6, stories=True, faults=raft_variants.OUTAGES),
     ),
     "restrictions": EtcdConfig(
-        requests=48,
+        requests=60,
+        watches=0,
         operator=OperatorConfig(("auth",)),
         raft=evolve(_SOUND, members=1, stories=True),
     ),
@@ -93,7 +94,7 @@ VARIANTS: Mapping[str, EtcdConfig] = {
         watches=0,
         lease_ttl=4,
         servers=ServerConfig(counts_leases=True, checkpoint_interval=1),
-        raft=evolve(_RAFT, members=1),
+        raft=evolve(_RAFT, members=1, stories=True),
     ),
 }
 """All of them, by name."""

@@ -119,17 +119,15 @@ def _outage(group: RaftGroup, action: FallBehind, slow: tuple[Action, ...]) -> _
 
 @frozen
 class AskAmidChange(OfMember):
-    """The leader is asked for something just before it applies a change, and just after.
+    """A leader is to read, write and hand over just before and after it applies a change.
 
-    ``change``: what is done with the member, as in ``ChangeMember``. ``request``: a ``read``, a
-    ``proposal``, or a ``transfer`` to that member.
+    ``change``: what is done with the member, as in ``ChangeMember``. It is also who is to lead.
     """
 
     change: str
-    request: str
 
     def sentence(self) -> str:
-        return f"a {self.request} meets a change of member {self.member} ({self.change})"
+        return f"requests meet a change of member {self.member} ({self.change})"
 
 
 def _cannot_ask_amid(group: RaftGroup, action: AskAmidChange) -> str | None:
@@ -141,15 +139,15 @@ def _cannot_ask_amid(group: RaftGroup, action: AskAmidChange) -> str | None:
 
 def _ask_amid(group: RaftGroup, action: AskAmidChange) -> Steps[RaftGroup]:
     leader = leader_of(group)
-    request = {
-        "read": raft.ReadIndex(leader),
-        "proposal": raft.Propose(leader),
-        "transfer": raft.TransferLeadership(leader, action.member),
-    }[action.request]
+    asked = (
+        raft.ReadIndex(leader),
+        raft.Propose(leader),
+        raft.TransferLeadership(leader, action.member),
+    )
     group = yield from _work(group)
     change = raft.ChangeMember(leader, action.change, action.member)
     group = yield from _work(group, change, but=(raft.Apply(leader),))
-    yield from _try(group, request, raft.Apply(leader), request)
+    yield from _try(group, *asked, raft.Apply(leader), *asked)
 
 
 STORIES: tuple[Schedule[RaftGroup], ...] = (
@@ -167,7 +165,6 @@ STORIES: tuple[Schedule[RaftGroup], ...] = (
         lambda group: (
             group.ids,
             tuple(JOINTLY if group.config.joint_demotions else CHANGES),
-            ("read", "proposal", "transfer"),
         ),
         _cannot_ask_amid,
         weight=24,

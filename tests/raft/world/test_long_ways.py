@@ -31,6 +31,6 @@ def test_a_second_snapshot_comes_before_the_first_is_written() -> None:
 
 def test_a_transfer_ends_with_the_removal_of_who_was_to_lead() -> None:
     elected = TimeOut(1), Sync(1), Deliver(1, 2), Sync(2), Deliver(2, 1)
-    group = after("amid-changes", *elected, AskAmidChange(2, "remove", "transfer"))
+    group = after("amid-changes", *elected, AskAmidChange(2, "remove"))
     assert group.used["transfers"]
     assert (group.running(1).configuration.voters, group.running(1).transferee) == ((1, 3), 0)
