@@ -42,6 +42,9 @@ def committed_entries_are_handed_out(member_id: MemberId, member: Member) -> Ite
     if node.config.async_storage_writes:
         due = min(due, node.unstable.offset - 1)
     sizes = [] if limit is None else [encoded_size(each) for each in memory.to_apply]
+    if handed < min(due, node.log.compacted):
+        yield f"member {member_id} has yet to apply {handed + 1}, which is not in its log"
+        return
     following = node.log.entries[handed - node.log.compacted] if handed < due else None
     if node.applying.size != sum(sizes):
         yield f"member {member_id} counts {node.applying.size} bytes to apply, of {sum(sizes)}"

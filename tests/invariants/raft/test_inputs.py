@@ -193,6 +193,7 @@ def test_committed_entries_come_page_by_page_and_make_room() -> None:
     assert len(group.members[1].memory.to_apply) == 1
     assert holds("committed_entries_are_handed_out", group)
     assert said("committed_entries_are_handed_out", but(group, config=NodeConfig()))
+    assert said("committed_entries_are_handed_out", but(group, log=group.running(1).log.compact(3)))
     then = RAFT.step(group, ApplyEntry(1)).world
     assert holds("what_is_applied_makes_room", group, then)
     assert said("what_is_applied_makes_room", group, but(then, uncommitted_size=4))
