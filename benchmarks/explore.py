@@ -1,4 +1,4 @@
-"""Exhaustive search: ``python benchmarks/explore.py [rate|monitors|reductions|workers|large]``.
+"""Exhaustive search: ``python benchmarks/explore.py [FIGURE...]``.
 
 All of three members with two messages a link and no clocks, all invariants of worlds, steps and
 histories asked. Times are of the CPU, tables and all; only ``workers`` needs two free cores.
@@ -22,15 +22,18 @@ from wavetank.model.worlds.raft import RAFT
 TLC_LOADED, TLC_FREE = 1_650, 3_500
 """Distinct states a second of TLC on etcd-io/raft's specification, measured elsewhere."""
 
+LARGE = "terms=2 proposals=1 crashes=1"
 SMALL = "terms=1 proposals=1"
 ASYNCHRONOUS = "terms=1 proposals=0 async_storage_writes=true"
 
 
-def measured(words: str, kinds: tuple[Kind, ...] = ASKED, **way: Any) -> tuple[Searched, float]:
+def measured(
+    words: str, kinds: tuple[Kind, ...] = ASKED, only: tuple[str, ...] = (), **way: Any
+) -> tuple[Searched, float]:
     """Search, and say so; with its distinct worlds a second."""
     asked = [inv for inv in invariants_for(RAFT) if inv.kind in kinds]
     began = process_time()
-    explored = explore(question_of(RAFT, words.split(), asked), **way)
+    explored = explore(question_of(RAFT, words.split(), asked, only=only), **way)
     found, seconds = explored.searched, process_time() - began
     assert explored.trace is None
     assert not explored.method.given_up, explored.method.given_up
@@ -73,7 +76,7 @@ def workers() -> str:
 
 
 def large() -> str:
-    found, speed = measured("terms=2 proposals=1 crashes=1", limits=Limits(places=10_000_000))
+    found, speed = measured(LARGE, limits=Limits(places=10_000_000))
     resident = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 2**20
     trail = 16 * found.distinct / 2**30
     return (
@@ -82,7 +85,12 @@ def large() -> str:
     )
 
 
-FIGURES = {each.__name__: each for each in (large, rate, monitors, reductions, workers)}
+def complete() -> str:
+    found, speed = measured(LARGE, only=("time_out member=1",))
+    return f"{found.distinct / speed:.0f} s for the large question where one member alone stands"
+
+
+FIGURES = {each.__name__: each for each in (large, complete, rate, monitors, reductions, workers)}
 
 if __name__ == "__main__":
     if not set(sys.argv[1:]) <= set(FIGURES):

@@ -143,8 +143,7 @@ def a_transferee_has_caught_up(
         target = leader.transferee
         if target == NONE:
             continue
-        earlier = len(before.network.waiting(source, target))
-        for message in after.network.waiting(source, target)[earlier:]:
+        for message in after.network.sent_since(before.network, source, target):
             if message.type is not MessageType.TIMEOUT_NOW or leader.term != message.term:
                 continue
             disk = after.members[target].disk.synced

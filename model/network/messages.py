@@ -47,6 +47,10 @@ class Network(Generic[A, M]):
         queue: tuple[M, ...] = self.queues.get((source, target), ())
         return queue
 
+    def sent_since(self, before: Network[A, M], source: A, target: A) -> tuple[M, ...]:
+        """What one step of ``source`` has put on its link to ``target``."""
+        return self.waiting(source, target)[len(before.waiting(source, target)) :]
+
     def take(self, source: A, target: A, position: int) -> tuple[M, Network[A, M]]:
         """The message at ``position`` (0: the oldest), and the network without it."""
         queue = self.queues[(source, target)]

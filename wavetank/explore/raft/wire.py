@@ -50,6 +50,10 @@ class Wire(Network[Any, Any]):
             raise LooksFurther((source, target))
         return self.known[source, target]
 
+    def sent_since(self, before: Network[Any, Any], source: Any, target: Any) -> Queue:
+        """All that was noted, whether or not there will be room."""
+        return tuple(of[2] for method, of in self.done_to((source, target)) if method == "send")
+
     def take(self, source: Any, target: Any, position: int) -> tuple[Any, Wire]:
         """Noted; the message is that of the known link."""
         message = self.waiting(source, target)[position]
