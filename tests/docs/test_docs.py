@@ -86,7 +86,7 @@ def test_every_field_of_the_configuration_is_told_with_its_default() -> None:
             assert row[1] == "see above" or len(names) == len(defaults), row
             told.update(zip(names, defaults, strict=False))
     assert set(told) == set(fields)
-    words = {True: "on", False: "off", None: "none"}
+    words = {True: "on", False: "off", None: "none", (): "none"}
     for name, field in fields.items():
         if told[name].isdigit():
             assert field.default == int(told[name]), name
