@@ -102,7 +102,9 @@ VARIANTS = {
         max_committed_size_per_ready=200,
         faults=_FEW,
     ),
-    "single-bytes": _only(members=1, proposals=9, value_sizes=(1, 3, 1), max_uncommitted_size=3),
+    "single-bytes": _only(
+        members=1, learners=1, changes=8, proposals=9, value_sizes=(1, 3, 1), max_uncommitted_size=3
+    ),
     "late-reports": _only(
         members=1,
         learners=1,
