@@ -18,7 +18,7 @@ from wavetank.mutants.put_in import put_in
 HERE = Path(__file__).parent
 
 
-def seen_by(variant: str, seconds: float) -> str:
+def seen_by(world: str, variant: str, seconds: float) -> str:
     """The invariant that breaks, and when."""
     from wavetank.defects.bank import defect_named
     from wavetank.drivers.random_walk import episodes
@@ -26,9 +26,9 @@ def seen_by(variant: str, seconds: float) -> str:
     from wavetank.invariants.checker import Checker
     from wavetank.worlds import layer_named, variants_of
 
-    layer = layer_named("raft")
+    layer = layer_named(world)
     checker = Checker.of(layer, invariants_for(layer))
-    config = variants_of("raft").get(variant) or defect_named(variant).config
+    config = variants_of(world).get(variant) or defect_named(variant).config or layer.config()
     began = process_time()
     for number, run in enumerate(episodes(layer, config, checker, Random(0))):
         if run.findings or (number % (3 if number < 120 else 23) == 0 and run.settle()):
@@ -44,13 +44,14 @@ def main(seconds: str = "20", *names: str) -> None:
         name, variant, file, right, wrong = line.split(" | ")
         if names and name not in names:
             continue
-        path = HERE.parent / "model" / "raft" / f"{file}.py"
+        path = (HERE.parent / "model" / "raft" / f"{file}.py").resolve()
+        world = "etcd" if path.parent.name == "etcd" else "raft"
         if os.fork():
             os.wait()
             continue
         start = path.read_text().index(right)
         put_in(Mutation(file, name, 1, right, start, start + len(right), wrong, name), path)
-        print(f"{name:5} {variant:20} {seen_by(variant, float(seconds))}", flush=True)
+        print(f"{name:5} {variant:20} {seen_by(world, variant, float(seconds))}", flush=True)
         os._exit(0)
 
 
