@@ -14,7 +14,6 @@ from attrs import evolve
 from tests.shipped_traces import shipped_traces
 from wavetank.bad_input import BadInput
 from wavetank.checks.world import config_of
-from wavetank.hunts.order import Order
 from wavetank.manifests import read_manifests
 from wavetank.report.page import SCRIPTS, page, write_page
 from wavetank.report.story_data import story_data
@@ -60,8 +59,8 @@ def opened(tab: Any, tmp_path: Path) -> Iterator[Opened]:
 
 @pytest.fixture(scope="module")
 def trace() -> Trace:
-    """A counterexample of R3, as found."""
-    return Order.of(defect="R3", budget="5000").carry_out().traces[0]
+    """A counterexample of R3 in which messages fly: the shortest has one member."""
+    return read_trace(shipped_traces("raft-R3-leader")[0])
 
 
 @pytest.fixture(scope="module")
