@@ -43,7 +43,7 @@ def _may_wait(state: Any, request: Any, result: Any) -> bool:
     Compactions and leases come and go at one revision, and so does what is refused for them.
     """
     is_of_one = isinstance(request, _OF_ONE) or isinstance(result, Refused)
-    return bool(state.revision < result.revision or is_of_one)
+    return bool(state.revision < result.revision + is_of_one)
 
 
 def origin_of(world: EtcdWorld) -> KeySpace:

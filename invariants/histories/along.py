@@ -7,8 +7,9 @@ without an answer may take effect at any later time, or never. Nothing explains 
 more when no configuration is left.
 
 What changes nothing where it takes effect (a read, a compare-and-set that fails) is no choice that
-the others could notice. So it is not tried beforehand: a configuration remembers the states that
-it came through, and the answer is looked for in them.
+the others could notice. So it is not tried beforehand: a configuration remembers what it would
+have been answered on the way, and the answer is looked for there. Orders of requests that no open
+request could tell apart thus end in one configuration.
 
 The specification is a pure function ``apply(state, request) -> (state, result)``.
 """
@@ -32,18 +33,19 @@ class Configuration:
     """One way in which the history can have come about.
 
     ``state``: the specification's state; ``done``: requests that changed it and were not answered
-    yet, with their results, ascending by id. ``passed``: the states that it came through, oldest
-    first, each with the requests that may have taken effect there without changing anything.
+    yet, with their results, ascending by id. ``passed``: the results that open requests would
+    have had, without changing anything, in the states that it came through.
     """
 
     state: Hashable
     done: tuple[tuple[str, Hashable], ...] = ()
-    passed: tuple[tuple[Hashable, frozenset[str]], ...] = ()
+    passed: frozenset[tuple[str, Hashable]] = frozenset()
 
     def without(self, request_id: str) -> Configuration:
         """The same when this request is no longer open."""
         done = tuple(each for each in self.done if each[0] != request_id)
-        return Configuration(self.state, done, _without(self.passed, request_id))
+        passed = frozenset(each for each in self.passed if each[0] != request_id)
+        return Configuration(self.state, done, passed)
 
 
 @frozen
@@ -86,72 +88,36 @@ def answered(
     No configurations are left when nothing explains that. ``may_wait(state, request, result)``
     may say that in this state the request comes next or never, which spares looking at all that
     could come before it.
-    """
-    left: set[Configuration] = set()
-    for configuration in known.configurations:
-        reached = _with_effect(configuration, request_id, result, known, apply, may_wait)
-        left.update(each.without(request_id) for each in reached)
-    return Explanations(frozenset(left), known.open.discard(request_id))
-
-
-def _with_effect(
-    configuration: Configuration,
-    request_id: str,
-    result: Hashable,
-    known: Explanations,
-    apply: Apply,
-    may_wait: MayWait,
-) -> set[Configuration]:
-    """The configurations from this one in which ``request_id`` has taken effect as answered.
 
     Others that are open may have taken effect before it; those that might as well come later are
     left for later, so only what leads to ``request_id`` is explored.
     """
-    for before, own in configuration.done:
-        if before == request_id:
-            return {configuration} if own == result else set()
-    request = known.open[request_id]
-    found: set[Configuration] = set()
-    if any(
-        request_id in there and apply(state, request) == (state, result)
-        for state, there in configuration.passed
-    ):
-        found.add(configuration)
-    seen: set[Configuration] = set()
-    todo = [configuration]
+    request, answer = known.open[request_id], (request_id, result)
+    found = [each for each in known.configurations if answer in (*each.done, *each.passed)]
+    todo = [each for each in known.configurations if request_id not in dict(each.done)]
+    seen = set(todo)
     while todo:
         now = todo.pop()
-        if now in seen:
-            continue
-        seen.add(now)
-        state, own = apply(now.state, request)
-        if own == result:
-            found.add(_moved(now, state, request_id, own, known))
-        if not may_wait(now.state, request, result):
-            continue
-        done = {before for before, _ in now.done}
-        for other, asked in known.open.items():
-            if other not in done and other != request_id:
-                state, own = apply(now.state, asked)
-                if state != now.state:
-                    todo.append(_moved(now, state, other, own, known))
-    return found
+        done = dict(now.done)
+        outcomes = {id: apply(now.state, asked) for id, asked in known.open.items() if id not in done}
+        idle = {id: own for id, (state, own) in outcomes.items() if state == now.state}
+        if outcomes[request_id][1] == result:
+            stays = request_id in idle
+            found.append(now if stays else _moved(now, request_id, *outcomes[request_id], idle))
+        if may_wait(now.state, request, result):
+            for other, outcome in outcomes.items():
+                if other != request_id and other not in idle:
+                    after = _moved(now, other, *outcome, idle)
+                    if after not in seen:
+                        seen.add(after)
+                        todo.append(after)
+    left = frozenset(each.without(request_id) for each in found)
+    return Explanations(left, known.open.discard(request_id))
 
 
 def _moved(
-    now: Configuration, state: Hashable, request_id: str, result: Hashable, known: Explanations
+    now: Configuration, request_id: str, state: Hashable, result: Hashable, idle: dict[str, Hashable]
 ) -> Configuration:
-    """The configuration after a request has taken effect; the same if that changed nothing."""
-    if state == now.state:
-        return now
+    """After a request has changed the state; ``idle``: the results of those that would not have."""
     done = tuple(sorted([*now.done, (request_id, result)], key=lambda each: each[0]))
-    there = frozenset(known.open).difference(before for before, _ in done)
-    passed = _without(now.passed, request_id)
-    return Configuration(state, done, (*passed, (now.state, there)) if there else passed)
-
-
-def _without(
-    passed: tuple[tuple[Hashable, frozenset[str]], ...], request_id: str
-) -> tuple[tuple[Hashable, frozenset[str]], ...]:
-    """The states passed, but for those that mattered to this request only."""
-    return tuple((state, left) for state, there in passed if (left := there - {request_id}))
+    return Configuration(state, done, now.without(request_id).passed.union(idle.items()))

@@ -89,6 +89,15 @@ def test_what_waits_and_changes_nothing_does_not_multiply_the_explanations() -> 
     assert known.configurations
 
 
+def test_orders_that_nobody_could_tell_apart_are_one_explanation() -> None:
+    """As of leases that are granted at once: which of them there are counts, not their order."""
+    known = Explanations.of(frozenset())
+    for lease in "abcdefg":
+        known = invoked(known, lease, lease)
+    known = answered(known, "a", "ok", lambda leases, lease: (leases | {lease}, "ok"))
+    assert len(known.configurations) == 2**6
+
+
 def explained_by_force(history) -> list[bool]:
     """Whether each beginning of a history is linearizable, by trying every order of effects."""
     ways, open_requests, verdicts = {(0, frozenset())}, {}, []
