@@ -117,6 +117,8 @@ def _piece(found: Iterable[KeyValue], revision: Revision, options: ListOptions) 
 
 def list_all(request: List) -> Handler:
     """What a process of the model is told of a collection."""
+    if request.exact and not request.resource_version:
+        return Response(422, "Invalid", f"{request.kind}: {EXACT} needs a resourceVersion above 0")
     row = kind_named(request.kind)
     route = Route(row, row.api_version, request.key.rstrip("/"))
     match = EXACT if request.exact else NOT_OLDER
