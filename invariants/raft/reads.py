@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator
+from math import inf
 
 from attrs import frozen
 
@@ -29,6 +30,7 @@ class ReadFloors:
 
     ``floors``: by read; ``floors_by_term``: by read, how far was committed in which term.
     ``lone``: the terms that began with a leader that was the only voter.
+    ``own``: by term, the first commit index that took in an entry of that term.
     ``usurped``: the reads that came to a leader without a vote, while another was the only voter.
     """
 
@@ -37,6 +39,7 @@ class ReadFloors:
     floors: FrozenMap[str, int] = FrozenMap()
     floors_by_term: FrozenMap[str, FrozenMap[int, int]] = FrozenMap()
     lone: frozenset[int] = frozenset()
+    own: FrozenMap[int, int] = FrozenMap()
     usurped: frozenset[str] = frozenset()
 
     def is_answered_unasked(self, seen: ReadConfirmed) -> bool:
@@ -53,7 +56,7 @@ class ReadFloors:
         the commit index that it has read from its disk may be behind (W4).
         """
         committed = self.floors_by_term.get(seen.context, FrozenMap())
-        return seen.term in self.lone and seen.term not in committed
+        return seen.term in self.lone and committed.get(seen.term, 0) < self.own.get(seen.term, inf)
 
 
 def _noted(floors: ReadFloors, seen: Observation) -> ReadFloors:
@@ -67,6 +70,8 @@ def _noted(floors: ReadFloors, seen: Observation) -> ReadFloors:
             return evolve(floors, usurped=floors.usurped | {seen.given.context})
     if isinstance(seen, Committed):
         last = seen.entries[-1].index
+        if seen.entries[-1].term == seen.term not in floors.own:
+            floors = evolve(floors, own=floors.own.set(seen.term, last))
         known = floors.by_term.get(seen.term, 0)
         if last <= floors.committed and last <= known:
             return floors
