@@ -20,7 +20,7 @@ from wavetank.model.raft.group.actions import OfMember
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.links import Deliver, Drop, Duplicate, Reorder
 from wavetank.model.sorts import MemberId
-from wavetank.model.world import Action, Rule, Transition
+from wavetank.model.world import Action, Observation, Rule, Transition
 from wavetank.runs.failure import BROKEN_OFF, began, ended
 
 ARRIVALS = (Deliver, Drop, Duplicate, Reorder)
@@ -83,7 +83,7 @@ class Moves:
         self.alone = Table(self._alone)
         self.arriving = Table(self._arriving)
         self._actions = Table(self._actions_of)
-        self._sight = tuple(inv.sees or object for inv in question.of_kind(Kind.HISTORY))
+        self._monitors = question.of_kind(Kind.HISTORY)
 
     def _actions_of(self, about: tuple[Any, int]) -> list[tuple[Rule[RaftGroup], Action]]:
         """All actions of a member or on a link, with this rest."""
@@ -172,10 +172,14 @@ class Moves:
             for link, at in (places.links.items() if wire.done else ())
             if (done := wire.done_to(link))
         ]
-        seen = tuple([each for each in moved.observed if isinstance(each, self._sight)])
+        seen = tuple(filter(self._concerns_a_monitor, moved.observed))
         label = Label(action, places.rest(after), tuple(links), places.seen(seen))
         now = after.members[member]
         return Move(label, places.values(was) if now is was else places.value(now), left)
+
+    def _concerns_a_monitor(self, seen: Observation) -> bool:
+        """Nothing else is in a label: steps whose labels differ are never taken together."""
+        return any(inv.is_told(seen) for inv in self._monitors)
 
     def _ask(
         self, member: MemberId, before: RaftGroup, action: Action, moved: Transition[RaftGroup]
