@@ -1,6 +1,7 @@
 """Reductions leave no world out, and notice by themselves when they do not apply."""
 
 from collections.abc import Generator, Iterator
+from itertools import permutations
 from typing import Any
 
 import pytest
@@ -10,6 +11,7 @@ from tests.explore.questions import asking, asking_all, invariant
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.explore.explore import explore
 from wavetank.explore.plain import Plain
+from wavetank.explore.raft.backlogs import Backlogs
 from wavetank.explore.raft.bundles import Bundles
 from wavetank.explore.raft.tables import Tables
 from wavetank.explore.search import Limits
@@ -18,6 +20,7 @@ from wavetank.explore.symmetry import Renamings
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.raft.majorities import Members, members_of, nodes_of
 from wavetank.model.raft.election import grants_vote
+from wavetank.model.raft.group.links import Deliver
 from wavetank.model.raft.group.observed import Applied
 from wavetank.model.raft.group.symmetry import anonymous
 
@@ -31,8 +34,8 @@ def places_of(space: Space, depth: int = 99) -> set[Any]:
 
 
 COUNTS = {
-    "raft members=2": (505, 255, 165, 85),
-    "raft members=2 proposals=0 crash=1": (442, 226, 314, 162),
+    "raft members=2": (505, 255, 151, 78),
+    "raft members=2 proposals=0 crash=1": (442, 226, 310, 160),
 }
 """Worlds, orbits; and both again with confluence."""
 
@@ -64,8 +67,25 @@ def test_as_many_orbits_as_when_every_whole_world_is_renamed(line: str) -> None:
     assert explored.searched.distinct == len(orbits) < len(worlds)
 
 
+def test_both_reductions_save_ninety_nine_steps_in_a_hundred() -> None:
+    """With all invariants: one that makes steps look different to the tables would spoil it."""
+    explored = explore(asking_all("raft"), how="symmetry", confluence=True)
+    assert not explored.method.given_up
+    assert (explored.searched.distinct, explored.searched.generated) == (13_384, 36_216)  # of 4.2 M
+
+
 @pytest.mark.parametrize(
-    "words", ["members=2", "members=1 crash=1 terms=2", "members=1 async_storage_writes=true"]
+    "words",
+    [
+        "members=2",
+        "members=1 crash=1 terms=2",
+        "members=1 async_storage_writes=true",
+        "members=2 proposals=0 terms=2",
+        "members=2 proposals=0 duplicate=1 drop=1",
+        "members=2 proposals=0 duplicate=1 reorder=1 link_capacity=3",
+        "members=2 proposals=0 duplicate=1 cut=1",
+        "members=1 learners=1 proposals=0 snapshots=1 duplicate=1",
+    ],
 )
 def test_bundles_stand_for_just_the_worlds_that_there_are(words: str) -> None:
     question = asking_all(f"raft {words}")
@@ -106,6 +126,32 @@ def test_confluence_that_is_broken_on_purpose_is_noticed(monkeypatch: pytest.Mon
     explored = explore(asking("raft members=2"), confluence=True)
     assert not explored.method.confluence
     assert explored.searched.distinct == COUNTS["raft members=2"][0]
+
+
+def test_a_message_that_is_taken_for_ignored_on_purpose_is_noticed(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def forgets_the_receiver(backlogs: Backlogs, move: Any, *about: Any) -> Any:
+        return move.label.links[0][1] if len(move.label.links) == 1 else None
+
+    monkeypatch.setattr(Backlogs, "_only_done", forgets_the_receiver)
+    explored = explore(asking("raft members=2"), confluence=True)
+    assert not explored.method.confluence
+    assert explored.searched.distinct == COUNTS["raft members=2"][0]
+
+
+def test_a_world_after_an_ignored_message_is_asked_too() -> None:
+    def a_needless_vote_never_arrives(group: Any) -> Iterator[str]:
+        if not (group.network.waiting(2, 1) or group.network.waiting(3, 1)):
+            disks = [group.members[voter].disk.synced for voter in (2, 3)]
+            if all(disk.vote == 1 and not disk.log.last_index for disk in disks):
+                yield "both have arrived"
+
+    question = asking("raft proposals=0", invariant(a_needless_vote_never_arrives))
+    explored = explore(question, confluence=True)
+    assert explored.method.confluence
+    assert explored.trace is not None
+    assert explored.trace.actions[-2:] in permutations((Deliver(2, 1), Deliver(3, 1)))
 
 
 def test_symmetry_that_forgets_too_much_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:

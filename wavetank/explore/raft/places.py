@@ -1,12 +1,13 @@
 """A group of Raft members as one whole number: each part of it by the number of its value.
 
-From the lowest bit: the rest, the monitors, each member's bundle, each link's queue, the lanes of
-``symmetry``. What a step changes is a difference; what it depends on is the number under a mask.
+From the lowest bit: the rest, the monitors, each member's bundle, each link's backlog, the lanes
+of ``symmetry``. What a step changes is a difference; what it depends on is the number under a mask.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from itertools import product
 from typing import Any
 
 from wavetank.explore.fingerprints import Fingerprinter, Numbers, Table
@@ -31,6 +32,9 @@ Untold = tuple[int, ...]
 
 Bundle = frozenset[tuple[int, Untold]]
 """The values that a member may have, by their numbers, each with what is untold of it."""
+
+Backlog = frozenset[int]
+"""The queues that a link may hold, by their numbers."""
 
 NOTHING: FrozenMap[Any, Any] = FrozenMap()
 
@@ -57,16 +61,19 @@ class Places:
         self.lanes = Lanes(1 if renamings is None else len(renamings.all))
         self.values = Numbers[Member]()
         self.bundle = Numbers[Bundle](BITS)
-        self.queue = Numbers[Queue](BITS)
+        self.queue = Numbers[Queue]()
+        self.backlog = Numbers[Backlog](BITS)
         self.rests = Numbers[RaftGroup](BITS)
         self.monitors = Numbers[Values](BITS)
         self.seen = Numbers[tuple[Observation, ...]]()
-        assert self.queue(()) == self.seen(()) == 0
+        assert self.queue(()) == self.seen(()) == self.backlog(frozenset({0})) == 0
         self.weights = Table(self._weight)
         self._whose: dict[int, Any] = {at: of for of, at in (self.members | self.links).items()}
         self._twins = Table(self._twins_of)
         self._value_twins = self._renamed(self.values)
         self._seen_twins = self._renamed(self.seen)
+        self._queue_twins = self._renamed(self.queue)
+        self._to_single = Table(self._differences_to_single)
         self._fingerprint = fingerprint = Fingerprinter()
         self._of_values = Table[int, int](lambda value: fingerprint(self.values.values[value]))
         self._of_parts = Table(self._fingerprint_of)
@@ -86,7 +93,8 @@ class Places:
         """The number of the place whose members have these bundles."""
         parts = [(REST, self.rest(group)), (MONITORS, self.monitors(monitors))]
         parts += zip(self.members.values(), bundles, strict=True)
-        parts += [(at, self.queue(group.network.waiting(*link))) for link, at in self.links.items()]
+        for link, at in self.links.items():
+            parts.append((at, self.backlog(frozenset({self.queue(group.network.waiting(*link))}))))
         return sum(self.weights[part] for part in parts)
 
     def difference(self, at: int, before: int, after: int) -> int:
@@ -97,9 +105,19 @@ class Places:
         """Those of the members, in order."""
         return [place >> at & FIELD for at in self.members.values()]
 
-    def queues(self, place: int) -> list[int]:
+    def backlogs(self, place: int) -> list[Backlog]:
         """Those of the links, in order."""
-        return [place >> at & FIELD for at in self.links.values()]
+        return [self.backlog.values[place >> at & FIELD] for at in self.links.values()]
+
+    def with_single_queues(self, place: int) -> Iterator[int]:
+        """The place with each choice of one queue for every link."""
+        choices = [self._to_single[at, place >> at & FIELD] for at in self.links.values()]
+        return (sum(differences, place) for differences in product(*filter(None, choices)))
+
+    def _differences_to_single(self, part: tuple[int, int]) -> list[int]:
+        queues = self.backlog.values[part[1]]
+        singles = [self.backlog(frozenset({queue})) for queue in sorted(queues)]
+        return [self.difference(*part, single) for single in singles if single != part[1]]
 
     def group(self, rest: int, members: Iterable[Any], queues: Iterable[Queue]) -> RaftGroup:
         """The group of these parts, in order."""
@@ -144,7 +162,8 @@ class Places:
                 twins.append((at, self.monitors(known)))
             elif whose in self.links:
                 link = way(whose, tuple[MemberId, MemberId])
-                twins.append((self.links[link], self.queue(way(self.queue.values[number]))))
+                queues = (self._queue_twins[queue][lane] for queue in self.backlog.values[number])
+                twins.append((self.links[link], self.backlog(frozenset(queues))))
             elif whose is not None:
                 bundle = frozenset(
                     (self._value_twins[value][lane], tuple(self._seen_twins[s][lane] for s in seen))
@@ -163,9 +182,12 @@ class Places:
     def _fingerprint_of(self, part: tuple[int, int]) -> int:
         """By the value, for numbers differ between processes."""
         at, number = part
-        if self._whose.get(at) not in self.members:
-            numbers: Any = {REST: self.rests, MONITORS: self.monitors}.get(at, self.queue)
+        if at in (REST, MONITORS):
+            numbers: Any = self.rests if at == REST else self.monitors
             return self._fingerprint(at, numbers.values[number])
+        if self._whose[at] in self.links:
+            queues = (self.queue.values[queue] for queue in self.backlog.values[number])
+            return self._fingerprint(at, *sorted(map(self._fingerprint, queues)))
         each = (
             self._fingerprint(self._of_values[value], *(self.seen.values[s] for s in untold))
             for value, untold in self.bundle.values[number]

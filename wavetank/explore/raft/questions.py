@@ -1,7 +1,7 @@
 """The invariants of a group, each asked once for every combination that it can tell apart.
 
-Each is shown outlines of its own. Of bundles it is asked about every combination of their values:
-so also about all worlds that confluence passes over.
+Each is shown outlines of its own. Of bundles and backlogs it is asked about every combination of
+their values: so also about all worlds that confluence passes over.
 """
 
 from __future__ import annotations
@@ -38,7 +38,8 @@ KEPT_MOST = 400_000
 class Reader:
     """The outlines that one invariant or rule is shown, and what it was asked.
 
-    ``of_bundle`` and ``of_queue``: the number, in ``rows``, of the numbers of their outlines.
+    ``of_bundle`` and ``of_queue`` (a backlog of one): the number, in ``rows``, of the numbers of
+    their outlines.
     """
 
     def __init__(self, places: Places) -> None:
@@ -48,8 +49,9 @@ class Reader:
         self.of_bundle = Table[int, int](
             lambda at: rows(tuple(sorted({of[value] for value, _ in places.bundle.values[at]})))
         )
+        queues = places.backlog.values
         self.of_queue = Table[int, int](
-            lambda at: rows(tuple(map(self.messages, places.queue.values[at])))
+            lambda at: rows(tuple(map(self.messages, places.queue.values[min(queues[at])])))
         )
         self.held: set[Hashable] = set()
 
@@ -100,7 +102,11 @@ class Questions:
         for place in places if self._whole else ():
             if place & mask not in others:
                 asked = self.asked
-                needs = [self.readers[i].learning(self._ask_whole, i, place) for i in self._whole]
+                needs = [
+                    self.readers[inv].learning(self._ask_whole, inv, single)
+                    for single in self.places.with_single_queues(place)
+                    for inv in self._whole
+                ]
                 if not any(needs):
                     others.add(place & mask)
                 if asked != self.asked:

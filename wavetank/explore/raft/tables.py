@@ -9,22 +9,24 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence, Sized
 from contextlib import suppress
 from functools import partial
-from itertools import islice, product
+from itertools import product
+from operator import le
 from typing import Any
 
 from wavetank.explore.fingerprints import Table
 from wavetank.explore.plain import Place, Plain
+from wavetank.explore.raft.backlogs import Backlogs, Shown
 from wavetank.explore.raft.bundles import SILENT, Bundles, Step
 from wavetank.explore.raft.monitors import Monitors
 from wavetank.explore.raft.moves import Move, Moves
 from wavetank.explore.raft.places import FIELD, MONITORS, NOTHING, REST, Places, mask_of
 from wavetank.explore.raft.questions import KEPT_MOST, Questions, Reader
-from wavetank.explore.raft.wire import Link, queue_after
+from wavetank.explore.raft.wire import Link
 from wavetank.explore.space import ASKED, Broken, DoesNotApply, Question, Space
 from wavetank.explore.symmetry import Renamings, hold_against_twins, of_twins
 from wavetank.invariants.invariant import Kind
 from wavetank.model.evolve import evolve
-from wavetank.model.raft.group.links import Reorder
+from wavetank.model.raft.group.links import Deliver, Reorder
 from wavetank.model.raft.group.transport import ReportSnapshot
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action
@@ -56,7 +58,8 @@ class Tables(Space):
         self._of_members = Table(self._rows_of_members)
         self._tables = [(self._members | FIELD, self._of_members)]
         kinds = {rule.action for rule in self.moves.rules}
-        self._looks_behind, self._senders_look = Reorder in kinds, ReportSnapshot in kinds
+        self._senders_look = ReportSnapshot in kinds
+        self.backlogs = Backlogs(self.moves, looks_behind=Reorder in kinds, confluence=confluence)
         for link, at in places.links.items():
             source, target = (mask_of((REST, at, places.members[end])) for end in link)
             self._tables.append((target, Table(partial(self._rows_of_link, link))))
@@ -64,8 +67,6 @@ class Tables(Space):
                 self._tables.append((source, Table(partial(self._rows_of_sender, link))))
         self._alone, self._arriving = Table(self._rows_alone), Table(self._rows_arriving)
         self._of_two, self._others = Table(self._rows_of_two), Reader(places)
-        self._heads = Table[int, int](lambda queue: places.queue(places.queue.values[queue][:1]))
-        self._sent = Table(self._difference_on_link)
         self._shared: dict[Any, Table[int, int]] = {}
         self._open: dict[int, int] = {}
         self._growing: list[Table[int, Any]] = [self._of_members]
@@ -80,11 +81,16 @@ class Tables(Space):
         ]
         return places.number(place.world, place.monitors, bundles)
 
-    def worlds(self, place: int) -> Iterator[Place]:
-        """All that a number stands for: one, unless silent steps are passed over."""
+    def worlds(self, place: int, most: int | None = None) -> Iterator[Place]:
+        """All that a number stands for: one, unless silent steps are passed over.
+
+        ``most``: so many of them, evenly spread.
+        """
         places = self.places
-        queues = [places.queue.values[queue] for queue in places.queues(place)]
-        for chosen in product(*(places.bundle.values[each] for each in places.bundles(place))):
+        bundles = [places.bundle.values[each] for each in places.bundles(place)]
+        every = list(product(product(*bundles), product(*places.backlogs(place))))
+        for chosen, held in every[:: -(-len(every) // (most or len(every)))]:
+            queues = [places.queue.values[queue] for queue in held]
             members = [places.values.values[value] for value, _ in chosen]
             state = self.monitors.after(place >> MONITORS & FIELD, *(seen for _, seen in chosen))
             group = places.group(place & FIELD, members, queues)
@@ -92,14 +98,14 @@ class Tables(Space):
 
     def first(self) -> int:
         """The initial group."""
-        return self.number(self.plain.first())
+        return self.backlogs.closed(self.number(self.plain.first()))
 
     def steps(self, place: int) -> Iterator[tuple[Action, int]]:
         """By the rows of all that can happen."""
         for about, table in self._tables:
             for difference, mask, more, action in table[place & about]:
                 try:
-                    yield action, place + difference + more[place & mask]
+                    yield action, self.backlogs.closed(place + difference + more[place & mask])
                 except Broken:
                     raise Broken(action) from None
 
@@ -110,18 +116,22 @@ class Tables(Space):
             for table in self._growing:
                 table.clear()
         tables = self._tables
-        return [
+        after = (
             [
                 place + difference + more[place & mask]
                 for about, table in tables
                 for difference, mask, more, _ in table[place & about]
             ]
             for place in (places if self.places.renamings is None else self._with_twins(places))
-        ]
+        )
+        if self.bundles.silent:
+            return [list(map(self.backlogs.closed, each)) for each in after]
+        return list(after)
 
     def _news(self) -> int:
         """How often the model or an invariant was asked."""
         tables: list[Sized] = [self._alone, self._arriving, self._of_two, self.monitors.told]
+        tables.append(self.backlogs.ignored)
         return sum(len(each) for each in tables) + self.checks["tables"] + self.questions.asked
 
     def _with_twins(self, places: Sequence[int]) -> Iterator[int]:
@@ -165,8 +175,7 @@ class Tables(Space):
         """Hold the tables against the rules and all invariants, in some worlds of a place."""
         after = [then for _, then in self.steps(place)]
         try:
-            worlds = islice(self.worlds(place), 4)
-            truly = [then for each in worlds for _, then in self.plain.steps(each)]
+            truly = [then for each in self.worlds(place, 4) for _, then in self.plain.steps(each)]
         except Broken:
             self.ask(after)
             raise DoesNotApply("tables", "an invariant breaks in whole worlds only") from None
@@ -191,8 +200,10 @@ class Tables(Space):
     def _is_among(self, there: Place, numbers: list[int]) -> bool:
         places, own = self.places, self.number(there)
         values = [places.value(member) for member in there.world.members.values()]
-        others = mask_of((REST, *places.links.values()))
-        for place in (each for each in numbers if each & others == own & others):
+        queues = places.backlogs(own)
+        for place in numbers:
+            if (place ^ own) & FIELD or not all(map(le, queues, places.backlogs(place))):
+                continue
             untold = [
                 [seen for each, seen in places.bundle.values[bundle] if each == value]
                 for value, bundle in zip(values, places.bundles(place), strict=True)
@@ -218,14 +229,20 @@ class Tables(Space):
             except Broken as broken:
                 return (*ways[place, done], *broken.actions)
             for action, then in steps:
-                is_silent = isinstance(action, SILENT) and not (
-                    (place ^ then) & mask_of(self.places.links.values())
-                )
+                is_silent = self._is_silent(action, place ^ then)
                 for now, may in ((done + 1, action in way[done : done + 1]), (done, is_silent)):
                     if may and (then, now) not in ways:
                         ways[then, now] = (*ways[place, done], action)
                         left.append((then, now))
         raise DoesNotApply("confluence", "a monitor breaks only when it is told in another order")
+
+    def _is_silent(self, action: Action, changed: int) -> bool:
+        """Of a step of a search without confluence, by the bits that it has ``changed``."""
+        links = dict(self.places.links)
+        if isinstance(action, Deliver):
+            del links[action.source, action.target]
+            return not changed & (self._members | mask_of(links.values()))
+        return isinstance(action, SILENT) and not changed & mask_of(links.values())
 
     def _rows_of_members(self, place: int) -> list[Row]:
         self._grown += 1
@@ -274,44 +291,52 @@ class Tables(Space):
         return self._rows(member, bundle, rest, partial(self._further, member, rest, other, shown))
 
     def _rows_of_sender(self, link: Link, place: int) -> list[Row]:
-        places, rest = self.places, place & FIELD
-        queue = places.queue.values[place >> places.links[link] & FIELD]
-        bundle = place >> places.members[link[0]] & FIELD
-        return self._rows(link[0], bundle, rest, partial(self._further, link[0], rest, link, queue))
+        places, rest, at = self.places, place & FIELD, self.places.links[link]
+        bundle, rows = place >> places.members[link[0]] & FIELD, []
+        for queue in sorted(places.backlog.values[place >> at & FIELD]):
+            moves_of = partial(self._further, link[0], rest, link, places.queue.values[queue])
+            rows += self._rows(link[0], bundle, rest, moves_of, Shown(at, queue, is_whole=True))
+        return rows
 
     def _rows_of_link(self, link: Link, place: int) -> list[Row]:
-        queue = place >> self.places.links[link] & FIELD
-        if not queue:
-            return []
-        shown = queue if self._looks_behind else self._heads[queue]
         bundle = place >> self.places.members[link[1]] & FIELD
-        return self._arriving[link, shown, bundle, place & FIELD]
+        looks = self.backlogs.arriving(link, place)
+        return [row for each in looks for row in self._arriving[link, each, bundle, place & FIELD]]
 
-    def _rows_arriving(self, about: tuple[Link, int, int, int]) -> list[Row]:
-        link, queue, bundle, rest = about
-        arriving = self.moves.arriving
-        return self._rows(link[1], bundle, rest, lambda value: arriving[link, queue, value, rest])
+    def _rows_arriving(self, about: tuple[Link, Shown, int, int]) -> list[Row]:
+        link, shown, bundle, rest = about
+        is_ignored = self.backlogs.ignored[link, shown.queue, bundle, rest] is not None
 
-    def _rows(self, member: MemberId, bundle: int, rest: int, moves_of: Any) -> list[Row]:
+        def moves_of(value: int) -> list[Move]:
+            moves = self.moves.arriving[link, shown.queue, value, rest]
+            return [m for m in moves if not (is_ignored and type(m.label.action) is Deliver)]
+
+        return self._rows(link[1], bundle, rest, moves_of, shown)
+
+    def _rows(
+        self, member: MemberId, bundle: int, rest: int, moves_of: Any, shown: Shown | None = None
+    ) -> list[Row]:
+        """``shown``: what the moves have seen of a link. Of one queue that is all there is."""
         rows, places = [], self.places
+        shown = shown if self.bundles.silent else None
         for step in self.bundles.steps(member, bundle, rest, moves_of):
             label = step.label
             difference = places.difference(REST, rest, label.rest)
             difference += places.difference(places.members[member], bundle, step.bundle)
-            mask = mask_of(at for at, _ in label.links)
+            mask = mask_of(at for at, _ in label.links) | (FIELD << shown.at if shown else 0)
             if label.seen or step.told:
                 mask |= FIELD << MONITORS
             if step.open or (label.seen and self.bundles.silent):
                 mask |= self._members ^ FIELD << places.members[member]
-            same = member, label[2:], step.told, step.untold, step.is_broken, *map(id, step.open)
-            if same not in self._shared:
-                self._shared[same] = Table(partial(self._more, member, step))
-                self._growing.append(self._shared[same])
-                self._open[id(self._shared[same])] = len(step.open)
-            rows.append((difference, mask, self._shared[same], label.action))
+            same = member, shown, label[2:], step.told, step.untold, step.is_broken
+            if (key := (same, *map(id, step.open))) not in self._shared:
+                more = self._shared[key] = Table(partial(self._more, member, step, shown))
+                self._growing.append(more)
+                self._open[id(more)] = len(step.open)
+            rows.append((difference, mask, self._shared[key], label.action))
         return rows
 
-    def _more(self, member: MemberId, step: Step, place: int) -> int:
+    def _more(self, member: MemberId, step: Step, shown: Shown | None, place: int) -> int:
         """What a step does to the links and the monitors of a place; raises :class:`Broken`."""
         self._grown += 1
         if step.is_broken:
@@ -320,8 +345,9 @@ class Tables(Space):
             self.questions.ask_open(asked, place)
         _, _, links, seen = step.label
         difference = 0
-        for at, done in links:
-            difference += self._sent[at, place >> at & FIELD, done]
+        for at, done in {**({shown.at: None} if shown else {}), **dict(links)}.items():
+            looked = shown if shown and shown.at == at else None
+            difference += self.backlogs.difference[at, place >> at & FIELD, done, looked]
         monitors, state = self.monitors, place >> MONITORS & FIELD
         if not seen:
             then = monitors.after(state, step.told)
@@ -334,13 +360,3 @@ class Tables(Space):
         else:
             then = monitors.told[state, seen]
         return difference + self.places.difference(MONITORS, state, then)
-
-    def _difference_on_link(self, about: tuple[int, int, int]) -> int:
-        at, queue, done = about
-        places = self.places
-        link = next(link for link, field in places.links.items() if field == at)
-        capacity = places.start.network.capacity
-        after = queue_after(
-            link, places.queue.values[queue], self.moves.done.values[done], capacity
-        )
-        return places.difference(at, queue, places.queue(after))
