@@ -45,7 +45,8 @@ class Symmetry:
     annotation that marks their ids; ``str`` for ids that are words within any text, as ``n1`` is in
     ``kubelet-n1``. ``of(start)``: their ids; a tuple for a thing that has several. ``tidy(start)``:
     a renaming that takes away what goes by their names and makes no difference. ``unless``: names
-    of actions to which that does make one.
+    of actions to which that does make one. ``blurs``: the fields that it changes, by name; nobody's
+    own rule or invariant may read them.
     """
 
     name: str
@@ -53,6 +54,7 @@ class Symmetry:
     of: Callable[[Any], Iterable[Hashable]]
     tidy: Callable[[Any], Renaming] = lambda start: {}
     unless: tuple[str, ...] = ()
+    blurs: tuple[str, ...] = ()
 
     def lift(self, get: Change) -> Symmetry:
         """The same for a larger world, out of which ``get`` takes ours."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
+from functools import partial
 
 from attrs import frozen
 
@@ -17,7 +18,7 @@ from wavetank.invariants.raft.majorities import (
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.observed import BecameLeader, Promised
-from wavetank.model.raft.message import MessageType
+from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import NONE, Role
 from wavetank.model.sorts import Ascending, MemberId, Term
 from wavetank.model.world import Action, Observation
@@ -143,16 +144,18 @@ def a_transferee_has_caught_up(
         target = leader.transferee
         if target == NONE:
             continue
-        for message in after.network.sent_since(before.network, source, target):
-            if message.type is not MessageType.TIMEOUT_NOW or leader.term != message.term:
-                continue
-            disk = after.members[target].disk.synced
-            last = leader.log.last_index
-            if disk.term <= leader.term and disk.log.last_index < last:
-                yield (
-                    f"leader {source} tells member {target} to stand, which has "
-                    f"{disk.log.last_index} of its {last} entries"
-                )
+        disk, last = after.members[target].disk.synced, leader.log.last_index
+        lags = disk.term <= leader.term and disk.log.last_index < last
+        is_the_order = partial(_is_timeout_now, leader.term)
+        if lags and after.network.has_got(before.network, source, target, is_the_order):
+            yield (
+                f"leader {source} tells member {target} to stand, which has "
+                f"{disk.log.last_index} of its {last} entries"
+            )
+
+
+def _is_timeout_now(term: int, message: Message) -> bool:
+    return message.type is MessageType.TIMEOUT_NOW and message.term == term
 
 
 @transition("raft", source="dissertation 3.10: leadership transfer, step 1", reads=members_of)

@@ -8,7 +8,7 @@ link heals). A full link loses what is sent next, as a peer connection with a bo
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Generic, TypeVar
 
 from attrs import frozen
@@ -47,9 +47,11 @@ class Network(Generic[A, M]):
         queue: tuple[M, ...] = self.queues.get((source, target), ())
         return queue
 
-    def sent_since(self, before: Network[A, M], source: A, target: A) -> tuple[M, ...]:
-        """What one step of ``source`` has put on its link to ``target``."""
-        return self.waiting(source, target)[len(before.waiting(source, target)) :]
+    def has_got(
+        self, before: Network[A, M], source: A, target: A, such: Callable[[M], bool]
+    ) -> bool:
+        """Whether one step of ``source`` has put ``such`` a message on its link to ``target``."""
+        return any(map(such, self.waiting(source, target)[len(before.waiting(source, target)) :]))
 
     def take(self, source: A, target: A, position: int) -> tuple[M, Network[A, M]]:
         """The message at ``position`` (0: the oldest), and the network without it."""

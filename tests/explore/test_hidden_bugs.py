@@ -16,6 +16,7 @@ from wavetank.explore.search import Limits, Means
 from wavetank.explore.space import Question
 from wavetank.invariants.invariant import Kind
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.group.links import Deliver
 from wavetank.model.renaming import Symmetry
 from wavetank.model.world import Action, Component, Layer, Rule, Transition
 from wavetank.report.explored import verdict
@@ -94,6 +95,67 @@ def test_an_invariant_of_steps_that_reads_all_links() -> None:
     assert "looks reads the links" in explored.method.given_up[0]
 
 
+@pytest.mark.parametrize("confluence", [False, True])
+def test_an_invariant_of_steps_that_looks_behind_the_oldest_message(confluence: bool) -> None:
+    def no_copy_waits(before: Any, action: Action, after: Any) -> Iterator[str]:
+        if isinstance(action, Deliver):
+            first, *behind = before.network.waiting(action.source, action.target)
+            if first in behind and first.index == 2 == before.node(action.target).applied:
+                yield "one does"
+
+    question = asking("raft members=2 duplicate=1", invariant(no_copy_waits, Kind.TRANSITION))
+    explored = explore(question, confluence=confluence)
+    assert explored.trace is not None
+    assert not explored.method.given_up
+
+
+def test_a_message_that_a_full_link_loses_is_not_on_it() -> None:
+    def a_commit_is_told(before: Any, action: Action, after: Any) -> Iterator[str]:
+        if action == Deliver(2, 1) and before.node(1).commit < after.node(1).commit == 2:
+            leads, is_told = after.node(1).leader == 1, after.network.has_got
+            yield from ["it is not"] * (leads and not is_told(before.network, 1, 2, bool))
+
+    question = asking("raft members=2 proposals=2", invariant(a_commit_is_told, Kind.TRANSITION))
+    assert explore(question).trace is not None
+
+
+def test_a_rule_that_widens_the_links() -> None:
+    def widen(group: Any, action: Action) -> Transition[Any]:
+        return Transition(evolve(group, network=evolve(group.network, capacity=3)))
+
+    def two_at_most(group: Any) -> Iterator[str]:
+        yield from ["three"] * (len(group.network.waiting(1, 2)) > 2)
+
+    question = asking("raft members=2 proposals=2", invariant(two_at_most))
+    layer = question.layer.with_rules(Rule(Count, widen, lambda group: ((0,),)))
+    assert explore(evolve(question, layer=layer)).trace is not None
+
+
+@pytest.mark.parametrize("kind", [Kind.ALWAYS, Kind.TRANSITION])
+def test_an_invariant_whose_sentence_is_empty(kind: Kind) -> None:
+    def nothing_is_applied(*shown: Any) -> Iterator[str]:
+        is_of_one = len(shown) == 1 or getattr(shown[1], "member", None) == 1
+        yield from [""] * (is_of_one and shown[-1].node(1).applied == 2)
+
+    explored = explore(asking("raft members=2", invariant(nothing_is_applied, kind)))
+    assert explored.trace is not None
+    assert not explored.method.given_up  # the tables have seen it, not a spot check
+
+
+def test_an_invariant_that_reads_what_a_symmetry_takes_off(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
+) -> None:
+    (tmp_path / "my_timer.py").write_text(
+        "def law(group):\n    if group.node(1).applied and group.node(1).timeout == 4: yield 'late'"
+    )
+    monkeypatch.syspath_prepend(tmp_path)
+    request.addfinalizer(lambda: sys.modules.pop("my_timer"))
+    question = asking("raft members=2 terms=2 proposals=0", invariant(__import__("my_timer").law))
+    explored = explore(question, how="symmetry")
+    assert "my_timer.py, line 2 reads `timeout`" in explored.method.given_up[0]
+    assert explored.trace is not None
+
+
 def test_an_invariant_that_reads_members_for_one_link_only() -> None:
     def one_hears_early(group: Any) -> Iterator[str]:
         asked = any(each.type.name == "VOTE" for each in group.network.waiting(3, 1))
@@ -121,5 +183,7 @@ def test_a_bound_that_would_cover_nothing_is_refused() -> None:
     assert "lose_readiness" in [rule.name for rule in asking("kube lose_readiness=1").rules]
     with pytest.raises(BadInput, match="has no bound"):
         asking("full kube.tear=1")
+    with pytest.raises(BadInput, match="max_inflight"):
+        asking("raft max_inflight=0")
     with pytest.raises(BadInput, match="some of 1,2,3"):
         question_of(asking("raft").layer, (), (), only=["time_out member=9"])

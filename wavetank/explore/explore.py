@@ -3,21 +3,19 @@
 from __future__ import annotations
 
 from contextlib import ExitStack, closing
-from hashlib import blake2b
-from importlib import import_module
-from pathlib import Path
 from time import monotonic
 from typing import Any, Literal
 
 from attrs import asdict, evolve, field, frozen
 
 from wavetank.bad_input import BadInput
+from wavetank.code_digest import code_digest
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect
 from wavetank.explore.by_parts import ByParts
 from wavetank.explore.fingerprints import collision_bound
 from wavetank.explore.liveness import Lively
-from wavetank.explore.own_code import own_files, unnoticed_look
+from wavetank.explore.own_code import look_at_field, own_files, unnoticed_look
 from wavetank.explore.plain import Plain, beginning
 from wavetank.explore.search import ALONE, NO_LIMITS, Limits, Means, Progress, Searched, search
 from wavetank.explore.search.checkpoint import Checkpoint
@@ -191,6 +189,8 @@ def _method(question: Question, how: How, confluence: bool) -> Method:
         method = evolve(method, symmetry=[*method.symmetry, symmetry.name])
         if by_name := names.intersection(symmetry.unless):
             method = method.without("symmetry", f"{min(by_name)} goes by their names")
+        elif look := look_at_field(own_files(question), symmetry.blurs):
+            method = method.without("symmetry", look)
     if not alike:
         things = " or ".join(symmetry.name for symmetry in layer.symmetries)
         why = f"no two {things} begin alike" if things else "the layer has no symmetries"
@@ -215,20 +215,13 @@ def _space(question: Question, method: Method, renamings: Renamings | None) -> S
 
 def _about(question: Question, defect: Defect | None) -> dict[str, Any]:
     """All on which it depends what a search finds, for its checkpoint."""
-    code = blake2b(digest_size=16)
-    for package in ("model", "invariants", "defects", "explore"):
-        folder = Path(import_module(f"wavetank.{package}").__path__[0])
-        for path in sorted(folder.rglob("*.py")):
-            code.update(path.read_bytes())
-    for content in sorted(path.read_bytes() for path in own_files(question)):
-        code.update(content)
     further = [(bound.name, bound.most) for bound in question.at_most]
     return {
         "bounds": [question.layer.name, plain(question.config), further],
         "actions": repr((question.without, question.some, question.after)),
         "invariants": [inv.name for inv in question.invariants],
         "defects": defect and defect.id,
-        "code": code.hexdigest(),
+        "code": code_digest(("model", "invariants", "defects", "explore"), own_files(question)),
     }
 
 

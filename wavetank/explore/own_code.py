@@ -13,15 +13,16 @@ from wavetank.explore.space import Question
 from wavetank.extensions import loaded_extensions
 
 
-def own_files(question: Question) -> list[Path]:
-    """Those of its extensions, rules and invariants, with all that they import but libraries."""
+def own_files(question: Question | None = None) -> list[Path]:
+    """Those of extensions, rules and invariants, with all that they import but libraries."""
     extensions = loaded_extensions()
     paths = {str(each.path) for each in extensions}
     modules = sys.modules.copy()
     left = [name for name, each in modules.items() if _file_of(each) in paths]
     left += [each.given for each in extensions]
-    functions = (*(r.step for r in question.rules), *(inv.check for inv in question.invariants))
-    left += [getattr(each, "__module__", "") for each in functions]
+    if question is not None:
+        functions = (*(r.step for r in question.rules), *(i.check for i in question.invariants))
+        left += [getattr(each, "__module__", "") for each in functions]
     packages = {name.partition(".")[0] for name in left}
     files: set[Path] = set()
     while left:
@@ -62,4 +63,13 @@ def unnoticed_look(files: list[Path]) -> str | None:
                 case _:
                     continue
             return f"{file.name}, line {node.lineno}: no stand-in notices {what}"
+    return None
+
+
+def look_at_field(files: list[Path], names: tuple[str, ...]) -> str | None:
+    """The first place that reads a field with one of these names, of whatever value."""
+    for file in files if names else ():
+        for node in ast.walk(ast.parse(file.read_bytes())):
+            if isinstance(node, ast.Attribute) and node.attr in names:
+                return f"{file.name}, line {node.lineno} reads `{node.attr}`, which goes by name"
     return None

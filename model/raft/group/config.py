@@ -86,8 +86,8 @@ class RaftConfig:
     pre_vote: bool = False
     check_quorum: bool = False
     election_timeout: int = field(default=3, validator=_above_the_heartbeat)
-    entries_max: int = 1
-    max_inflight: int = 256
+    entries_max: int = field(default=1, validator=ge(1))
+    max_inflight: int = field(default=256, validator=ge(1))
     max_uncommitted_size: int | None = None
     read_only: ReadOnly = ReadOnly.SAFE
     step_down_on_removal: bool = True

@@ -24,7 +24,8 @@ def _in_flight(action: type[OnLink]) -> Callable[[RaftGroup], tuple[Action, ...]
 
 def cannot_receive(group: RaftGroup, action: OnLink, position: int) -> str | None:
     """Why the message at ``position`` of the link cannot be delivered; None when it can."""
-    if not 0 <= position < len(group.network.waiting(action.source, action.target)):
+    waiting = group.network.waiting(action.source, action.target)
+    if position < 0 or not waiting[position : position + 1]:  # a search shows only the oldest
         return f"message {position} from {action.source} to {action.target} does not exist"
     if group.network.is_cut(action.source, action.target):
         return f"the link from {action.source} to {action.target} is cut"

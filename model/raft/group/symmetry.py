@@ -35,4 +35,5 @@ def of_members(group_of: Callable[[Any], RaftGroup]) -> Symmetry:
         lambda start: group_of(start).ids,
         lambda start: {Memory: anonymous},
         unless=("tick", "raft.tick"),
+        blurs=("timeout", "messages"),
     )

@@ -10,35 +10,26 @@ looked up for each value of the receiver's bundle. Without confluence a backlog 
 from __future__ import annotations
 
 from functools import partial
-from typing import NamedTuple
 
 from wavetank.explore.fingerprints import Table
-from wavetank.explore.raft.moves import Move, Moves
+from wavetank.explore.raft.moves import Move, Moves, Shown
 from wavetank.explore.raft.places import FIELD, REST, mask_of
 from wavetank.explore.raft.wire import Link, queue_after
 from wavetank.model.raft.group.links import Deliver
 
 
-class Shown(NamedTuple):
-    """What a step has seen of the link in the field ``at``: a ``queue``, or only its head."""
-
-    at: int
-    queue: int
-    is_whole: bool
-
-
 class Backlogs:
     """What becomes of the links of a place.
 
-    ``looks_behind``: what arrives may depend on more than the oldest message. ``ignored[link,
-    queue, bundle, rest]``: what a delivery does to the link if it does nothing else, or None.
+    ``ignored[link, shown, bundle, rest]``: what a delivery does to the link if it does nothing
+    else, or None.
     ``difference[at, backlog, done, shown]``: what a step adds to a place by one link; the queues
     that do not look as it has seen them drop out.
     """
 
-    def __init__(self, moves: Moves, *, looks_behind: bool, confluence: bool) -> None:
+    def __init__(self, moves: Moves, *, confluence: bool) -> None:
         self.moves, self.places = moves, moves.places
-        self.looks_behind, self._confluence = looks_behind, confluence
+        self._confluence = confluence
         places = self.places
         self._links = {at: link for link, at in places.links.items()}
         self._heads = Table[int, int](lambda queue: places.queue(places.queue.values[queue][:1]))
@@ -52,10 +43,8 @@ class Backlogs:
 
     def arriving(self, link: Link, place: int) -> list[Shown]:
         """The ways in which the link can look to its receiver; none for an empty one."""
-        at = self.places.links[link]
-        queues = self.places.backlog.values[place >> at & FIELD]
-        looks = {self._seen_of(queue) for queue in queues if queue}
-        return [Shown(at, queue, self.looks_behind) for queue in sorted(looks)]
+        queues = self.places.backlog.values[place >> self.places.links[link] & FIELD]
+        return sorted({self._shown(link, queue, place) for queue in queues if queue})
 
     def closed(self, place: int) -> int:
         """The place with all that its links can come to while their receivers notice nothing."""
@@ -63,27 +52,33 @@ class Backlogs:
             place += table[place & mask]
         return place
 
-    def _seen_of(self, queue: int) -> int:
-        return queue if self.looks_behind else self._heads[queue]
+    def _shown(self, link: Link, queue: int, place: int) -> Shown:
+        """The head alone, unless a rule or an invariant wants more for a value of the receiver."""
+        places = self.places
+        head = Shown(places.links[link], self._heads[queue], is_whole=False)
+        for value, _ in places.bundle.values[place >> places.members[link[1]] & FIELD]:
+            if self.moves.arriving[link, head, value, place & FIELD] is None:
+                return Shown(head.at, queue, is_whole=True)
+        return head
 
     def _closed(self, link: Link, place: int) -> int:
         places, at = self.places, self.places.links[link]
         backlog, bundle = place >> at & FIELD, place >> places.members[link[1]] & FIELD
         found = set(places.backlog.values[backlog])
         for queue in (left := [each for each in found if each]):
-            done = self.ignored[link, self._seen_of(queue), bundle, place & FIELD]
+            done = self.ignored[link, self._shown(link, queue, place), bundle, place & FIELD]
             if done is not None and (then := self._after[at, queue, done]) not in found:
                 found.add(then)
                 left += [then] if then else []
         return places.difference(at, backlog, places.backlog(frozenset(found)))
 
-    def _ignored(self, about: tuple[Link, int, int, int]) -> int | None:
-        link, queue, bundle, rest = about
+    def _ignored(self, about: tuple[Link, Shown, int, int]) -> int | None:
+        link, shown, bundle, rest = about
         if not self._confluence:
             return None
         done: set[int | None] = set()
         for value, _ in self.places.bundle.values[bundle]:
-            moves = self.moves.arriving[link, queue, value, rest]
+            moves = self.moves.arriving[link, shown, value, rest] or ()
             move = next((each for each in moves if type(each.label.action) is Deliver), None)
             done.add(None if move is None else self._only_done(move, link, value, rest))
         self.moves.space.checks["confluence"] += len(self.places.bundle.values[bundle])

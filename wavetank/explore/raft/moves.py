@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from wavetank.explore.fingerprints import Numbers, Table
 from wavetank.explore.raft.places import Places
-from wavetank.explore.raft.wire import Done, Link, Queue, Wire
+from wavetank.explore.raft.wire import BEHIND, Done, Head, Link, Queue, Wire
 from wavetank.explore.space import DoesNotApply, Question, Space
 from wavetank.explore.stand_ins import LooksFurther, is_stand_in, stand_in
 from wavetank.invariants.invariant import Invariant, Kind
@@ -59,6 +59,14 @@ class Move(NamedTuple):
     is_broken: bool = False
 
 
+class Shown(NamedTuple):
+    """What a step is shown of the link in the field ``at``: a ``queue``, or only its head."""
+
+    at: int
+    queue: int
+    is_whole: bool
+
+
 class Further(NamedTuple):
     """An action of a member that looks at one ``part`` more: another member, or a link."""
 
@@ -71,8 +79,9 @@ class Moves:
     """All moves made so far, and how a new one is made.
 
     ``alone[member, value, rest]``: what it can do by itself, and the actions that look further.
-    What is about nobody counts as the first member's. ``arriving[link, queue, value, rest]``: what
-    can become of the messages on a link whose target has this value.
+    What is about nobody counts as the first member's. ``arriving[link, shown, value, rest]``: what
+    can become of the messages on a link whose target has this value; None where that, or what an
+    invariant says of it, depends on more than is shown.
     """
 
     def __init__(self, places: Places, question: Question, space: Space) -> None:
@@ -119,12 +128,15 @@ class Moves:
                 further.append(Further(rule, action, looks.part))
         return moves, further
 
-    def _arriving(self, about: tuple[Link, int, int, int]) -> list[Move]:
-        link, queue, value, rest = about
-        places = self.places
-        shown = {link[1]: places.values.values[value]}
-        group = self.shown(rest, shown, {link: places.queue.values[queue]})
-        return self.of(self._actions[link, rest], group, link[1], rest)
+    def _arriving(self, about: tuple[Link, Shown, int, int]) -> list[Move] | None:
+        link, shown, value, rest = about
+        queue: Any = self.places.queue.values[shown.queue]
+        links = {link: queue if shown.is_whole else Head(queue[0])}
+        group = self.shown(rest, {link[1]: self.places.values.values[value]}, links)
+        try:
+            return self.of(self._actions[link, rest], group, link[1], rest)
+        except LooksFurther:
+            return None
 
     def of(
         self, actions: Iterable[tuple[Any, ...]], group: RaftGroup, member: MemberId, rest: int
@@ -135,7 +147,9 @@ class Moves:
             try:
                 if rule.why_not(group, action) is None:
                     moves.append(self._move(rule, action, group, member, rest))
-            except LooksFurther:
+            except LooksFurther as looks:
+                if looks.part == BEHIND:
+                    raise
                 raise DoesNotApply("tables", f"{rule.name} looks at several members") from None
         return moves
 
@@ -165,6 +179,8 @@ class Moves:
         others = (each for each in group.ids if each != member)
         if not isinstance(wire, Wire) or not is_stand_in(wire.queues):
             raise DoesNotApply("tables", f"{rule.name} replaces the network")
+        if wire.capacity != places.start.network.capacity:
+            raise DoesNotApply("tables", "the room on the links changes")
         if any(after.members[each] is not group.members[each] for each in others):
             raise DoesNotApply("tables", f"{rule.name} changes another member")
         links = [
@@ -188,11 +204,18 @@ class Moves:
         left = []
         for inv in self.invariants:
             try:
-                if any(ask_step(inv, before, action, moved)):
+                if says_something(ask_step(inv, before, action, moved)):
                     return None
-            except LooksFurther:
+            except LooksFurther as looks:
+                if looks.part == BEHIND:
+                    raise
                 left.append(Open(inv, member, before, action, moved))
         return tuple(left)
+
+
+def says_something(said: Iterable[str]) -> bool:
+    """Whether there is a sentence; an empty one counts, as it does in a run."""
+    return any(True for _ in said)
 
 
 def ask_step(inv: Invariant, before: Any, action: Action, moved: Transition[Any]) -> Iterable[str]:

@@ -16,6 +16,7 @@ from wavetank.explore.symmetry import Lanes, Renamings
 from wavetank.invariants.asking import Values
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.network.messages import Network
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.symmetry import anonymous
@@ -86,7 +87,7 @@ class Places:
 
     def rest(self, group: RaftGroup) -> int:
         """The number of what belongs to nobody: faults left, bounds used, links cut, clocks."""
-        network = evolve(self.start.network, queues=NOTHING, cut=group.network.cut)
+        network = Network(NOTHING, group.network.cut, group.network.capacity)
         return self.rests(evolve(group, members=NOTHING, network=network))
 
     def number(self, group: RaftGroup, monitors: Values, bundles: Iterable[int]) -> int:

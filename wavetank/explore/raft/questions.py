@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import partial
-from itertools import product, starmap
+from itertools import chain, product, starmap
 from typing import Any, TypeVar
 
 from wavetank.explore.fingerprints import Numbers, Table
 from wavetank.explore.outlines import Outlines, ReadsMore
-from wavetank.explore.raft.moves import Open, ask_step
+from wavetank.explore.raft.moves import Open, ask_step, says_something
 from wavetank.explore.raft.places import FIELD, REST, Places, mask_of
 from wavetank.explore.space import Broken, DoesNotApply
 from wavetank.explore.stand_ins import LooksFurther, stand_in
@@ -119,7 +119,7 @@ class Questions:
     def _say(self, check: Callable[..., Iterable[str]], *shown: Any) -> None:
         self.asked += 1
         try:
-            holds = not any(check(*shown))
+            holds = not says_something(check(*shown))
         except Exception:  # the run that is made of it tells what it throws
             holds = False
         if not holds:
@@ -198,7 +198,7 @@ class Questions:
         queues = [tuple([reader.messages.values[m] for m in reader.rows.values[at]]) for at in rows]
         group = self.places.group(rest, members, queues)
         if inv.each is not None:
-            return map(any, starmap(inv.check, inv.each(group).items()))
+            return chain.from_iterable(starmap(inv.check, inv.each(group).items()))
         return inv.check(group if inv.reads is None else inv.reads(group))
 
     def ask_open(self, asked: Open, place: int) -> None:

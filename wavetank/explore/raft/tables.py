@@ -15,10 +15,10 @@ from typing import Any
 
 from wavetank.explore.fingerprints import Table
 from wavetank.explore.plain import Place, Plain
-from wavetank.explore.raft.backlogs import Backlogs, Shown
+from wavetank.explore.raft.backlogs import Backlogs
 from wavetank.explore.raft.bundles import SILENT, Bundles, Step
 from wavetank.explore.raft.monitors import Monitors
-from wavetank.explore.raft.moves import Move, Moves
+from wavetank.explore.raft.moves import Move, Moves, Shown
 from wavetank.explore.raft.places import FIELD, MONITORS, NOTHING, REST, Places, mask_of
 from wavetank.explore.raft.questions import KEPT_MOST, Questions, Reader
 from wavetank.explore.raft.wire import Link
@@ -26,7 +26,7 @@ from wavetank.explore.space import ASKED, Broken, DoesNotApply, Question, Space
 from wavetank.explore.symmetry import Renamings, hold_against_twins, of_twins
 from wavetank.invariants.invariant import Kind
 from wavetank.model.evolve import evolve
-from wavetank.model.raft.group.links import Deliver, Reorder
+from wavetank.model.raft.group.links import Deliver
 from wavetank.model.raft.group.transport import ReportSnapshot
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action
@@ -57,9 +57,8 @@ class Tables(Space):
         self._members = mask_of(places.members.values())
         self._of_members = Table(self._rows_of_members)
         self._tables = [(self._members | FIELD, self._of_members)]
-        kinds = {rule.action for rule in self.moves.rules}
-        self._senders_look = ReportSnapshot in kinds
-        self.backlogs = Backlogs(self.moves, looks_behind=Reorder in kinds, confluence=confluence)
+        self._senders_look = any(rule.action is ReportSnapshot for rule in self.moves.rules)
+        self.backlogs = Backlogs(self.moves, confluence=confluence)
         for link, at in places.links.items():
             source, target = (mask_of((REST, at, places.members[end])) for end in link)
             self._tables.append((target, Table(partial(self._rows_of_link, link))))
@@ -305,10 +304,10 @@ class Tables(Space):
 
     def _rows_arriving(self, about: tuple[Link, Shown, int, int]) -> list[Row]:
         link, shown, bundle, rest = about
-        is_ignored = self.backlogs.ignored[link, shown.queue, bundle, rest] is not None
+        is_ignored = self.backlogs.ignored[link, shown, bundle, rest] is not None
 
         def moves_of(value: int) -> list[Move]:
-            moves = self.moves.arriving[link, shown.queue, value, rest]
+            moves = self.moves.arriving[link, shown, value, rest] or ()
             return [m for m in moves if not (is_ignored and type(m.label.action) is Deliver)]
 
         return self._rows(link[1], bundle, rest, moves_of, shown)

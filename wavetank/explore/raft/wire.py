@@ -6,11 +6,12 @@ and what it has done is done to any queue afterwards.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 from attrs import frozen
 
-from wavetank.explore.stand_ins import LooksFurther, stand_in
+from wavetank.explore.stand_ins import LooksFurther, StandIn, stand_in
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.network.messages import Network
@@ -20,6 +21,25 @@ Queue = tuple[Any, ...]
 
 Done = tuple[str, tuple[Any, ...]]
 """Something that was done to the network: the name of its method, and the arguments."""
+
+
+BEHIND = "the messages behind the oldest"
+
+
+class Head(StandIn):
+    """A queue of which only the oldest message may be looked at; the others are ``BEHIND``."""
+
+    def __init__(self, oldest: Any) -> None:
+        super().__init__(BEHIND)
+        self.known = (oldest,)
+
+    def __bool__(self) -> bool:
+        return True
+
+    def __getitem__(self, where: Any) -> Any:
+        if where not in (0, slice(1), slice(0, 1)):
+            raise LooksFurther(BEHIND)
+        return object.__getattribute__(self, "known")[where]
 
 
 @frozen
@@ -50,9 +70,14 @@ class Wire(Network[Any, Any]):
             raise LooksFurther((source, target))
         return self.known[source, target]
 
-    def sent_since(self, before: Network[Any, Any], source: Any, target: Any) -> Queue:
-        """All that was noted, whether or not there will be room."""
-        return tuple(of[2] for method, of in self.done_to((source, target)) if method == "send")
+    def has_got(
+        self, before: Network[Any, Any], source: Any, target: Any, such: Callable[[Any], bool]
+    ) -> bool:
+        """Not unless such a one was sent; then it depends on the room that there is."""
+        done = self.done_to((source, target))
+        if any(method == "duplicate" or (method == "send" and such(of[2])) for method, of in done):
+            raise LooksFurther((source, target))
+        return False
 
     def take(self, source: Any, target: Any, position: int) -> tuple[Any, Wire]:
         """Noted; the message is that of the known link."""

@@ -1,0 +1,23 @@
+"""By which results that were kept in a file are known to be those of this very code."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from hashlib import blake2b
+from importlib import import_module
+from pathlib import Path
+
+OF_HUNTS = ("model", "invariants", "defects", "drivers", "runs", "hunts", "explore")
+"""The packages on which it depends what a hunt finds, and when."""
+
+
+def code_digest(packages: Iterable[str], own: Iterable[Path] = ()) -> str:
+    """That of the sources of these packages of ours, and of the user's ``own`` files."""
+    code = blake2b(digest_size=16)
+    for package in packages:
+        folder = Path(import_module(f"wavetank.{package}").__path__[0])
+        for path in sorted(folder.rglob("*.py")):
+            code.update(path.read_bytes())
+    for content in sorted(path.read_bytes() for path in own):
+        code.update(content)
+    return code.hexdigest()
