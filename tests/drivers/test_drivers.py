@@ -125,6 +125,15 @@ def test_the_kill_table_keeps_its_hunts_and_counts_a_miss_as_never(tmp_path: Pat
     assert (row["found"], row["median_steps"], row["length_max"]) == (2, 30, 7)
 
 
+@pytest.mark.parametrize("was, now", [('"code": "', '"code": "0'), ('"steps": 10', '"steps": "x"')])
+def test_a_kill_table_of_other_code_or_a_damaged_one(tmp_path: Path, was: str, now: str) -> None:
+    kept = tmp_path / "kills.json"
+    Shots(kept).add("R1", Shot(10, 1.0))
+    kept.write_text(kept.read_text().replace(was, now))
+    with pytest.raises(BadInput, match="expected a new file"):
+        Shots(kept)
+
+
 def test_without_the_action_that_adds_a_node_its_kubelet_is_passed_over() -> None:
     start = KUBE.start(KUBE.config(spare_nodes=(example_node("n4", "zone-a"),), rare_wishes=True))
     later = KUBE.step(start, AddNode("n4")).world

@@ -186,6 +186,15 @@ def test_a_line_that_was_cut_off_is_looked_at_again(tmp_path: Path) -> None:
     assert len(Results(kept).known) == 1
 
 
+def test_a_verdict_of_other_code_is_looked_at_again(tmp_path: Path) -> None:
+    kept, case = tmp_path / "kept.jsonl", Case("tests", tmp_path)
+    mistake = mutations_of("model/fits.py", FITS)[0]
+    Results(kept).keep(case, mistake, Verdict("a test"))
+    assert Results(kept).of(case, mistake) is not None
+    kept.write_text(kept.read_text().replace('"code": "', '"code": "0'))
+    assert Results(kept).of(case, mistake) is None
+
+
 @pytest.mark.parametrize("content", [b"my notes\n", b"{}", b"\x92\x00"])
 def test_other_files_are_no_kept_verdicts(tmp_path: Path, content: bytes) -> None:
     notes = tmp_path / "notes"

@@ -8,9 +8,12 @@ from pathlib import Path
 from statistics import median
 from typing import Any
 
-from attrs import asdict, evolve, frozen
+from attrs import asdict, evolve, field, frozen
+from attrs.validators import instance_of
 
 from wavetank.bad_input import BadInput
+from wavetank.code_digest import OF_HUNTS, code_digest
+from wavetank.explore.own_code import own_files
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.order import Order
 from wavetank.traces.trace_file import replace_file
@@ -23,10 +26,10 @@ class Shot:
     ``invariant``: what broke, "" for nothing; ``length``: of the shrunk trace.
     """
 
-    steps: int
-    seconds: float
-    invariant: str = ""
-    length: int = 0
+    steps: int = field(validator=instance_of(int))
+    seconds: float = field(validator=instance_of((int, float)))
+    invariant: str = field(default="", validator=instance_of(str))
+    length: int = field(default=0, validator=instance_of(int))
 
     @classmethod
     def of(cls, result: HuntResult) -> Shot:
@@ -37,26 +40,37 @@ class Shot:
 
 
 class Shots:
-    """The hunts that are ``known``, by name; with a ``path``, also those of earlier commands."""
+    """The hunts that are ``known``, by name; with a ``path``, also those of earlier commands.
+
+    Raises ``BadInput`` for a file of something else, or of other code.
+    """
 
     def __init__(self, path: Path | None) -> None:
         self._path = path
+        self._code = kept_of = code_digest(OF_HUNTS, own_files()) if path else ""
         self.known: dict[str, Shot] = {}
         try:
             if path is not None and path.exists():
                 data = json.loads(path.read_text(encoding="utf-8"))
                 self.known = {name: Shot(**shot) for name, shot in data["hunts"].items()}
+                kept_of = data["code"]
         except (OSError, ValueError, LookupError, TypeError, AttributeError):
             raise BadInput(
                 f"--keep {path}: expected a new file, or one that `wavetank bench defects` wrote"
             ) from None
+        if kept_of != self._code:
+            raise BadInput(
+                f"--keep {path}: its hunts were made with other code, of wavetank or your own; "
+                "expected a new file"
+            )
 
     def add(self, name: str, shot: Shot) -> None:
         """One more is known. Raises ``BadInput`` when the file cannot be written."""
         self.known[name] = shot
         if self._path is not None:
             hunts = {name: asdict(shot) for name, shot in self.known.items()}
-            replace_file(self._path, json.dumps({"hunts": hunts}, indent=1) + "\n")
+            kept = {"code": self._code, "hunts": hunts}
+            replace_file(self._path, json.dumps(kept, indent=1) + "\n")
 
 
 def order_for(defect: str, driver: str, budget: str) -> Order:

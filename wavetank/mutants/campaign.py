@@ -21,6 +21,7 @@ from attrs import asdict, evolve, frozen
 
 import wavetank.model
 from wavetank.bad_input import BadInput, nearest, shortened
+from wavetank.code_digest import OF_HUNTS, code_digest
 from wavetank.mutants.forks import received
 from wavetank.mutants.judges import Told
 from wavetank.mutants.looks import Case, Verdict
@@ -150,11 +151,12 @@ ROW = '{"id": "'
 class Results:
     """Verdicts of earlier runs, in a file of JSON lines; new ones are added at its end.
 
-    A line that was cut off, when a run was killed, counts as never written.
+    A line that was cut off, when a run was killed, counts as never written, and so does one of
+    other code: another model has other mistakes, and other invariants notice others.
     """
 
     def __init__(self, path: Path) -> None:
-        self.path = path
+        self.path, self.code = path, code_digest(OF_HUNTS)
         self.known: dict[tuple[str, str], tuple[float, int, Verdict]] = {}
         try:
             text = path.read_text(encoding="utf-8") if path.exists() else ""
@@ -165,7 +167,9 @@ class Results:
             try:
                 data = json.loads(line)
                 key = (data["id"], data["judge"])
-                self.known[key] = (data["budget"], data["seed"], Verdict(**data["verdict"]))
+                known = data["budget"], data["seed"], Verdict(**data["verdict"])
+                if data.get("code") == self.code:
+                    self.known[key] = known
             except (ValueError, LookupError, TypeError):
                 if not line.startswith(ROW) and not ROW.startswith(line):
                     raise BadInput(
@@ -186,6 +190,7 @@ class Results:
         """Write a verdict down."""
         row = {"id": mutation.id, "judge": case.judge, "budget": case.seconds, "seed": case.seed}
         row |= {"file": mutation.file, "line": mutation.line, "verdict": asdict(verdict)}
+        row["code"] = self.code
         self.path.parent.mkdir(parents=True, exist_ok=True)
         with self.path.open("a", encoding="utf-8") as file:
             file.write("\n" * self.is_cut_off + json.dumps(row) + "\n")
