@@ -9,6 +9,7 @@ from collections.abc import Generator, Iterator
 
 from wavetank.invariants.etcd.answers import was_not_taken
 from wavetank.invariants.etcd.servers import servers_and_disks
+from wavetank.invariants.etcd.specification import lies_in
 from wavetank.invariants.invariant import history, sometimes, transition
 from wavetank.model.etcd.auth import ROOT, Auth
 from wavetank.model.etcd.call import ITSELF
@@ -17,7 +18,6 @@ from wavetank.model.etcd.hosting import newest_configuration
 from wavetank.model.etcd.maintenance_requests import HashKV, HashKVReply, StatusReply
 from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.observed import Executed, Returned, reply_sentence
-from wavetank.model.etcd.ranges import is_within
 from wavetank.model.etcd.requests import Refused
 from wavetank.model.etcd.snapshot_actions import works_behind
 from wavetank.model.frozen_map import FrozenMap
@@ -86,9 +86,7 @@ def _may_write(auth: Auth, user: str, key: str) -> bool:
     roles = auth.users.get(user, ())
     granted = [each for role in roles for each in auth.roles.get(role, ()) if each.kind != "read"]
     return (
-        not auth.enabled
-        or ROOT in roles
-        or any(is_within(key, p.key, p.range_end) for p in granted)
+        not auth.enabled or ROOT in roles or any(lies_in(key, p.key, p.range_end) for p in granted)
     )
 
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.etcd.answers import was_not_taken
 from wavetank.invariants.etcd.rights import wrong_rights
-from wavetank.invariants.etcd.specification import SPECIFIED
+from wavetank.invariants.etcd.specification import SPECIFIED, lies_in
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.raft.majorities import voters_in
 from wavetank.model.etcd.auth import ROOT
@@ -29,7 +29,6 @@ from wavetank.model.etcd.maintenance_requests import NOSPACE, Alarm
 from wavetank.model.etcd.member_requests import MemberChange
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import Executed, Returned, reply_sentence
-from wavetank.model.etcd.ranges import is_within
 from wavetank.model.etcd.requests import (
     Compact,
     Compare,
@@ -99,8 +98,8 @@ def _parts(request: Request) -> Iterator[Request | Compare]:
 def _is_granted(granted: list[Permission], key: str, range_end: str = "") -> bool:
     """A gap in the range would begin at its first key, or where a permission ends."""
     ends = [each.range_end or f"{each.key}\0" for each in granted]
-    edges = [key, *(end for end in ends if is_within(end, key, range_end))]
-    return all(any(is_within(edge, p.key, p.range_end) for p in granted) for edge in edges)
+    edges = [key, *(end for end in ends if lies_in(end, key, range_end))]
+    return all(any(lies_in(edge, p.key, p.range_end) for p in granted) for edge in edges)
 
 
 def _has_leave(store: Store, roles: tuple[str, ...], part: Request | Compare) -> bool:

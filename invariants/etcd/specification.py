@@ -218,7 +218,12 @@ def _inside(keys: Mapping[str, KeyValue], request: Range | DeleteRange | Compare
     first, end = request.key, request.range_end
     if end == "":
         return [keys[first]] if first in keys else []
-    return [keys[name] for name in sorted(keys) if name >= first and (end == "\0" or name < end)]
+    return [keys[name] for name in sorted(keys) if lies_in(name, first, end)]
+
+
+def lies_in(name: str, first: str, end: str) -> bool:
+    """Whether a range has this key: it is half open, or without an ``end`` only the ``first``."""
+    return name >= first and (end == "\0" or name < end) if end else name == first
 
 
 def _found(request: Range, inside: list[KeyValue], revision: int) -> RangeReply:

@@ -131,5 +131,8 @@ WISHES: Mapping[str, Callable[[About], Request]] = {
         Put(about.other, about.value),
         _all(),
     ),
+    "the keys before the other, as they were": lambda about: Range(
+        about.one, about.other, revision=max(about.now - 1, 1)
+    ),
 }
 """What is asked for, by name. New ones go to the end."""

@@ -102,6 +102,17 @@ VARIANTS = {
         max_committed_size_per_ready=200,
         faults=_FEW,
     ),
+    "exact-fits": _only(
+        members=1,
+        learners=1,
+        proposals=16,
+        entries_max=8,
+        value_sizes=(130, 100, 100, 24, 100),  # a length of 128 takes a second byte
+        max_size_per_msg=242,  # the first two are one byte more, the next three just fit
+        max_inflight=1,
+        max_committed_size_per_ready=242,
+        faults=FrozenMap({"drop": 2}),
+    ),
     "single-bytes": _only(
         members=1, learners=1, changes=8, proposals=9, value_sizes=(1, 3, 1), max_uncommitted_size=3
     ),
