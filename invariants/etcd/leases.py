@@ -10,14 +10,14 @@ from operator import attrgetter
 
 from attrs import frozen
 
-from wavetank.invariants.etcd.lease_times import LeaseTimes
+from wavetank.invariants.etcd.lease_times import LeaseTimes, Span
 from wavetank.invariants.etcd.servers import rounds_to_serve, stores_to_converge
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history, sometimes
 from wavetank.invariants.raft.majorities import nodes_of
 from wavetank.model.etcd.call import ITSELF, Call
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
-from wavetank.model.etcd.lease_actions import LOCK, counts_leases
+from wavetank.model.etcd.lease_actions import LOCK, counts_leases, held_by
 from wavetank.model.etcd.lease_requests import (
     LeaseCheckpoint,
     LeaseGrant,
@@ -203,3 +203,32 @@ def a_lease_outlives_its_leader(world: EtcdWorld, timed: Timed) -> bool:
 def the_lock_is_held(world: EtcdWorld) -> bool:
     """A server has the key of the lock."""
     return any(LOCK in server.store.keys for _, server in world.servers())
+
+
+def _have_run_out(timed: Timed) -> list[Span]:
+    """The leases that are still there, though all that their clients were promised is over."""
+    spans = timed.times.spans.values()
+    return [span for span in spans if 0 < span.promised <= timed.now and span.expired is None]
+
+
+@sometimes(
+    "lease", source="etcd Lease API", needs=counts_leases, reads=_config, ghosts=(lease_times,)
+)
+def a_lease_has_run_out(config: EtcdConfig, timed: Timed) -> bool:
+    """Its time is over, and its end is not committed: a keepalive races with the expiry."""
+    return bool(_have_run_out(timed))
+
+
+@sometimes("lease", source="etcd issue 15247", needs=counts_leases, ghosts=(lease_times,))
+def a_new_leader_revives_a_lease(world: EtcdWorld, timed: Timed) -> bool:
+    """A lease that had run out under one leader has its time again under the next."""
+    return any(span.due > span.unextended for span in _have_run_out(timed)) and _is_calm(world)
+
+
+@sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lease_times,))
+def the_lock_has_expired(world: EtcdWorld, timed: Timed) -> bool:
+    """A client has got the lock, a lease has expired, and the lock is free again."""
+    if all(span.expired is None for span in timed.times.spans.values()):
+        return False
+    has_got_it = any(held_by(client)[1] for client in world.clients.values())
+    return has_got_it and not the_lock_is_held(world)
