@@ -27,6 +27,7 @@ from wavetank.mutants.looks import Case
 from wavetank.mutants.mutations import Mutation, mutations_of
 from wavetank.mutants.put_in import rewrite_imports
 from wavetank.mutants.schemata import Probes
+from wavetank.turns import by_turns
 
 AT_IMPORT = "import"
 """The source of the first that is seen, which is no trial: the mistakes that need an import."""
@@ -132,7 +133,8 @@ def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list
 
     Many a mistake infects all and shows in few. So first come those in which the code around it
     goes rare ways, and other ones than in the trials before; the mistakes nearby tell the ways.
-    Another configuration or file counts as another way: it has other numbers.
+    Another configuration or file counts as another way: it has other numbers. Every other trial is
+    of the next of these, so that none waits behind the rare ways of the rest.
     """
     is_in_a_table = mutation.id in surveyed[0].infected
     lines = _uses(mutation, root) if is_in_a_table else [mutation.line]
@@ -167,7 +169,11 @@ def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list
             weights.update({id: weights[id] / 3 for id in ways})
         if by_ways[ways]:
             heappush(best, (-worth(ways), place, ways))
-    return chosen + [each for left in by_ways.values() for each in left]
+    by_source: dict[str, list[Seen]] = {}
+    for ways in sorted((ways for ways in by_ways if by_ways[ways]), key=worth, reverse=True):
+        for each in by_ways[ways]:
+            by_source.setdefault(each.source, []).append(each)
+    return list(by_turns((iter(chosen), by_turns(map(iter, by_source.values())))))
 
 
 def _uses(mutation: Mutation, root: Path) -> list[int]:
