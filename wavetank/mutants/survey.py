@@ -13,9 +13,10 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache, partial
-from heapq import heapify, heappop, heappush
+from heapq import heapify, heappop, heappush, merge
 from importlib import import_module
 from math import fsum, sqrt
+from operator import itemgetter
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -27,13 +28,15 @@ from wavetank.mutants.looks import Case
 from wavetank.mutants.mutations import Mutation, mutations_of
 from wavetank.mutants.put_in import rewrite_imports
 from wavetank.mutants.schemata import Probes
-from wavetank.turns import by_turns
 
 AT_IMPORT = "import"
 """The source of the first that is seen, which is no trial: the mistakes that need an import."""
 
 NEAR = 8
 """Lines from a mistake at which another one counts half as much as one in the same line."""
+
+START = 0.02
+"""Seconds that a trial takes beside its own: its world is made, and the way to its beginning."""
 
 CHOSEN = 60
 """So many trials of a mistake are chosen with care; the others follow as they come."""
@@ -133,8 +136,8 @@ def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list
 
     Many a mistake infects all and shows in few. So first come those in which the code around it
     goes rare ways, and other ones than in the trials before; the mistakes nearby tell the ways.
-    Another configuration or file counts as another way: it has other numbers. Every other trial is
-    of the next of these, so that none waits behind the rare ways of the rest.
+    Another configuration or file counts as another way: it has other numbers. These share half of
+    the time equally, so that none waits behind the rare ways, or the slow trials, of the rest.
     """
     is_in_a_table = mutation.id in surveyed[0].infected
     lines = _uses(mutation, root) if is_in_a_table else [mutation.line]
@@ -157,7 +160,7 @@ def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list
         by_ways.pop(frozenset(), None)
 
     def worth(ways: frozenset[str]) -> float:
-        return fsum(map(weights.__getitem__, ways)) / sqrt(by_ways[ways][-1].seconds + 0.02)
+        return fsum(map(weights.__getitem__, ways)) / sqrt(by_ways[ways][-1].seconds + START)
 
     chosen: list[Seen] = []
     best = [(-worth(ways), place, ways) for place, ways in enumerate(by_ways)]
@@ -173,7 +176,15 @@ def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list
     for ways in sorted((ways for ways in by_ways if by_ways[ways]), key=worth, reverse=True):
         for each in by_ways[ways]:
             by_source.setdefault(each.source, []).append(each)
-    return list(by_turns((iter(chosen), by_turns(map(iter, by_source.values())))))
+    rows = [_timed(chosen, 1), *(_timed(row, len(by_source)) for row in by_source.values())]
+    return [each for _, each in merge(*rows, key=itemgetter(0))]
+
+
+def _timed(trials: Iterable[Seen], sharers: int) -> Iterator[tuple[float, Seen]]:
+    """Each with the time at which it ends, when so many rows share the time."""
+    ends = 0.0
+    for each in trials:
+        yield (ends := ends + sharers * (each.seconds + START)), each
 
 
 def _uses(mutation: Mutation, root: Path) -> list[int]:
