@@ -17,6 +17,7 @@ from wavetank.cli import main
 from wavetank.runs.run import Run
 
 SMALL = SmallSteps()
+INTERRUPTED = 130
 
 
 def uncounted(*about: Any, doorsteps: Any = Run.doorsteps) -> Iterator[Any]:
@@ -34,4 +35,6 @@ if __name__ == "__main__":
     for seed in range(int(sys.argv[2]), int(sys.argv[3]) + 1):
         code = main([*hunt, "--seed", str(seed)]) or code
         print(f"{SMALL.count:,} small steps so far", flush=True)
+        if code == INTERRUPTED:
+            break
     sys.exit(code)
