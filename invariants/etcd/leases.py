@@ -17,7 +17,7 @@ from wavetank.invariants.invariant import always, eventually, history, sometimes
 from wavetank.invariants.raft.majorities import nodes_of
 from wavetank.model.etcd.call import ITSELF, Call
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
-from wavetank.model.etcd.lease_actions import LOCK, counts_leases, held_by
+from wavetank.model.etcd.lease_actions import LOCK, counts_leases
 from wavetank.model.etcd.lease_requests import (
     LeaseCheckpoint,
     LeaseGrant,
@@ -151,21 +151,31 @@ def _locks(call: Call, result: Reply) -> bool | None:
     return next((not each.value for each in request.compares if each.key == LOCK), None)
 
 
-@history(
-    "lease", source="Jepsen etcd 3.4.3: locks", start="", sees=(Invoked, Returned), anomaly="E17"
-)
-def a_lock_has_one_holder(holder: str, seen: Invoked | Returned) -> Generator[str, None, str]:
-    """Nobody gets the lock while another has no reason to think it lost. Not so in etcd."""
+def _holder_after(holder: str, seen: Invoked | Returned) -> str:
+    """The client that got the lock and has no reason to think it lost; "" for none."""
     call = seen.request
     if isinstance(seen, Invoked):
         return "" if call.client == holder and isinstance(call.request, LeaseRequest) else holder
     if isinstance(seen.result, DeleteRangeReply):
         return ""
-    if not _locks(call, seen.result):
-        return holder
-    if holder not in ("", call.client):
-        yield f"{call.client} is told that it has the lock, and {holder} thinks the same"
-    return call.client
+    return call.client if _locks(call, seen.result) else holder
+
+
+@history(
+    "lease", source="Jepsen etcd 3.4.3: locks", start="", sees=(Invoked, Returned), anomaly="E17"
+)
+def a_lock_has_one_holder(holder: str, seen: Invoked | Returned) -> Generator[str, None, str]:
+    """Nobody gets the lock while another has no reason to think it lost. Not so in etcd."""
+    now = _holder_after(holder, seen)
+    if holder and now not in ("", holder):
+        yield f"{now} is told that it has the lock, and {holder} thinks the same"
+    return now
+
+
+@ghost("lease", start=lambda world: "", sees=(Invoked, Returned))
+def lock_holder(holder: str, before: EtcdWorld, seen: Observation, after: EtcdWorld) -> str:
+    """Who thinks that it has the lock."""
+    return _holder_after(holder, seen) if isinstance(seen, Invoked | Returned) else holder
 
 
 @history("lease", source="Jepsen etcd 3.4.3: fencing tokens", sees=(Executed,))
@@ -225,10 +235,13 @@ def a_new_leader_revives_a_lease(world: EtcdWorld, timed: Timed) -> bool:
     return any(span.due > span.unextended for span in _have_run_out(timed)) and _is_calm(world)
 
 
-@sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lease_times,))
-def the_lock_has_expired(world: EtcdWorld, timed: Timed) -> bool:
-    """A client has got the lock, a lease has expired, and the lock is free again."""
-    if all(span.expired is None for span in timed.times.spans.values()):
-        return False
-    has_got_it = any(held_by(client)[1] for client in world.clients.values())
-    return has_got_it and not the_lock_is_held(world)
+@sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))
+def a_client_is_sure_of_the_lock(world: EtcdWorld, holder: str) -> bool:
+    """It was told that it has the lock and has not asked since; another still may, twice."""
+    return bool(holder) and world.asked + 2 <= world.config.requests and _is_calm(world)
+
+
+@sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))
+def the_lock_has_expired(world: EtcdWorld, holder: str) -> bool:
+    """A client is sure of the lock, and no server has its key any more."""
+    return a_client_is_sure_of_the_lock(world, holder) and not the_lock_is_held(world)

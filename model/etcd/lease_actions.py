@@ -107,7 +107,7 @@ def _run(world: EtcdWorld, action: RunLessor) -> Moved:
     return react(world, proposing(hosting(world.group, server), server.id, call))
 
 
-def held_by(client: Client) -> tuple[LeaseId, Revision]:
+def _held(client: Client) -> tuple[LeaseId, Revision]:
     """The client's newest lease, and the revision at which it last got the lock; 0 for none."""
     kept = [reply for call_id, reply in client.answers.items() if call_id.startswith(KEPT_CALL)]
     leases = [reply.id for reply in kept if isinstance(reply, LeaseGrantReply)]
@@ -116,7 +116,7 @@ def held_by(client: Client) -> tuple[LeaseId, Revision]:
 
 
 def _cannot_use(world: EtcdWorld, action: UseLease) -> str | None:
-    lease, token = held_by(world.clients[action.client])
+    lease, token = _held(world.clients[action.client])
     if action.use != "a lease" and not lease:
         return f"{action.client} has no lease"
     if action.use == "a fenced write" and not token:
@@ -125,7 +125,7 @@ def _cannot_use(world: EtcdWorld, action: UseLease) -> str | None:
 
 
 def _use(world: EtcdWorld, action: UseLease) -> Moved:
-    lease, token = held_by(world.clients[action.client])
+    lease, token = _held(world.clients[action.client])
     write = Put(world.config.keys[0], f"v{world.asked + 1}")
     asked: Mapping[str, Request] = {
         "a lease": LeaseGrant(world.config.lease_ttl, 0),
