@@ -34,10 +34,10 @@ CHANGES = {
     "joint": ("spares=1 changes=1", (ReplaceMember(1, 4, 2),)),
 }
 WRITES = {"synchronous": "", "asynchronous": "async_storage_writes=true"}
+NEW_SIDE = {"single": "1,4,5", "joint": "1,4"}
 CASES = {"whole": ("crash=1", None), "torn": ("tear=1", "W5"), "unguarded": ("", "R31")}
 ONLY = (
     "deliver source=2,3 target=2,3",
-    "deliver source=1,4,5 target=1,4,5",
     "time_out member=2,3,4",
     "crash kept=nothing,everything",
 )
@@ -56,7 +56,8 @@ def question(changes: str, writes: str, case: str) -> Question:
     words = f"terms=2 entries_max=4 link_capacity=8 {CHANGES[changes][0]} {WRITES[writes]}"
     asked = [invariant_named(RAFT, "election_safety")]
     bounds = f"{words} {CASES[case][0]}".split()
-    found = question_of(RAFT, bounds, asked, only=ONLY, without=["report_unreachable"])
+    only = (*ONLY, f"deliver source={NEW_SIDE[changes]} target={NEW_SIDE[changes]}")
+    found = question_of(RAFT, bounds, asked, only=only, without=["report_unreachable"])
     run = Run(RAFT, found.config, Checker.of(RAFT, ()))
     others = [member for member in run.world.ids if member != 3]
     for action in (TimeOut(1), *CHANGES[changes][1]):
