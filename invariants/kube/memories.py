@@ -120,8 +120,9 @@ def a_replica_set_is_looked_at_for_a_reason(
             is_orphan = goes and not any(map(_uid_of_owner, filter(None, (event.old, event.obj))))
             if is_orphan and len(process.queue) > len(before.processes[REPLICA_SETS].queue):
                 yield f"{seen.sentence()}, and takes up a ReplicaSet for that"
-        case [*_, Asked(request=Get()) as asked] if all(map(_uid_of_owner, asked.view.list(Pod))):
-            yield f"{asked.sentence()}, and knows of no orphan"
+        case [*_, Asked(request=Get(kind=ReplicaSet.kind)) as asked]:  # not its leader's Lease
+            if all(map(_uid_of_owner, asked.view.list(Pod))):
+                yield f"{asked.sentence()}, and knows of no orphan"
         case [*_, ReconcileRan(requeue_after=None) as ran] if ran.note.endswith("pods"):
             rs = after.informers[ReplicaSet.kind][REPLICA_SETS].objects.get(str(ran.key))
             expected = (

@@ -177,9 +177,9 @@ def _serves(pod: Pod) -> tuple[bool, bool, bool]:
     sees=(ReconcileBegan, Asked, Answered),
 )
 def who_takes_in_orphans_is_there(
-    found: FrozenMap[str, str], seen: ReconcileBegan | Asked | Answered
-) -> Generator[str, None, FrozenMap[str, str]]:
-    """A controller gives an orphan only to an owner that the API server has just shown it."""
+    found: FrozenMap[str, tuple[str, ...]], seen: ReconcileBegan | Asked | Answered
+) -> Generator[str, None, FrozenMap[str, tuple[str, ...]]]:
+    """A controller gives an orphan only to an owner that the API server has shown in this sync."""
     name = str(seen.process)
     if isinstance(seen, ReconcileBegan):
         return found.discard(name) if name in found else found
@@ -188,7 +188,7 @@ def who_takes_in_orphans_is_there(
             return found
         live = seen.response.obj
         is_there = live is not None and not is_deleting(live)
-        return found.set(name, live.metadata.uid) if is_there else found
+        return found.set(name, (*found.get(name, ()), live.metadata.uid)) if is_there else found
     request = seen.request
     if not isinstance(request, Update) or not request.obj.metadata.owner_references:
         return found
@@ -199,6 +199,10 @@ def who_takes_in_orphans_is_there(
     if kind == "PersistentVolumeClaim":  # it is handed over by a policy, and nobody asks
         return found
     before = seen.view.get(kind, key)
-    if before is not None and controller_of(before) is None and found.get(name) != owner.uid:
+    if (
+        before is not None
+        and controller_of(before) is None
+        and owner.uid not in found.get(name, ())
+    ):
         yield f"{seen.sentence()}: nobody has said that {owner.kind} {owner.name} is still there"
     return found
