@@ -131,7 +131,7 @@ class Moves:
     def _arriving(self, about: tuple[Link, Shown, int, int]) -> list[Move] | None:
         link, shown, value, rest = about
         queue: Any = self.places.queue.values[shown.queue]
-        links = {link: queue if shown.is_whole else Head(queue[0])}
+        links: dict[Link, Any] = {link: queue if shown.is_whole else Head(queue[0])}
         group = self.shown(rest, {link[1]: self.places.values.values[value]}, links)
         try:
             return self.of(self._actions[link, rest], group, link[1], rest)
