@@ -87,7 +87,8 @@ def expected_pods_are_counted_one_by_one(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
 ) -> Iterator[str]:
     """A pod that appears, or is refused amid a batch, is one less; who is gone expects none."""
-    was, now = (plane.processes[REPLICA_SETS].memory or {} for plane in (before, after))
+    name = observed[0].process  # there may be several, of which one leads
+    was, now = (plane.processes[name].memory or {} for plane in (before, after))
     match observed:
         case [Notified(events=[event])] if event.kind == Pod.kind:
             uid, due = _uid_of_owner(event.obj), int(event.type == "ADDED")
@@ -113,18 +114,19 @@ def a_replica_set_is_looked_at_for_a_reason(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
 ) -> Iterator[str]:
     """It is read to adopt, and synced again while it expects pods; not for an orphan that goes."""
-    process = after.processes[REPLICA_SETS]
+    name = observed[0].process
+    process = after.processes[name]
     match observed:
         case [Notified(events=[event]) as seen] if event.kind == Pod.kind:
             goes = event.type == "DELETED" or is_deleting(event.obj)
             is_orphan = goes and not any(map(_uid_of_owner, filter(None, (event.old, event.obj))))
-            if is_orphan and len(process.queue) > len(before.processes[REPLICA_SETS].queue):
+            if is_orphan and len(process.queue) > len(before.processes[name].queue):
                 yield f"{seen.sentence()}, and takes up a ReplicaSet for that"
         case [*_, Asked(request=Get(kind=ReplicaSet.kind)) as asked]:  # not its leader's Lease
             if all(map(_uid_of_owner, asked.view.list(Pod))):
                 yield f"{asked.sentence()}, and knows of no orphan"
         case [*_, ReconcileRan(requeue_after=None) as ran] if ran.note.endswith("pods"):
-            rs = after.informers[ReplicaSet.kind][REPLICA_SETS].objects.get(str(ran.key))
+            rs = after.informers[ReplicaSet.kind][name].objects.get(str(ran.key))
             expected = (
                 rs and ran.key not in process.queue and process.memory.get(rs.obj.metadata.uid)
             )
