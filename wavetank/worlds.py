@@ -124,6 +124,7 @@ OF_KUBE = (
     "wavetank.invariants.kube.namespaces",
     "wavetank.invariants.kube.budgets",
     "wavetank.invariants.kube.counts",
+    "wavetank.invariants.kube.replica_sets",
     "wavetank.invariants.kube.manners",
     "wavetank.invariants.kube.grounds",
     "wavetank.invariants.kube.job_statuses",

@@ -173,9 +173,9 @@ def a_lock_has_one_holder(holder: str, seen: Invoked | Returned) -> Generator[st
 
 
 @ghost("lease", start=lambda world: "", sees=(Invoked, Returned))
-def lock_holder(holder: str, before: EtcdWorld, seen: Observation, after: EtcdWorld) -> str:
+def lock_holder(holder: str, before: EtcdWorld, seen: Invoked | Returned, after: EtcdWorld) -> str:
     """Who thinks that it has the lock."""
-    return _holder_after(holder, seen) if isinstance(seen, Invoked | Returned) else holder
+    return _holder_after(holder, seen) if counts_leases(after) else holder
 
 
 @history("lease", source="Jepsen etcd 3.4.3: fencing tokens", sees=(Executed,))
@@ -237,7 +237,7 @@ def a_new_leader_revives_a_lease(world: EtcdWorld, timed: Timed) -> bool:
 
 @sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))
 def a_client_is_sure_of_the_lock(world: EtcdWorld, holder: str) -> bool:
-    """It was told that it has the lock and has not asked since; another still may, twice."""
+    """It has the lock and has not asked since; a leader serves, and another may ask twice."""
     return bool(holder) and world.asked + 2 <= world.config.requests and _is_calm(world)
 
 

@@ -16,13 +16,13 @@ from wavetank.invariants.invariant import always, eventually, history, sometimes
 from wavetank.invariants.kube.views import processes
 from wavetank.model.api.coordination import Lease, LeaseSpec
 from wavetank.model.client.candidacy import (
+    ELECTION,
     LEADER_LEASES,
     LEASE_DURATION,
     RENEW_DEADLINE,
     RETRY_PERIOD,
     Candidacy,
 )
-from wavetank.model.client.leader_election import ELECTION
 from wavetank.model.cluster.cast import component_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.leadership import MISS_DEADLINE, candidates, elects, leaders

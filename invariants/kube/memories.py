@@ -15,7 +15,7 @@ from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
 from wavetank.model.apiserver.requests import Create, Delete, Get
-from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileRan
+from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
@@ -104,25 +104,65 @@ def expected_pods_are_counted_one_by_one(
         yield f"{observed[0].sentence()}; it expects {fewer} pods fewer of {uid}, not {due}"
 
 
+Unasked = FrozenMap[str, int]
+
+
+@ghost("kube", start=lambda plane: Unasked(), sees=(Asked, ReconcileBegan))
+def pods_not_asked_for(
+    left: Unasked, before: ControlPlane, seen: Asked | ReconcileBegan, after: ControlPlane
+) -> Unasked:
+    """By controller of ReplicaSets: the pods that its last sync expects and has not asked for."""
+    name = seen.process
+    if not name.startswith(REPLICA_SETS):
+        return left
+    if isinstance(seen, ReconcileBegan):
+        return left.discard(name)
+    if not isinstance(seen.request, Create) or not isinstance(seen.request.obj, Pod):
+        return left
+    expected = getattr(seen.memory.get(_uid_of_owner(seen.request.obj)), "creations", 0)
+    return left.set(name, left.get(name, expected) - 1)
+
+
 @transition(
     "kube",
-    source="replica_set.go: deletePod, claimPods; controller_utils.go: ExpectationsTimeout [RS-2]",
-    sees=(Notified, Asked, ReconcileRan),
+    source="replica_set.go: manageReplicas, skipped pods [RS-1, RS-2]",
+    sees=(Answered, Asked),
+    by=(REPLICA_SETS,),
+    ghosts=(pods_not_asked_for,),
+)
+def only_pods_that_were_made_are_waited_for(
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Any, ...],
+    left: Unasked,
+) -> Iterator[str]:
+    """Who stops making pods expects as many fewer as it has left out, and still all it has made."""
+    last, *then = observed
+    if not isinstance(last, Answered) or not isinstance(last.request, Create):
+        return
+    if not isinstance(last.request.obj, Pod) or any(isinstance(e.request, Create) for e in then):
+        return
+    uid, due = _uid_of_owner(last.request.obj), left.get(last.process, 0) + (not last.response.ok)
+    was, now = (plane.processes[last.process].memory or {} for plane in (before, after))
+    if uid in was and uid in now and (fewer := was[uid].creations - now[uid].creations) != due:
+        yield f"{last.sentence()}, and is the last; it expects {fewer} pods fewer, not {due}"
+
+
+@transition(
+    "kube",
+    source="replica_set.go: claimPods; controller_utils.go: ExpectationsTimeout [RS-2]",
+    sees=(Asked, ReconcileRan),
     by=(REPLICA_SETS,),
 )
 def a_replica_set_is_looked_at_for_a_reason(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
 ) -> Iterator[str]:
-    """It is read to adopt, and synced again while it expects pods; not for an orphan that goes."""
+    """It is read only to adopt, and synced again while it expects pods."""
     name = observed[0].process
     process = after.processes[name]
     match observed:
-        case [Notified(events=[event]) as seen] if event.kind == Pod.kind:
-            goes = event.type == "DELETED" or is_deleting(event.obj)
-            is_orphan = goes and not any(map(_uid_of_owner, filter(None, (event.old, event.obj))))
-            if is_orphan and len(process.queue) > len(before.processes[name].queue):
-                yield f"{seen.sentence()}, and takes up a ReplicaSet for that"
-        case [*_, Asked(request=Get(kind=ReplicaSet.kind)) as asked]:  # not its leader's Lease
+        case [*_, Asked(request=Get()) as asked]:
             if all(map(_uid_of_owner, asked.view.list(Pod))):
                 yield f"{asked.sentence()}, and knows of no orphan"
         case [*_, ReconcileRan(requeue_after=None) as ran] if ran.note.endswith("pods"):

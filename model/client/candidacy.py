@@ -25,6 +25,9 @@ RENEW_DEADLINE = 10
 RETRY_PERIOD = 2
 """Seconds between two tries. (Real candidates wait up to 2.2 times as long, by chance.)"""
 
+ELECTION = "leader election"
+"""The key for which the programs of the election run, beside the work queue."""
+
 LEADER_LEASES = "kube-system"
 """The namespace of the leases by which leaders are elected."""
 

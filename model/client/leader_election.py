@@ -28,9 +28,6 @@ from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program, program
 
-ELECTION = "leader election"
-"""The key for which these programs run, beside the work queue."""
-
 
 @program
 def campaign(candidacy: Candidacy) -> Reconciling:

@@ -102,6 +102,19 @@ class ReconcileRan(Observation):
 
 
 @frozen(slots=False)
+class OfElection(Observation):
+    """What a process asks, hears and ends for its Lease: no part of its work.
+
+    ``seen``: that. Whoever watches the syncs of a controller is not told of it.
+    """
+
+    seen: Observation
+
+    def sentence(self) -> str:
+        return self.seen.sentence()
+
+
+@frozen(slots=False)
 class MakesRoom(Observation):
     """The scheduler has decided which pods have to go so that one fits.
 

@@ -36,7 +36,7 @@ from wavetank.model.client.asks import (
     is_value,
     try_again,
 )
-from wavetank.model.client.candidacy import Candidacy
+from wavetank.model.client.candidacy import ELECTION, Candidacy
 from wavetank.model.client.consistency import (
     NOTHING_WRITTEN,
     Written,
@@ -44,7 +44,7 @@ from wavetank.model.client.consistency import (
     with_answer,
 )
 from wavetank.model.client.controller import Controller
-from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
+from wavetank.model.client.observed import Answered, Asked, OfElection, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -344,7 +344,7 @@ def _run(
             )
         process, ran = _finish(process, key, result, view.now)
         seen.append(ran)
-    stepped = Stepped(process, machine, tuple(seen))
+    stepped = Stepped(process, machine, tuple(map(OfElection, seen) if key == ELECTION else seen))
     for each in spawned:
         stepped = spawn(
             stepped.process,

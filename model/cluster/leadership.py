@@ -12,8 +12,8 @@ from collections.abc import Iterator, Sequence
 
 from attrs import frozen
 
-from wavetank.model.client.candidacy import Candidacy
-from wavetank.model.client.leader_election import ELECTION, campaign, release
+from wavetank.model.client.candidacy import ELECTION, Candidacy
+from wavetank.model.client.leader_election import campaign, release
 from wavetank.model.cluster.cast import Cast
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.handling import end_process

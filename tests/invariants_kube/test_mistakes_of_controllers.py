@@ -60,6 +60,14 @@ def one_by_one(right):
     return wrong
 
 
+def stops_early(making):
+    """One pod is made, and all are waited for."""
+    answer = None
+    while not isinstance(ask := making.send(answer), Create):
+        answer = yield ask
+    yield ask
+
+
 def always_holds_none(right):
     return lambda found, owners: right(found, ())
 
@@ -127,6 +135,24 @@ MISTAKES = {
         "controllers.replica_set._sync",
         never_again,
         Scale("default/web", 5),
+    ),
+    "only_pods_that_were_made_are_waited_for": (
+        "ports",
+        "controllers.expectations.create_pods",
+        lambda right: lambda uid, pods, now: stops_early(right(uid, pods, now)),
+        Scale("default/web", 5),
+    ),
+    "a_pod_wakes_its_replica_set": (
+        "rivals",
+        "controllers.adoption.keys_for_orphan",
+        gives(()),
+        Apply("Pod default/stray"),
+    ),
+    "the_least_useful_pods_go_first": (
+        "ports",
+        "controllers.deletion_ranking.ranked",
+        lambda right: lambda *given: right(*given)[::-1],
+        Scale("default/web", 1),
     ),
     "who_makes_a_pod_waits_for_its_version": (
         "ports",

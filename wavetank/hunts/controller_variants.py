@@ -117,6 +117,29 @@ def owners() -> KubeConfig:
     )
 
 
+def rivals() -> KubeConfig:
+    """ReplicaSets select the same pods, and take in what another leaves; strangers run beside."""
+    spec = web_replica_set(0).spec.template.spec
+    return _busy(
+        (*ROLLING, "garbage-collector"),
+        web_replica_set(2, "a"),
+        web_replica_set(1, "b"),
+        Pod(ObjectMeta("stranger"), spec),
+        edits=(
+            web_replica_set(1, "a"),
+            web_replica_set(5, "b"),
+            Pod(ObjectMeta("stray", labels=FrozenMap({"app": "web"})), spec),
+        ),
+    )
+
+
+def leaders() -> KubeConfig:
+    """Each controller and the scheduler run twice, and the one that leads is slow or ends."""
+    config = _busy(ROLLING, web_deployment(2), images=("web:2",), scales=(1, 3))
+    faults = config.faults.update({"miss deadline": 1, "slow answer": 4})
+    return evolve(config, controller_replicas=2, faults=faults)
+
+
 def ports() -> KubeConfig:
     """A port has one name and two numbers; slices are small, and pods come and go."""
     web = web_deployment(3)
@@ -231,6 +254,17 @@ def pools() -> KubeConfig:
 
 VARIANTS: Mapping[str, KubeConfig] = {
     make.__name__: make()
-    for make in (histories, leftovers, owners, ports, metrics, cleanups, daemons, pools)
+    for make in (
+        histories,
+        leftovers,
+        owners,
+        rivals,
+        leaders,
+        ports,
+        metrics,
+        cleanups,
+        daemons,
+        pools,
+    )
 }
 """All of them, by name."""

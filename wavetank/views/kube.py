@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from wavetank.counted import counted
 from wavetank.model.api.coordination import Lease
 from wavetank.model.apiserver.requests import describe
-from wavetank.model.client.observed import Answered, Notified, ReconcileRan
+from wavetank.model.client.observed import Answered, Notified, OfElection, ReconcileRan
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, process_and_stream
 from wavetank.model.cluster.failures import BreakWatch, LoseAnswer, RefuseWrite, SlowAnswer
@@ -199,6 +199,8 @@ def kube_actors(action: Action) -> tuple[str, ...]:
 def kube_said(observation: Observation) -> str:
     """What is looked at, asked for and refused; that all went well is seen by what came of it."""
     match observation:
+        case OfElection(seen):
+            return kube_said(seen)
         case Answered() if observation.response.ok:
             return ""
         case ReconcileRan() if not observation.note:
