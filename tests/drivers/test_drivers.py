@@ -14,7 +14,6 @@ from wavetank.drivers.corpus import read_corpus, write_corpus
 from wavetank.drivers.known_steps import KnownSteps
 from wavetank.drivers.pool import Pool
 from wavetank.drivers.random_walk import episodes
-from wavetank.hunts.kill_table import Shot, Shots, figures
 from wavetank.hunts.order import Order
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import example_node
@@ -115,23 +114,6 @@ def test_findings_are_grouped_and_the_next_hunt_begins_with_them(tmp_path: Path)
 def test_every_driver_comes_to_the_same_trace(driver: str) -> None:
     (trace,) = Order.of(defect="R26", driver=driver, budget="5000").carry_out().traces
     assert (trace.driver, trace.actions) == (driver, (TimeOut(1),))
-
-
-def test_the_kill_table_keeps_its_hunts_and_counts_a_miss_as_never(tmp_path: Path) -> None:
-    shots = Shots(tmp_path / "kills.json")
-    for shot in (Shot(10, 1.0, "law", 5), Shot(30, 3.0, "law", 7), Shot(5, 60.0)):
-        shots.add(str(shot.steps), shot)
-    row = figures(list(Shots(tmp_path / "kills.json").known.values()))
-    assert (row["found"], row["median_steps"], row["length_max"]) == (2, 30, 7)
-
-
-@pytest.mark.parametrize("was, now", [('"code": "', '"code": "0'), ('"steps": 10', '"steps": "x"')])
-def test_a_kill_table_of_other_code_or_a_damaged_one(tmp_path: Path, was: str, now: str) -> None:
-    kept = tmp_path / "kills.json"
-    Shots(kept).add("R1", Shot(10, 1.0))
-    kept.write_text(kept.read_text().replace(was, now))
-    with pytest.raises(BadInput, match="expected a new file"):
-        Shots(kept)
 
 
 def test_without_the_action_that_adds_a_node_its_kubelet_is_passed_over() -> None:

@@ -142,11 +142,12 @@ def test_an_invariant_whose_sentence_is_empty(kind: Kind) -> None:
     assert not explored.method.given_up  # the tables have seen it, not a spot check
 
 
+@pytest.mark.parametrize("read", ["group.node(1).timeout", "getattr(group.node(1), 'timeout')"])
 def test_an_invariant_that_reads_what_a_symmetry_takes_off(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
+    read: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
 ) -> None:
     (tmp_path / "my_timer.py").write_text(
-        "def law(group):\n    if group.node(1).applied and group.node(1).timeout == 4: yield 'late'"
+        f"def law(group):\n    if group.node(1).applied and {read} == 4: yield 'late'"
     )
     monkeypatch.syspath_prepend(tmp_path)
     request.addfinalizer(lambda: sys.modules.pop("my_timer"))

@@ -13,6 +13,8 @@ from wavetank.explore.explore import explore
 from wavetank.explore.plain import Plain
 from wavetank.explore.raft.backlogs import Backlogs
 from wavetank.explore.raft.bundles import Bundles
+from wavetank.explore.raft.places import Places
+from wavetank.explore.raft.questions import Questions
 from wavetank.explore.raft.tables import Tables
 from wavetank.explore.search import Limits
 from wavetank.explore.space import Space
@@ -138,6 +140,33 @@ def test_a_message_that_is_taken_for_ignored_on_purpose_is_noticed(
     explored = explore(asking("raft members=2"), confluence=True)
     assert not explored.method.confluence
     assert explored.searched.distinct == COUNTS["raft members=2"][0]
+
+
+def test_queues_that_are_not_asked_on_purpose_are_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Also where the invariant holds in all of them."""
+
+    def no_message_is_from_the_future(group: Any) -> Iterator[str]:
+        newest = max(member.disk.written.term for member in group.members.values())
+        for queue in group.network.queues.values():
+            yield from (str(message.type) for message in queue if message.term > newest)
+
+    question = asking("raft proposals=0", invariant(no_message_is_from_the_future))
+    assert explore(question, confluence=True).method.confluence
+    every = Places.with_single_queues
+    monkeypatch.setattr(Places, "with_single_queues", lambda *given: [*every(*given)][:1])
+    explored = explore(question, confluence=True, limits=Limits(places=3000))
+    assert "was not asked" in explored.method.given_up[0]
+
+
+def test_values_that_are_not_asked_on_purpose_are_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
+    def the_first_alone(questions: Any, about: tuple[Any, int]) -> list[int]:
+        bundle = questions.places.bundle
+        return views_of(questions, (about[0], bundle(frozenset({min(bundle.values[about[1]])}))))
+
+    views_of = Questions._views_of
+    monkeypatch.setattr(Questions, "_views_of", the_first_alone)
+    explored = explore(asking_all("raft members=2"), confluence=True)
+    assert "was not asked" in explored.method.given_up[0]
 
 
 def test_a_world_after_an_ignored_message_is_asked_too() -> None:

@@ -195,6 +195,18 @@ def test_a_verdict_of_other_code_is_looked_at_again(tmp_path: Path) -> None:
     assert Results(kept).of(case, mistake) is None
 
 
+def test_a_verdict_of_other_recordings_is_looked_at_again(tmp_path: Path) -> None:
+    kept, recorded = tmp_path / "kept.jsonl", tmp_path / "recorded" / "cases.jsonl"
+    recorded.parent.mkdir()
+    recorded.write_text("a case")
+    case = Case("recordings", tmp_path, recordings=(recorded.parent,))
+    mistake = mutations_of("model/fits.py", FITS)[0]
+    Results(kept).keep(case, mistake, Verdict(""))
+    assert Results(kept).of(case, mistake) is not None
+    recorded.write_text("a case, and one more")
+    assert Results(kept).of(case, mistake) is None
+
+
 @pytest.mark.parametrize("content", [b"my notes\n", b"{}", b"\x92\x00"])
 def test_other_files_are_no_kept_verdicts(tmp_path: Path, content: bytes) -> None:
     notes = tmp_path / "notes"

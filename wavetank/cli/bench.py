@@ -18,7 +18,7 @@ from wavetank.counted import counted
 from wavetank.defects.bank import all_defects, defect_named
 from wavetank.extensions import load_extensions
 from wavetank.hunts import DRIVER_NAMES, WALK
-from wavetank.hunts.kill_table import Shot, Shots, figures, order_for
+from wavetank.hunts.kill_table import Shot, Shots, clean, figures, order_for
 from wavetank.hunts.order import Order
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import save_trace
@@ -101,17 +101,17 @@ def run(options: argparse.Namespace) -> int:
     if options.json:
         print(json.dumps(rows, indent=2))
     else:
-        _show(rows, clean=options.clean)
+        _show(rows, with_clean=options.clean)
         defects = counted(len(names), "defect")
         say(f"{defects}, {len(missed)} found from fewer than nine tenths of the seeds")
-    if any(row.get("clean", HELD) != HELD for row in rows):
+    if any(row["false_alarms"] or row.get("clean", HELD) != HELD for row in rows):
         return 1
     return 3 if missed else 0
 
 
-def _show(rows: list[dict[str, Any]], *, clean: bool) -> None:
+def _show(rows: list[dict[str, Any]], *, with_clean: bool) -> None:
     table = Table("id", "world", "driver", "found", "median steps", "median s", "max s", "length")
-    if clean:
+    if with_clean:
         table.add_column("clean")
     forms = {"median_steps": ",.0f", "median_seconds": ".1f", "max_seconds": ".1f"}
     for row in rows:
@@ -119,10 +119,12 @@ def _show(rows: list[dict[str, Any]], *, clean: bool) -> None:
             *(row["id"], row["world"], row["driver"], f"{row['found']}/{row['seeds']}"),
             *("-" if row[name] is None else format(row[name], f) for name, f in forms.items()),
             f"{row['length_min']}-{row['length_max']}" if row["found"] else "-",
-            *([row["clean"]] if clean else []),
+            *([row["clean"]] if with_clean else []),
         )
     show_table(table)
     for row in rows:
+        for name in row["false_alarms"]:
+            say(f"{row['id']} by {row['driver']}: no finding, for {name} breaks without it too")
         if others := sorted(set(row["broke"]) - set(defect_named(row["id"]).breaks)):
             say(f"{row['id']} by {row['driver']} broke what it does not name: {', '.join(others)}")
 
@@ -144,8 +146,8 @@ def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots)
                 result = order.carry_out(1, on_progress)
             if result.interrupted:
                 raise KeyboardInterrupt
-            traces.extend(result.traces)
-            shots.add(key, Shot.of(result))
+            shots.add(key, Shot.of(order, result))
+            traces.extend(result.traces if shots.known[key].invariant else ())
         return shots.known[key]
 
     seeds = range(options.seed, options.seed + (1 if driver == "explore" else options.seeds))
@@ -154,5 +156,5 @@ def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots)
     if options.save is not None and traces:
         save_trace(min(traces, key=lambda trace: len(trace.actions)), options.save)
     if options.clean:
-        row["clean"] = shot(evolve(order, defect=None, seed=options.seed)).invariant or HELD
+        row["clean"] = shot(clean(evolve(order, seed=options.seed))).false_alarm or HELD
     return row

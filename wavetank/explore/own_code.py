@@ -12,6 +12,9 @@ from types import ModuleType
 from wavetank.explore.space import Question
 from wavetank.extensions import loaded_extensions
 
+_BY_TEXT = ("getattr", "attrgetter")
+"""Functions that read a field whose name they are given."""
+
 
 def own_files(question: Question | None = None) -> list[Path]:
     """Those of extensions, rules and invariants, with all that they import but libraries."""
@@ -43,7 +46,7 @@ def _file_of(module: object) -> str:
 
 def _imported(module: ModuleType, file: Path) -> Iterator[str]:
     """All names in its import statements that may be those of modules."""
-    for node in ast.walk(ast.parse(file.read_bytes())):
+    for _, node in _nodes([file]):
         if isinstance(node, ast.Import):
             yield from (each.name for each in node.names)
         elif isinstance(node, ast.ImportFrom) and (module.__package__ or not node.level):
@@ -51,25 +54,37 @@ def _imported(module: ModuleType, file: Path) -> Iterator[str]:
             yield from (name, *(f"{name}.{each.name}" for each in node.names))
 
 
+def _nodes(files: list[Path]) -> Iterator[tuple[Path, ast.AST]]:
+    return ((file, node) for file in files for node in ast.walk(ast.parse(file.read_bytes())))
+
+
 def unnoticed_look(files: list[Path]) -> str | None:
     """The first place that tells values apart without asking them, so that no stand-in raises."""
-    for file in files:
-        for node in ast.walk(ast.parse(file.read_bytes())):
-            match node:
-                case ast.Call(func=ast.Name(id="type" | "id" as name), args=[_]):
-                    what = f"{name}(); it does notice isinstance() and __class__"
-                case ast.MatchMapping():
-                    what = "a mapping pattern"
-                case _:
-                    continue
-            return f"{file.name}, line {node.lineno}: no stand-in notices {what}"
+    for file, node in _nodes(files):
+        match node:
+            case ast.Call(func=ast.Name(id="type" | "id" as name), args=[_]):
+                what = f"{name}(); it does notice isinstance() and __class__"
+            case ast.MatchMapping():
+                what = "a mapping pattern"
+            case _:
+                continue
+        return f"{file.name}, line {node.lineno}: no stand-in notices {what}"
     return None
 
 
 def look_at_field(files: list[Path], names: tuple[str, ...]) -> str | None:
     """The first place that reads a field with one of these names, of whatever value."""
-    for file in files if names else ():
-        for node in ast.walk(ast.parse(file.read_bytes())):
-            if isinstance(node, ast.Attribute) and node.attr in names:
-                return f"{file.name}, line {node.lineno} reads `{node.attr}`, which goes by name"
+    for file, node in _nodes(files if names else []):
+        match node:
+            case ast.Attribute(attr=name):
+                read = [name]
+            case ast.MatchClass(kwd_attrs=read):
+                pass
+            case ast.Call(func=func, args=args) if ast.unparse(func).endswith(_BY_TEXT):
+                texts = (str(each.value) for each in args if isinstance(each, ast.Constant))
+                read = [name for text in texts for name in text.split(".")]
+            case _:
+                continue
+        for name in filter(names.__contains__, read):
+            return f"{file.name}, line {node.lineno} reads `{name}`, which goes by name"
     return None

@@ -25,6 +25,12 @@ def faults_of(config: Any) -> tuple[str, ...]:
     return tuple(dict.fromkeys((*own, *(n for _, part in _parts(config) for n in faults_of(part)))))
 
 
+def striking(config: Any) -> set[str]:
+    """The names of those whose budget is not 0."""
+    own = {name for name, budget in dict(getattr(config, "faults", ())).items() if budget}
+    return own.union(*(striking(part) for _, part in _parts(config)))
+
+
 def check_faults(config: Any, names: Sequence[str]) -> None:
     """Raises ``BadInput`` unless these are names of faults in this configuration."""
     known = faults_of(config)

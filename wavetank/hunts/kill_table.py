@@ -13,30 +13,65 @@ from attrs.validators import instance_of
 
 from wavetank.bad_input import BadInput
 from wavetank.code_digest import OF_HUNTS, code_digest
+from wavetank.defects.defect import Anomaly
 from wavetank.explore.own_code import own_files
+from wavetank.hunts.fault_choice import spared, striking
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.order import Order
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.invariant import Kind
+from wavetank.runs.failure import watched
+from wavetank.runs.run import Run
+from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import replace_file
+from wavetank.worlds import variants_of
 
 
 @frozen
 class Shot:
     """One hunt: ``steps`` and ``seconds`` of CPU time until its finding, or until its end.
 
-    ``invariant``: what broke, "" for nothing; ``length``: of the shrunk trace.
+    ``invariant``: what broke, "" for nothing; ``length``: of the shrunk trace. ``false_alarm``:
+    what broke instead, and does so without the entry of the bank too.
     """
 
     steps: int = field(validator=instance_of(int))
     seconds: float = field(validator=instance_of((int, float)))
     invariant: str = field(default="", validator=instance_of(str))
     length: int = field(default=0, validator=instance_of(int))
+    false_alarm: str = field(default="", validator=instance_of(str))
 
     @classmethod
-    def of(cls, result: HuntResult) -> Shot:
+    def of(cls, order: Order, result: HuntResult) -> Shot:
         """What the table wants to know of a hunt."""
         if not result.traces or result.found_after is None:
             return cls(result.steps, result.seconds)
-        return cls(*result.found_after, result.traces[0].invariant, len(result.traces[0].actions))
+        trace = result.traces[0]
+        if order.defect is None or _breaks_without(order, trace):
+            return cls(*result.found_after, false_alarm=trace.invariant)
+        return cls(*result.found_after, trace.invariant, len(trace.actions))
+
+
+def clean(order: Order) -> Order:
+    """The same hunt without the entry; of an anomaly, without faults that no other hunt has."""
+    config = order.config
+    if isinstance(order.defect, Anomaly):
+        usual = map(striking, (order.layer.config(), *variants_of(order.layer.name).values()))
+        config = spared(config, sorted(striking(config).difference(*usual)))
+    return evolve(order, config=config, defect=None)
+
+
+def _breaks_without(order: Order, trace: Trace) -> bool:
+    """Whether those of its steps that the clean model can take break the same invariant."""
+    without = clean(order)
+    asked = [inv for inv in without.asked if inv.name == trace.invariant]
+    if not asked:
+        return False
+    with watched():
+        run = Run(order.layer, without.config, Checker.of(order.layer, asked))
+        if not run.findings and not run.follow(trace.actions) and asked[0].kind is Kind.EVENTUALLY:
+            run.settle()
+    return bool(run.findings)
 
 
 class Shots:
@@ -91,6 +126,7 @@ def figures(shots: list[Shot]) -> dict[str, Any]:
         "found": len(found),
         "seeds": len(shots),
         "broke": dict(Counter(shot.invariant for shot in found)),
+        "false_alarms": dict(Counter(shot.false_alarm for shot in shots if shot.false_alarm)),
         "median_steps": middle([shot.steps for shot in found]),
         "median_seconds": middle([shot.seconds for shot in found]),
         "max_seconds": max((round(shot.seconds, 3) for shot in found), default=None),

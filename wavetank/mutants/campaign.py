@@ -152,12 +152,14 @@ class Results:
     """Verdicts of earlier runs, in a file of JSON lines; new ones are added at its end.
 
     A line that was cut off, when a run was killed, counts as never written, and so does one of
-    other code: another model has other mistakes, and other invariants notice others.
+    other code: another model has other mistakes, and other invariants notice others. What
+    recordings and tests have said counts for those very files.
     """
 
     def __init__(self, path: Path) -> None:
-        self.path, self.code = path, code_digest(OF_HUNTS)
-        self.known: dict[tuple[str, str], tuple[float, int, Verdict]] = {}
+        self.path, self.code = path, code_digest((*OF_HUNTS, "conform", "mutants"))
+        self.known: dict[tuple[str, str, str], tuple[float, int, Verdict]] = {}
+        self._digests: dict[tuple[Path, ...], str] = {}
         try:
             text = path.read_text(encoding="utf-8") if path.exists() else ""
         except (OSError, UnicodeDecodeError) as error:
@@ -166,7 +168,7 @@ class Results:
         for number, line in enumerate(text.splitlines(), 1):
             try:
                 data = json.loads(line)
-                key = (data["id"], data["judge"])
+                key = (data["id"], data["judge"], data.get("files", ""))
                 known = data["budget"], data["seed"], Verdict(**data["verdict"])
                 if data.get("code") == self.code:
                     self.known[key] = known
@@ -182,7 +184,7 @@ class Results:
         A mistake that was noticed stays noticed; one that was not is looked at again where more
         time is given, or another seed.
         """
-        seconds, seed, verdict = self.known.get((mutation.id, case.judge), (0.0, 0, None))
+        seconds, seed, verdict = self.known.get(self._key(case, mutation), (0.0, 0, None))
         same = seconds >= case.seconds and seed == case.seed
         return verdict if verdict is not None and (same or verdict.noticed) else None
 
@@ -190,12 +192,23 @@ class Results:
         """Write a verdict down."""
         row = {"id": mutation.id, "judge": case.judge, "budget": case.seconds, "seed": case.seed}
         row |= {"file": mutation.file, "line": mutation.line, "verdict": asdict(verdict)}
-        row["code"] = self.code
+        key = self._key(case, mutation)
+        row |= {"code": self.code, "files": key[2]}
         self.path.parent.mkdir(parents=True, exist_ok=True)
         with self.path.open("a", encoding="utf-8") as file:
             file.write("\n" * self.is_cut_off + json.dumps(row) + "\n")
         self.is_cut_off = False
-        self.known[mutation.id, case.judge] = (case.seconds, case.seed, verdict)
+        self.known[key] = (case.seconds, case.seed, verdict)
+
+    def _key(self, case: Case, mutation: Mutation) -> tuple[str, str, str]:
+        """The mistake, the judge, and a digest of the files that the judge goes by."""
+        read = {"recordings": case.recordings, "tests": case.tests or (Path("tests"),)}
+        paths = read.get(case.judge, ())
+        if paths not in self._digests:
+            files = (each for path in paths for each in (path, *path.rglob("*")))
+            sources = (each for each in files if each.is_file() and each.suffix != ".pyc")
+            self._digests[paths] = code_digest((), sources)
+        return mutation.id, case.judge, self._digests[paths]
 
 
 def campaign(

@@ -31,7 +31,6 @@ class Backlogs:
         self.moves, self.places = moves, moves.places
         self._confluence = confluence
         places = self.places
-        self._links = {at: link for link, at in places.links.items()}
         self._heads = Table[int, int](lambda queue: places.queue(places.queue.values[queue][:1]))
         self._after = Table(self._queue_after)
         self.ignored = Table(self._ignored)
@@ -104,5 +103,5 @@ class Backlogs:
         places = self.places
         before, capacity = places.queue.values[queue], places.start.network.capacity
         return places.queue(
-            queue_after(self._links[at], before, self.moves.done.values[done], capacity)
+            queue_after(places.whose[at], before, self.moves.done.values[done], capacity)
         )

@@ -135,7 +135,7 @@ class Moves:
         group = self.shown(rest, {link[1]: self.places.values.values[value]}, links)
         try:
             return self.of(self._actions[link, rest], group, link[1], rest)
-        except LooksFurther:
+        except LooksFurther:  # behind the head: of any other look ``of`` makes something else
             return None
 
     def of(

@@ -48,8 +48,9 @@ def mask_of(fields: Iterable[int]) -> int:
 class Places:
     """The numbers of all parts of a group, and the way to a place's number and back.
 
-    ``members`` and ``links``: where the field of each begins. ``weights[at, number]``: what a part
-    adds to the number of a place. A *rest* is a group without its members and messages.
+    ``members`` and ``links``: where the field of each begins; ``whose``: the other way round.
+    ``weights[at, number]``: what a part adds to the number of a place. A *rest* is a group without
+    its members and messages.
     """
 
     def __init__(self, start: RaftGroup, renamings: Renamings | None) -> None:
@@ -69,7 +70,7 @@ class Places:
         self.seen = Numbers[tuple[Observation, ...]]()
         assert self.queue(()) == self.seen(()) == self.backlog(frozenset({0})) == 0
         self.weights = Table(self._weight)
-        self._whose: dict[int, Any] = {at: of for of, at in (self.members | self.links).items()}
+        self.whose: dict[int, Any] = {at: of for of, at in (self.members | self.links).items()}
         self._twins = Table(self._twins_of)
         self._value_twins = self._renamed(self.values)
         self._seen_twins = self._renamed(self.seen)
@@ -154,7 +155,7 @@ class Places:
         at, number = part
         if self.renamings is None:
             return [part]
-        twins, whose = [], self._whose.get(at)
+        twins, whose = [], self.whose.get(at)
         for lane, way in enumerate(self.renamings.all):
             if at == REST:
                 twins.append((at, self.rests(way(self.rests.values[number]))))
@@ -186,7 +187,7 @@ class Places:
         if at in (REST, MONITORS):
             numbers: Any = self.rests if at == REST else self.monitors
             return self._fingerprint(at, numbers.values[number])
-        if self._whose[at] in self.links:
+        if self.whose[at] in self.links:
             queues = (self.queue.values[queue] for queue in self.backlog.values[number])
             return self._fingerprint(at, *sorted(map(self._fingerprint, queues)))
         each = (

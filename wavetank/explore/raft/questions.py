@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import partial
 from itertools import chain, product, starmap
+from math import prod
 from typing import Any, TypeVar
 
 from wavetank.explore.fingerprints import Numbers, Table
@@ -102,9 +103,12 @@ class Questions:
         for place in places if self._whole else ():
             if place & mask not in others:
                 asked = self.asked
+                singles = set(self.places.with_single_queues(place))
+                if len(singles) != prod(map(len, self.places.backlogs(place))):
+                    raise DoesNotApply("confluence", "a queue that it passes over was not asked")
                 needs = [
                     self.readers[inv].learning(self._ask_whole, inv, single)
-                    for single in self.places.with_single_queues(place)
+                    for single in singles
                     for inv in self._whole
                 ]
                 if not any(needs):
@@ -115,6 +119,17 @@ class Questions:
             if len(kept) > KEPT_MOST:
                 kept.clear()
         return news
+
+    def has_left_out(self, place: int, among: Sequence[int]) -> bool:
+        """Whether there is something to ask of places ``among`` it that is not asked of it."""
+        asked = None
+        while asked != self.asked:  # an outline that grows makes the same questions new
+            asked = self.asked
+            self._members_held.discard(place & self._of_members)
+            self._others_held.discard(place & self._of_others)
+            self.ask([place])
+        self.ask(among)
+        return asked != self.asked
 
     def _say(self, check: Callable[..., Iterable[str]], *shown: Any) -> None:
         self.asked += 1

@@ -183,6 +183,8 @@ class Tables(Space):
                 raise DoesNotApply("tables", "they lead elsewhere than the rules")
         elif not all(self._is_among(then, [place, *after]) for then in truly):
             raise DoesNotApply("confluence", "a step of the rules leads to a world that it lacks")
+        elif self.questions.has_left_out(place, list(map(self.number, self.worlds(place, 16)))):
+            raise DoesNotApply("confluence", "a world that it passes over was not asked")
         if self.places.renamings is not None and truly:
             self._look_at_names(truly[place % len(truly)])
 

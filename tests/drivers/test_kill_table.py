@@ -1,0 +1,58 @@
+"""``wavetank bench defects``: what counts as found, and what is kept."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from wavetank.bad_input import BadInput
+from wavetank.hunts.kill_table import Shot, Shots, figures
+
+QUICKLY = ("--seeds", "2", "--budget", "3000", "--no-shrink")
+
+TOO_STRICT = '''
+from wavetank.own import always
+
+@always("raft", source="a misunderstanding")
+def nobody_stands(group):
+    """No member gets beyond term 0."""
+    yield from (f"{each} does" for each, m in group.members.items() if m.disk.written.term)
+'''
+
+
+def test_a_defect_is_found_and_the_clean_model_holds_beside_it(wavetank) -> None:
+    done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--json")
+    (row,) = json.loads(done.stdout)
+    assert (done.returncode, row["found"], row["false_alarms"], row["clean"]) == (0, 2, {}, "held")
+
+
+def test_what_breaks_without_the_defect_too_is_no_finding(wavetank, tmp_path: Path) -> None:
+    (tmp_path / "strict.py").write_text(TOO_STRICT)
+    done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--with", "strict.py")
+    assert done.returncode == 1
+    assert "0/2" in done.stdout
+    assert "R3 by walk: no finding, for nobody_stands breaks without it too" in done.stdout
+
+
+def test_the_clean_model_has_no_bit_that_flips(wavetank) -> None:
+    """That breaks ordinary invariants, and rightly so."""
+    done = wavetank("bench", "defects", "M1", *QUICKLY[2:], "--seeds", "1", "--clean", "--json")
+    (row,) = json.loads(done.stdout)
+    assert (done.returncode, row["found"], row["clean"]) == (0, 1, "held")
+
+
+def test_the_kill_table_keeps_its_hunts_and_counts_a_miss_as_never(tmp_path: Path) -> None:
+    shots = Shots(tmp_path / "kills.json")
+    for shot in (Shot(10, 1.0, "law", 5), Shot(30, 3.0, "law", 7), Shot(5, 60.0)):
+        shots.add(str(shot.steps), shot)
+    row = figures(list(Shots(tmp_path / "kills.json").known.values()))
+    assert (row["found"], row["median_steps"], row["length_max"]) == (2, 30, 7)
+
+
+@pytest.mark.parametrize("was, now", [('"code": "', '"code": "0'), ('"steps": 10', '"steps": "x"')])
+def test_a_kill_table_of_other_code_or_a_damaged_one(tmp_path: Path, was: str, now: str) -> None:
+    kept = tmp_path / "kills.json"
+    Shots(kept).add("R1", Shot(10, 1.0))
+    kept.write_text(kept.read_text().replace(was, now))
+    with pytest.raises(BadInput, match="expected a new file"):
+        Shots(kept)
