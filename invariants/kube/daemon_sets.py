@@ -129,7 +129,8 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
             if not most:  # nothing wakes it for a pod that has not come there
                 here = [pod for pod in here if pod.spec.node_name]
             if any(node_of(pod) == name and pod.status.phase == "Failed" for pod in pods):
-                fewest = 0 if plane.processes[ProcessName(CONTROLLER)].later else fewest
+                waits = plane.processes[ProcessName(CONTROLLER)].later
+                fewest = 0 if waits or may_have_missed_a_node(plane, owner) else fewest
             if not is_let_in(plane, owner.spec.template.spec, owner.metadata.namespace):
                 fewest = 0
             if is_bad and surges and most:

@@ -151,6 +151,28 @@ def only_pods_that_were_made_are_waited_for(
 
 @transition(
     "kube",
+    source="replica_set.go: updatePod, deletePod; UIDTrackingControllerExpectations [RS-1]",
+    sees=(Notified,),
+    by=(REPLICA_SETS,),
+)
+def a_deletion_is_waited_for_until_it_shows(
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+) -> Iterator[str]:
+    """A pod that is expected to go is ticked off when it is seen to go, and by no other news."""
+    for told in observed:
+        if told.stream != Pod.kind:
+            continue
+        was, now = (plane.processes[told.process].memory or {} for plane in (before, after))
+        for event in told.events:
+            owner, uid = _uid_of_owner(event.obj), event.obj.metadata.uid
+            if owner in was and uid in was[owner].deletions:
+                goes = event.type == "DELETED" or is_deleting(event.obj)
+                if goes == (uid in now[owner].deletions):
+                    yield f"{told.sentence()}, and {'still' if goes else 'no longer'} waits for it"
+
+
+@transition(
+    "kube",
     source="replica_set.go: claimPods; controller_utils.go: ExpectationsTimeout [RS-2]",
     sees=(Asked, ReconcileRan),
     by=(REPLICA_SETS,),

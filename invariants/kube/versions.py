@@ -85,6 +85,10 @@ def _is_complete(deployment: Deployment) -> bool:
     return is_seen and counts == {deployment.spec.replicas}
 
 
+def _images(revision: ControllerRevision) -> list[str]:
+    return [each["image"] for each in revision.data["spec"]["template"]["spec"]["containers"]]
+
+
 def _kept_too_long(plane: ControlPlane, owner: StatefulSet | DaemonSet) -> Iterator[str]:
     uid = owner.metadata.uid
     used = {
@@ -117,7 +121,12 @@ def _kept_too_long(plane: ControlPlane, owner: StatefulSet | DaemonSet) -> Itera
     template = owner.spec.template.metadata.labels
     images = [container.image for container in owner.spec.template.spec.containers]
     said = newest.data["spec"]["template"]
-    if [each["image"] for each in said["spec"]["containers"]] != images:
+    if _images(newest) != images:
+        # One that a namesake has left is taken as it is, under its name (``snapshot``, update.go).
+        name, every = f"{key_of(owner)}-", plane.objects(ControllerRevision.kind)
+        left = (each for each in every if each not in revisions and key_of(each).startswith(name))
+        if images in map(_images, left):
+            return
         yield f"{key_of(newest)} is the newest version of {key_of(owner)}, and is not its template"
     if said["metadata"].get("labels") != template:
         yield f"{key_of(newest)} is the newest version of {key_of(owner)}, with other labels"

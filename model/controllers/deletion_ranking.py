@@ -40,14 +40,14 @@ class Candidate:
     """
 
     name: ObjectName
-    node_name: NodeName = ""
-    phase: str = "Running"
-    ready_since: int | None = None
-    cost: int = 0
+    node_name: NodeName
+    phase: str
+    ready_since: int | None
+    cost: int
+    restarts: int
+    created: int
+    uid: Uid
     related: int = 0
-    restarts: int = 0
-    created: int = 0
-    uid: Uid = Uid("")
 
 
 def ranked(pods: Sequence[Pod], related: Iterable[Pod] = (), now: int | None = None) -> list[Pod]:

@@ -18,15 +18,20 @@ from wavetank.model.controllers.deletion_ranking import (
 RECORDED = Path(__file__).resolve().parents[3] / "shared/conformance/kubernetes/controllers"
 
 
+def pod(name: str, node_name: str, **said: Any) -> Candidate:
+    usual = {"phase": "Running", "ready_since": None, "cost": 0, "restarts": 0, "created": 0}
+    return Candidate(name, node_name, **{**usual, "uid": "", **said})
+
+
 def names(*candidates: Candidate, now: int | None = None) -> list[str]:
     return [candidate.name for candidate in rank_for_deletion(candidates, now)]
 
 
 def test_the_pod_that_serves_least_goes_first() -> None:
-    ready = Candidate("ready", "n1", ready_since=10)
-    starting = Candidate("starting", "n1")
-    pending = Candidate("pending", "n1", phase="Pending")
-    unassigned = Candidate("unassigned", "", phase="Pending")
+    ready = pod("ready", "n1", ready_since=10)
+    starting = pod("starting", "n1")
+    pending = pod("pending", "n1", phase="Pending")
+    unassigned = pod("unassigned", "", phase="Pending")
     assert names(ready, starting, pending, unassigned) == [
         "unassigned",
         "pending",
@@ -36,21 +41,21 @@ def test_the_pod_that_serves_least_goes_first() -> None:
 
 
 def test_crowded_nodes_are_thinned_and_ranks_are_counted_once() -> None:
-    pods = [Candidate(f"p{i}", "n1" if i < 3 else "n2", ready_since=5) for i in range(5)]
-    ranked = rank_for_deletion(with_related(pods, [pod.node_name for pod in pods]))
-    assert [pod.node_name for pod in ranked[:3]] == ["n1", "n1", "n1"]
+    pods = [pod(f"p{i}", "n1" if i < 3 else "n2", ready_since=5) for i in range(5)]
+    ranked = rank_for_deletion(with_related(pods, [each.node_name for each in pods]))
+    assert [each.node_name for each in ranked[:3]] == ["n1", "n1", "n1"]
 
 
 def test_current_releases_compare_ages_by_powers_of_two_then_uid() -> None:
-    older = Candidate("older", "n1", ready_since=1000, created=1000, uid="a")
-    younger = Candidate("younger", "n1", ready_since=1010, created=1010, uid="b")
+    older = pod("older", "n1", ready_since=1000, created=1000, uid="a")
+    younger = pod("younger", "n1", ready_since=1010, created=1010, uid="b")
     assert names(older, younger) == ["younger", "older"]
     assert names(older, younger, now=3000) == ["older", "younger"]
 
 
 def test_a_deletion_cost_outweighs_age() -> None:
-    dear = Candidate("dear", "n1", ready_since=100, cost=5)
-    cheap = Candidate("cheap", "n1", ready_since=1)
+    dear = pod("dear", "n1", ready_since=100, cost=5)
+    cheap = pod("cheap", "n1", ready_since=1)
     assert names(dear, cheap, now=200) == ["cheap", "dear"]
 
 
@@ -73,6 +78,8 @@ def candidate(pod: dict[str, Any]) -> Candidate:
         pod["spec"].get("nodeName", ""),
         status.get("phase", ""),
         ready,
+        cost=0,
+        uid="",
         restarts=max((c["restartCount"] for c in status.get("containerStatuses", ())), default=0),
         created=seconds(pod["metadata"].get("creationTimestamp")),
     )

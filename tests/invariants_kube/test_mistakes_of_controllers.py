@@ -142,6 +142,12 @@ MISTAKES = {
         lambda right: lambda uid, pods, now: stops_early(right(uid, pods, now)),
         Scale("default/web", 5),
     ),
+    "a_deletion_is_waited_for_until_it_shows": (
+        "ports",
+        "controllers.expectations._lowered",
+        lambda right: lambda memory, uid, count=0, **_: right(memory, uid, count),
+        Scale("default/web", 1),
+    ),
     "a_pod_wakes_its_replica_set": (
         "rivals",
         "controllers.adoption.keys_for_orphan",

@@ -140,6 +140,13 @@ def test_scaling_stops_at_the_room_and_at_the_quota() -> None:
     assert "at 5 replicas" in ask("scale web=8", cluster(*TWO, *web, quota)).problems[0].title
 
 
+def test_the_cheapest_pod_goes_first() -> None:
+    web = pods("web", "n1 n1 n2")
+    web[2]["metadata"]["annotations"] = {"controller.kubernetes.io/pod-deletion-cost": "-1"}
+    steps = ask("scale web=2", cluster(*TWO, *web)).schedule
+    assert [step.pod for step in steps if step.verb == "delete"] == ["default/web-2"]
+
+
 def test_new_nodes_have_their_daemons() -> None:
     base = cluster(
         node("n1"), *pods("agent", "n1", owner="DaemonSet"), *pods("web", "- - -", cpu=2)

@@ -53,12 +53,16 @@ class Shot:
 
 
 def clean(order: Order) -> Order:
-    """The same hunt without the entry; of an anomaly, without faults that no other hunt has."""
-    config = order.config
-    if isinstance(order.defect, Anomaly):
-        usual = map(striking, (order.layer.config(), *variants_of(order.layer.name).values()))
-        config = spared(config, sorted(striking(config).difference(*usual)))
-    return evolve(order, config=config, defect=None)
+    """The same hunt without the entry.
+
+    An anomaly is in the clean model: what it names is not asked, and the faults that no other hunt
+    has do not strike.
+    """
+    if not isinstance(order.defect, Anomaly):
+        return evolve(order, defect=None)
+    usual = map(striking, (order.layer.config(), *variants_of(order.layer.name).values()))
+    config = spared(order.config, sorted(striking(order.config).difference(*usual)))
+    return evolve(order, config=config, defect=None, but=order.defect.breaks)
 
 
 def _breaks_without(order: Order, trace: Trace) -> bool:

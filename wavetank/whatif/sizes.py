@@ -8,7 +8,7 @@ from functools import partial
 from wavetank.counted import counted
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.controllers.deletion_ranking import Candidate, rank_for_deletion, with_related
+from wavetank.model.controllers.deletion_ranking import ranked
 from wavetank.model.controllers.stateful_set.members import ordinal_of
 from wavetank.model.scheduler.snapshot import NodeInfo, with_node
 from wavetank.whatif import events
@@ -66,15 +66,12 @@ def _scaled(new: Sequence[Pod], surplus: Sequence[Pod], cluster: Cluster) -> Non
 
 def _first_to_go(cluster: Cluster, owner: Owner) -> list[Pod]:
     every = (*cluster.pending.values(), *(p for info in cluster.snapshot.nodes for p in info.pods))
-    pods = {pod.metadata.name: pod for pod in every if cluster.facts.owners[key_of(pod)] == owner}
+    pods = [pod for pod in every if cluster.facts.owners[key_of(pod)] == owner]
     if owner.kind == "StatefulSet":
-        return sorted(pods.values(), key=ordinal_of, reverse=True)
-    candidates = [
-        Candidate(name, p.spec.node_name, p.status.phase, 0 if p.status.ready else None)
-        for name, p in pods.items()
-    ]
-    related = with_related(candidates, (each.node_name for each in candidates))
-    return [pods[each.name] for each in rank_for_deletion(related)]
+        return sorted(pods, key=ordinal_of, reverse=True)
+    # A dump does not say when it was made: not before the latest time in it.
+    times = (max(pod.metadata.creation_timestamp, pod.status.ready_since or 0) for pod in pods)
+    return ranked(pods, pods, max(times, default=0))
 
 
 def _what_follows(cluster: Cluster, owner: Owner, replicas: int) -> list[str]:

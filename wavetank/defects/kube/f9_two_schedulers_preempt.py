@@ -16,7 +16,12 @@ DEFECT = Anomaly(
     title="One scheduler preempts a pod, the other puts its successor back, again and again.",
     source="kubernetes/kubernetes issue 130429",
     layer="kube",
-    breaks=("preempting_comes_to_an_end",),
+    breaks=(
+        "preempting_comes_to_an_end",
+        "a_pending_pod_has_no_placement",
+        "pods_are_bound_where_they_fit",
+        "replicas_converge",
+    ),
     holds=("the_scheduler_binds_where_the_pod_fits", "only_less_important_pods_make_room"),
     faults="none: the second scheduler is quicker",
     config=evolve(
