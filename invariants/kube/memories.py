@@ -6,7 +6,7 @@ chance to set right what its informers have told meanwhile.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
@@ -152,23 +152,29 @@ def only_pods_that_were_made_are_waited_for(
 @transition(
     "kube",
     source="replica_set.go: updatePod, deletePod; UIDTrackingControllerExpectations [RS-1]",
-    sees=(Notified,),
+    sees=(Notified, Answered),
     by=(REPLICA_SETS,),
 )
 def a_deletion_is_waited_for_until_it_shows(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
+    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Any, ...]
 ) -> Iterator[str]:
-    """A pod that is expected to go is ticked off when it is seen to go, and by no other news."""
+    """A pod that is to go is ticked off when it is seen to go or that fails, and no sooner."""
     for told in observed:
-        if told.stream != Pod.kind:
-            continue
         was, now = (plane.processes[told.process].memory or {} for plane in (before, after))
-        for event in told.events:
-            owner, uid = _uid_of_owner(event.obj), event.obj.metadata.uid
-            if owner in was and uid in was[owner].deletions:
-                goes = event.type == "DELETED" or is_deleting(event.obj)
-                if goes == (uid in now[owner].deletions):
-                    yield f"{told.sentence()}, and {'still' if goes else 'no longer'} waits for it"
+        for owner, uid, is_over in _news_of_pods(told, was):
+            expected = owner in was and uid in was[owner].deletions
+            if expected and is_over == (uid in now[owner].deletions):
+                yield f"{told.sentence()}, and {'still' if is_over else 'no longer'} waits for it"
+
+
+def _news_of_pods(told: Notified | Answered, owners: Iterable[str]) -> Iterator[tuple[Any, ...]]:
+    """Whose pod it may be, its uid, and whether its deletion is over for who has asked for it."""
+    if isinstance(told, Notified):
+        for event in told.events if told.stream == Pod.kind else ():
+            goes = event.type == "DELETED" or is_deleting(event.obj)
+            yield _uid_of_owner(event.obj), event.obj.metadata.uid, goes
+    elif isinstance(told.request, Delete):
+        yield from ((owner, told.request.uid, not told.response.ok) for owner in owners)
 
 
 @transition(

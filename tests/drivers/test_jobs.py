@@ -64,6 +64,14 @@ def test_what_a_task_finds_is_told_before_it_ends() -> None:
     assert steps == [0]
 
 
+def test_a_finding_is_told_before_it_is_shrunk() -> None:
+    told: list[Progress] = []
+    (trace,) = Order.of(**WORDS).carry_out(1, told.append).traces
+    raw, shrunk = (each for each in told if each.found is not None)
+    assert (raw.is_raw, shrunk.is_raw, shrunk.found) == (True, False, trace)
+    assert not any(each.doing.startswith("shrinking") for each in told[: told.index(raw)])
+
+
 def test_a_hunt_without_a_run_is_undecided() -> None:
     class Idle(Processes):
         def wait(self, seconds: float) -> None:

@@ -34,6 +34,13 @@ def test_what_breaks_without_the_defect_too_is_no_finding(wavetank, tmp_path: Pa
     assert "R3 by walk: no finding, for nobody_stands breaks without it too" in done.stdout
 
 
+def test_the_trace_of_a_hunt_that_was_kept_is_saved(wavetank, tmp_path: Path) -> None:
+    for folder in ("first", "again"):
+        wavetank("bench", "defects", "R3", *QUICKLY, "--keep", "kept.json", "--save", folder)
+    (first,), (again,) = (list((tmp_path / each).iterdir()) for each in ("first", "again"))
+    assert first.name == again.name
+
+
 def test_the_clean_model_has_no_bit_that_flips(wavetank) -> None:
     """That breaks ordinary invariants, and rightly so."""
     done = wavetank("bench", "defects", "M1", *QUICKLY[2:], "--seeds", "1", "--clean", "--json")

@@ -10,7 +10,8 @@ from attrs import frozen
 from tests.explore.questions import invariant
 from wavetank.explore.explore import explore
 from wavetank.explore.space import Question
-from wavetank.invariants.invariant import Kind
+from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.world import Action, Component, Layer, Rule, Schedule, Transition
 
 
@@ -54,7 +55,41 @@ def test_a_schedule_is_not_done_with_its_first_step() -> None:
     assert lasso_in("AyB ByA AxZ BxZ", Round()) is None
 
 
+def test_each_world_has_its_own_bound() -> None:
+    """A and B come to C by the same round."""
+    hurried = invariant(it_arrives, Kind.EVENTUALLY, "rooms", within=lambda r: 1 if r == "B" else 5)
+    assert found_in("AxC BxC CxD DxZ AoB", (Go("x"),), hurried).actions == (Go("o"),)
+
+
+def test_what_is_only_late_hides_nothing_that_is_broken() -> None:
+    late = invariant(it_arrives, Kind.EVENTUALLY, "rooms", within=1)
+    never = invariant(lambda room: iter(["it is in Q"] * (room == "Q")), of="rooms")
+    doors = "AxB BxC CxZ CoQ QxZ"
+    assert found_in(doors, (Go("x"),), late).verdict == "not_reached"
+    assert found_in(doors, (Go("x"),), late, never).evidence == ("it is in Q",)
+
+
+@pytest.mark.parametrize(("counts_to", "verdict"), [(5, None), (4, "livelock")])
+def test_a_world_that_repeats_while_a_ghost_goes_on(counts_to: int, verdict: str | None) -> None:
+    @ghost("rooms", start=lambda room: 0)
+    def doors_passed(count: int, *_: Any) -> int:
+        """As far as it counts."""
+        return min(count + 1, counts_to)
+
+    def it_gets_far(room: str, count: int) -> Iterator[str]:
+        yield from ["not yet"] * (count < 5)
+
+    far = invariant(it_gets_far, Kind.EVENTUALLY, "rooms", within=9, ghosts=(doors_passed,))
+    trace = found_in("AxB BxA", (Go("x"),), far)
+    assert (trace and trace.verdict) == verdict
+
+
 def lasso_in(doors: str, *calm: Action) -> Any:
+    trace = found_in(doors, calm, invariant(it_arrives, Kind.EVENTUALLY, "rooms", within=9))
+    return trace and tuple("".join(go.by for go in way) for way in (trace.actions, trace.loop))
+
+
+def found_in(doors: str, calm: tuple[Action, ...], *invariants: Invariant) -> Any:
     leads = {(room, by): then for room, by, then in doors.split()}
     go = Rule(
         Go,
@@ -68,14 +103,12 @@ def lasso_in(doors: str, *calm: Action) -> Any:
     )
     parts = (Component("rooms", lambda room: room),)
     layer = Layer("rooms", object, lambda _: "A", (go, fall, both), parts, lambda _: calm)
-    arrives = invariant(it_arrives, Kind.EVENTUALLY, "rooms", within=9)
-    trace: Any = explore(Question(layer, None, (arrives,)), liveness=True).trace
-    return trace and tuple("".join(go.by for go in way) for way in (trace.actions, trace.loop))
+    return explore(Question(layer, None, invariants), liveness=True).trace
 
 
 def test_a_livelock_is_saved_with_its_loop(wavetank: Callable[..., Any], tmp_path: Path) -> None:
     own = ("--with", str(Path(__file__).parents[2] / "examples/own_world.py"))
-    assert wavetank("explore", "polite", "--liveness", *own).returncode == 1
+    assert wavetank("explore", "polite", "--liveness", "candidates=2", *own).returncode == 1
     (saved,) = tmp_path.rglob("polite-*.json")
     replayed = wavetank("replay", str(saved), *own).stdout
     assert "again and again: give way who=2" in replayed

@@ -4,6 +4,7 @@ import multiprocessing
 import os
 import signal
 from collections.abc import Iterator
+from enum import IntFlag
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,7 @@ from attrs import evolve, frozen
 from tests.explore.questions import invariant
 from wavetank.bad_input import BadInput
 from wavetank.explore.explore import explore
+from wavetank.explore.fingerprints import Fingerprinter
 from wavetank.explore.search import Limits, Means, Searched, shifts
 from wavetank.explore.space import Question
 from wavetank.model.world import Action, Component, Layer, Rule, Transition
@@ -69,6 +71,22 @@ def test_whole_worlds_are_as_many_as_their_fingerprints() -> None:
 
 def test_depth_first_misses_nothing_within_its_depth() -> None:
     assert counts(limits=Limits(6), means=Means(depth_first=True))[0] == counts(limits=Limits(6))[0]
+
+
+def test_depth_first_is_complete_where_all_is_within_its_depth() -> None:
+    deepest = explore(QUESTION).searched.depth
+    for depth in (deepest, deepest + 1):
+        searched = explore(QUESTION, limits=Limits(depth), means=Means(depth_first=True)).searched
+        assert searched.is_complete == (depth > deepest)
+
+
+def test_what_is_spilled_may_lie_in_the_checkpoint(tmp_path: Path) -> None:
+    assert counts(means=Means(spill=tmp_path / "run/table", checkpoint=tmp_path / "run")) == ALL
+
+
+def test_flags_without_a_name_are_told_apart() -> None:
+    bits = IntFlag("bits", ())
+    assert Fingerprinter()(bits(0)) != Fingerprinter()(bits(4))
 
 
 def test_a_shortest_way_outlives_a_checkpoint_and_other_workers(tmp_path: Path) -> None:

@@ -21,10 +21,11 @@ from wavetank.model.apiserver.requests import Create, Update
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import DEFAULT_FAULTS, web_deployment
 from wavetank.model.cluster.containers import LoseReadiness
-from wavetank.model.cluster.failures import Crash
+from wavetank.model.cluster.failures import Crash, RefuseWrite
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.rare_wishes import SwitchOff
 from wavetank.model.cluster.users import Apply, DeleteObject, DeletePod, RollOut, Scale
+from wavetank.model.cluster.work import CatchUp, Receive, Reconcile
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.references import Reference
 from wavetank.model.worlds.kube import KUBE
@@ -263,6 +264,16 @@ def test_a_mistake_is_told(name: str) -> None:
     assert broken(start, action) == []
     with put_back(defect):
         assert broken(start, action) == [name]
+
+
+def test_a_deletion_that_was_refused_and_is_waited_for_is_told(monkeypatch) -> None:
+    name, process = "a_deletion_is_waited_for_until_it_shows", "replicaset-controller"
+    start = Run(KUBE, WORLDS["rivals"], Checker.of(KUBE, (invariant_named(KUBE, name),)))
+    start.follow((Apply("ReplicaSet default/a#2"), CatchUp("scheduler")))
+    start.follow((Receive(f"{process}/ReplicaSet"), Reconcile(process)))
+    assert not Run.resume(start).step(RefuseWrite(process))
+    monkeypatch.setattr("wavetank.model.controllers.expectations._lowered", lambda m, *_, **__: m)
+    assert "still waits for it" in Run.resume(start).step(RefuseWrite(process))[0].evidence[0]
 
 
 def test_an_address_that_changes_is_told() -> None:

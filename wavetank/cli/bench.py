@@ -136,25 +136,34 @@ def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots)
         polishes=options.save is not None,
         shrinks=not options.no_shrink,
     )
-    traces: list[Trace] = []
+    traces: dict[int, tuple[Trace, ...]] = {}
+
+    def hunted(order: Order, key: str) -> Shot:
+        with progress(key) as on_progress:
+            result = order.carry_out(1, on_progress)
+        if result.interrupted:
+            raise KeyboardInterrupt
+        traces[order.seed] = result.traces
+        return Shot.of(order, result)
 
     def shot(order: Order) -> Shot:
         key = f"{name}{'' if order.defect else ' clean'}, {driver}, {order.budget}, {order.seed}"
         key += "" if order.shrinks else ", as found"
+        key += ", polished" if order.polishes else ""
         if key not in shots.known:
-            with progress(key) as on_progress:
-                result = order.carry_out(1, on_progress)
-            if result.interrupted:
-                raise KeyboardInterrupt
-            shots.add(key, Shot.of(order, result))
-            traces.extend(result.traces if shots.known[key].invariant else ())
+            shots.add(key, hunted(order, key))
         return shots.known[key]
 
     seeds = range(options.seed, options.seed + (1 if driver == "explore" else options.seeds))
     row = {"id": name, "world": order.layer.name, "driver": driver}
-    row |= figures([shot(evolve(order, seed=seed)) for seed in seeds])
-    if options.save is not None and traces:
-        save_trace(min(traces, key=lambda trace: len(trace.actions)), options.save)
+    by_seed = {seed: shot(evolve(order, seed=seed)) for seed in seeds}
+    row |= figures(list(by_seed.values()))
+    if options.save is not None and row["found"]:
+        _, best = min((each.length, seed) for seed, each in by_seed.items() if each.invariant)
+        if best not in traces:  # its hunt was kept, its trace was not
+            hunted(evolve(order, seed=best), name)
+        for trace in traces[best]:
+            save_trace(trace, options.save)
     if options.clean:
         row["clean"] = shot(clean(evolve(order, seed=options.seed))).false_alarm or HELD
     return row

@@ -111,13 +111,13 @@ def explore(
     _check(limits, means, how, exact=exact, confluence=confluence, liveness=liveness)
     with put_back(defect), ExitStack() as stack:
         method, checkpoint = _method(question, "plain" if liveness else how, confluence), None
-        if means.spill is not None:
-            means.spill.mkdir(parents=True, exist_ok=True)
         if means.checkpoint is not None:
             about = _about(question, defect) | {"options": [how, confluence, means.depth_first]}
             checkpoint = stack.enter_context(closing(Checkpoint(means.checkpoint, about)))
             checkpoint.method = checkpoint.method or asdict(method)
             method = Method(**checkpoint.method)
+        if means.spill is not None:
+            means.spill.mkdir(parents=True, exist_ok=True)
         while True:
             began = monotonic()
             try:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import fields, is_dataclass
-from enum import Enum
+from enum import Enum, Flag
 from functools import cache
 from hashlib import blake2b
 from types import FunctionType, NoneType
@@ -65,6 +65,8 @@ class Fingerprinter:
 
 @cache
 def _parts_of(kind: Any) -> Callable[[Any], Any]:
+    if issubclass(kind, Flag):
+        return lambda value: (value.value,)  # a combination may have no name
     if issubclass(kind, Enum):
         return lambda value: (value.name,)
     if issubclass(kind, tuple | frozenset | FrozenList):

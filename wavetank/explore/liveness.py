@@ -49,6 +49,7 @@ class Lively(Plain):
         self._ghosts = sorted({ghost.name for inv in eventually for ghost in inv.ghosts})
         self._fingerprint_of = Fingerprinter()
         self._settle: set[Hashable] = set()
+        self._late: tuple[int, Way] | None = None
         self._graph: dict[int, Node] = {}
         self._came: dict[int, tuple[int, Action] | None] = {}
 
@@ -83,16 +84,26 @@ class Lively(Plain):
         )
 
     def ask(self, places: Sequence[Place]) -> None:
-        """Run the fair rounds from each; once for all that have one shape after the first round."""
+        """Run the fair rounds from each; once for all that are alike but before the first round.
+
+        What is late and does not repeat is undecided, and waits: something else may break for sure.
+        """
         for place in places:
             first, then = self._round(place)
             ghosts = (then.ghosts[name] for name in self._ghosts)
-            shape = (self.question.layer.shape(then.world), *ghosts)
-            if shape not in self._settle:
-                for way, there in (((), place), (first, then)):
-                    if calm_down(self._patient, there.readings, there.world).findings:
-                        raise Broken(*way)
-                self._settle.add(shape)
+            reached = self._patient.reached(place.world, place.readings)
+            is_so = ((bool(each.missing), each.value) for each in reached)
+            bounds = self._patient.bounds(place.world).values()
+            shape = (self.question.layer.shape(then.world), *ghosts, *is_so, *bounds)
+            if shape in self._settle:
+                continue
+            for way, there in (((), place), (first, then)):
+                calm = calm_down(self._patient, there.readings, there.world)
+                if calm.verdict == "not_reached":
+                    self._late = self._late or (self._name(place), way)
+                elif calm.findings:
+                    raise Broken(*way)
+            self._settle.add(shape)
 
     def _round(self, place: Place) -> tuple[Way, Place]:
         layer = self.question.layer
@@ -111,19 +122,25 @@ class Lively(Plain):
         return Place(world, readings.monitors, readings.ghosts)
 
     def lasso(self) -> tuple[Way, Way] | None:
-        """The way to a nearest fair loop in which something is missing or moves, and the loop."""
+        """The way to a nearest fair loop in which something is missing or moves, and the loop.
+
+        Where there is none: the way to the first world from which something was late, and no loop.
+        """
         graph = self._graph
         order = {name: at for at, name in enumerate(self._came)}
         found = [sorted(each, key=order.__getitem__) for each in _components(graph)]
         for names in sorted(found, key=lambda each: order[each[0]]):
             loop = _fair_loop({name: graph[name] for name in names})
             if loop:
-                way, came = [], self._came[names[0]]
-                while came is not None:
-                    way.append(came[1])
-                    came = self._came[came[0]]
-                return tuple(reversed(way)), loop
-        return None
+                return self._way_to(names[0]), loop
+        return self._late and ((*self._way_to(self._late[0]), *self._late[1]), ())
+
+    def _way_to(self, name: int) -> Way:
+        way, came = [], self._came.get(name)
+        while came is not None:
+            way.append(came[1])
+            came = self._came[came[0]]
+        return tuple(reversed(way))
 
 
 def _fair_loop(component: dict[int, Node]) -> Way:

@@ -60,8 +60,8 @@ HANG_SHRINK_MOST = 8.0
 class Progress:
     """Where a hunt stands: runs and steps made, seconds gone, and what it is doing.
 
-    ``found``: a counterexample that is new; ``learned``: ways for the corpus, now and then. Who
-    keeps them at once loses nothing when the process is killed.
+    ``found``: a counterexample that is new, or ``is_raw``: yet to be shrunk; ``learned``: ways for
+    the corpus, now and then. Who keeps them at once loses nothing when the process is killed.
     """
 
     episodes: int
@@ -69,6 +69,7 @@ class Progress:
     seconds: float
     doing: str = "hunting"
     found: Trace | None = None
+    is_raw: bool = False
     learned: Corpus | None = None
 
 
@@ -326,6 +327,9 @@ class _Hunt:
         if self.found_after is None:
             self.found_after = (self.steps, self.seconds)
         hangs = run.findings[0].invariant is NO_STEP_HANGS
+        driver = "random walk" if self.ground.driver == WALK else self.ground.driver
+        if self.ground.shrinks and not hangs:
+            self._tell(found=trace_of(run, self.defect, driver, self.seed), is_raw=True)
         until = max(self.budget.seconds or inf, self.seconds + SHRINK_LEAST)
         if hangs:
             until = min(until, self.seconds + HANG_SHRINK_MOST)
@@ -347,7 +351,6 @@ class _Hunt:
                 if not self.interrupted:
                     shrunk = shrink(best, on_progress=shrinking, enough=enough, canonical=True)
                     best, self.interrupted = shrunk.run, shrunk.interrupted
-            driver = "random walk" if self.ground.driver == WALK else self.ground.driver
             trace = trace_of(best, self.defect, driver, self.seed)
         named = zip(self.ground.names, self.ground.variants, strict=False)
         variant = next((name for name, config in named if config is run.config), "")

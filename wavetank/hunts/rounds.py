@@ -71,10 +71,14 @@ class Part:
 
 @frozen
 class Found:
-    """A ``trace``, as text, of the task of this ``number``, which is not over yet."""
+    """A ``trace``, as text, of the task of this ``number``, which is not over yet.
+
+    One that ``is_raw`` is not shrunk, and counts only if nothing follows it.
+    """
 
     number: int
     trace: str
+    is_raw: bool = False
 
 
 class Crew(Protocol):
@@ -209,7 +213,8 @@ class _Merged:
         """A part waits until those before it are there; a trace is told at once, to be saved."""
         if isinstance(news, Found):
             if news.number >= len(self.parts) and news.number not in self.waiting:
-                self.early.append(news)
+                left = (e for e in self.early if e.number != news.number or not e.is_raw)
+                self.early = [*left, news]
                 self._tell(found=load_trace(news.trace, SOURCE))
         elif news is not None:
             self.waiting[news.number] = news

@@ -29,7 +29,7 @@ DEATHS_MOST = 3
 
 def _tell(pipe: Any, task: Task, now: Progress) -> None:
     if now.found is not None:
-        pipe.send(Found(task.number, dump_trace(now.found)))
+        pipe.send(Found(task.number, dump_trace(now.found), now.is_raw))
     if pipe.poll():  # nothing is sent to who is busy: the other end is gone
         raise EOFError
 

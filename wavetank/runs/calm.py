@@ -5,12 +5,13 @@ apart: *reached* (and it stays reached), *livelock* (something is missing while 
 repeats: it will be missing for ever, or seems so where the layer cannot say for certain) and
 *not_reached* (the bound was hit first: undecided about what comes later, a violation of the stated
 bound). What was reached must stay so, for as long as the invariants ask, or until the shape
-repeats: then it stays so for ever.
+repeats: then it stays so for ever. While a ghost that an invariant reads goes on changing, a shape
+that repeats decides nothing before the bound.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
 from typing import Generic, TypeVar
 
 from attrs import define, frozen
@@ -60,7 +61,7 @@ def calm_down(checker: Checker[W], readings: Readings, world: W) -> CalmVerdict[
     bounds = checker.bounds(world)
     actions: list[Action] = []
     ends: list[int] = []
-    shapes: dict[Hashable, tuple[int, W]] = {}
+    shapes: dict[Hashable, tuple[int, W, Readings]] = {}
     rounds = 0
     is_last_look = False
     while stays:
@@ -74,20 +75,23 @@ def calm_down(checker: Checker[W], readings: Readings, world: W) -> CalmVerdict[
         late = tuple(f for f in missing if bounds[f.invariant.name] <= rounds)
         shape = layer.shape(world)
         if shape in shapes:
-            first, then = shapes[shape]
+            first, then, known = shapes[shape]
             cycle = rounds - first
             moving = _unsettled(stays, cycle)
-            return CalmVerdict(
-                "livelock" if moving else "reached",
-                moving,
-                rounds,
-                tuple(actions),
-                world,
-                tuple(ends),
-                cycle,
-                layer.alike(then, world),
-            )
-        shapes[shape] = rounds, world
+            waiting = [each.invariant for each in moving or stays.values()]
+            is_same = know_the_same(waiting, known, readings)
+            if is_same or late or all(bounds[inv.name] + inv.lasting < rounds for inv in waiting):
+                return CalmVerdict(
+                    "livelock" if moving else "reached",
+                    moving,
+                    rounds,
+                    tuple(actions),
+                    world,
+                    tuple(ends),
+                    cycle,
+                    is_same and layer.alike(then, world),
+                )
+        shapes[shape] = rounds, world, readings
         if late:
             return CalmVerdict("not_reached", late, rounds, tuple(actions), world, tuple(ends))
         for action in layer.calm(world):
@@ -118,6 +122,12 @@ def calm_down(checker: Checker[W], readings: Readings, world: W) -> CalmVerdict[
         rounds += 1
         ends.append(len(actions))
     return CalmVerdict("reached", (), rounds, tuple(actions), world, tuple(ends))
+
+
+def know_the_same(invariants: Iterable[Invariant], one: Readings, two: Readings) -> bool:
+    """Whether the ghosts that they read are equal: one that goes on may bring what is missing."""
+    names = (ghost.name for inv in invariants for ghost in inv.ghosts)
+    return all(one.ghosts[name] == two.ghosts[name] for name in names)
 
 
 @define

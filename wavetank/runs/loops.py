@@ -11,7 +11,7 @@ from typing import TypeVar
 from wavetank.invariants.asking import Finding
 from wavetank.invariants.checker import Checker, Readings
 from wavetank.model.world import Action, Layer
-from wavetank.runs.calm import CalmVerdict, calm_down
+from wavetank.runs.calm import CalmVerdict, calm_down, know_the_same
 
 W = TypeVar("W")
 
@@ -52,7 +52,7 @@ def go_round(
 def _unsettled(
     checker: Checker[W], readings: Readings, start: W, loop: tuple[Action, ...]
 ) -> tuple[Finding, ...]:
-    layer, world = checker.layer, start
+    layer, world, known = checker.layer, start, readings
     wronged, at_first = set(owed(layer, world)), checker.reached(world, readings)
     found: dict[str, Finding] = {}
     for action in loop:
@@ -64,7 +64,9 @@ def _unsettled(
                 said = now.missing or (f"it changes from {first.value} to {now.value}, and back",)
                 found.setdefault(now.invariant.name, Finding(now.invariant, said))
         readings, world = after(checker, readings, world, action)
-    return tuple(found.values()) if world == start and not wronged else ()
+    if world != start or wronged:
+        return ()
+    return tuple(f for f in found.values() if know_the_same((f.invariant,), known, readings))
 
 
 def _is_enabled(layer: Layer[W], world: W, action: Action) -> bool:

@@ -100,3 +100,8 @@ class Remembered:
                 self.depths[key] = depth
                 new.append(position)
         return new
+
+    def still_at(self, depth: int, fingerprints: Sequence[int], places: Sequence[Any]) -> list[int]:
+        """The positions of those to which no shorter way was found."""
+        keys = places if self._exact else fingerprints
+        return [position for position, key in enumerate(keys) if self.depths[key] == depth]

@@ -93,11 +93,20 @@ class Worker:
             self._drop(depth, slice(-batch, None))
             if self.bell[0] or monotonic() > until:
                 break
+        if shift.depth is None and list(self._levels) == [shift.deepest]:
+            self._drop_the_nearer(*self._levels)
         if shift.calls:
             self.bell[0] = 1
         waiting = {depth: len(places) for depth, (_, places) in self._levels.items()}
         told = space.taken, space.remarks, space.checks
         return Report(generated, waiting, self._depth, broken, is_cramped, *told)
+
+    def _drop_the_nearer(self, depth: int) -> None:
+        """Depth first, a place waits where it is cut off, though a shorter way has expanded it."""
+        assert isinstance(self.visited, Remembered)
+        numbers, places = self._levels.pop(depth)
+        if left := self.visited.still_at(depth, self.space.fingerprints(places), places):
+            self._wait(depth, [numbers[at] for at in left], [places[at] for at in left])
 
     def _next(self, shift: Shift) -> int | None:
         if shift.depth is not None:
