@@ -103,6 +103,12 @@ def may_have_missed_a_node(plane: ControlPlane, owner: DaemonSet) -> bool:
     return any(node_of(pod) not in open for pod in pods)
 
 
+def _seems_served(plane: ControlPlane, owner: DaemonSet, node: str) -> bool:
+    """A node that comes back wakes none in whose name a pod is: a failed one, a namesake's."""
+    managers = (controller_of(pod) for pod in plane.objects(Pod.kind) if pod.spec.node_name == node)
+    return (owner.kind, owner.metadata.name) in ((by.kind, by.name) for by in managers if by)
+
+
 def _judged(owners: Iterable[DaemonSet]) -> Iterator[DaemonSet]:
     for owner in owners:
         if not is_deleting(owner) and owner.spec.template.spec.affinity is None:
@@ -129,8 +135,9 @@ def daemons_are_on_every_node(plane: ControlPlane) -> Iterator[str]:
             if not most:  # nothing wakes it for a pod that has not come there
                 here = [pod for pod in here if pod.spec.node_name]
             if any(node_of(pod) == name and pod.status.phase == "Failed" for pod in pods):
-                waits = plane.processes[ProcessName(CONTROLLER)].later
-                fewest = 0 if waits or may_have_missed_a_node(plane, owner) else fewest
+                fewest = 0 if plane.processes[ProcessName(CONTROLLER)].later else fewest
+            if not here and _seems_served(plane, owner, name):
+                fewest = 0 if may_have_missed_a_node(plane, owner) else fewest
             if not is_let_in(plane, owner.spec.template.spec, owner.metadata.namespace):
                 fewest = 0
             if is_bad and surges and most:

@@ -44,6 +44,10 @@ class TestKube(machine("kube").TestCase):  # type: ignore[misc]
     settings = ordinary(10)
 
 
+class TestNetwork(machine("network").TestCase):  # type: ignore[misc]
+    settings = ordinary(5)
+
+
 class TestFull(machine("full").TestCase):  # type: ignore[misc]
     settings = ordinary(2, steps=15)
 

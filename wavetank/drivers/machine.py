@@ -15,7 +15,9 @@ import json
 import zlib
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from inspect import get_annotations
 from itertools import chain, islice
+from keyword import iskeyword
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -220,6 +222,15 @@ class _NextStep(st.SearchStrategy[Any]):
         return data.draw(self._usual)  # it says that nothing is enabled
 
 
+def _name_of(row: Row[Any]) -> str:
+    """That of its method, for which Hypothesis writes source code: ``continue`` would not do."""
+    name = row.name.replace(".", "_")
+    is_taken = (
+        iskeyword(name) or hasattr(LayerMachine, name) or name in get_annotations(LayerMachine)
+    )
+    return f"{name}_" if is_taken else name
+
+
 def _method(number: int, layer_rule: Row[Any]) -> Any:
     """The Hypothesis rule of one action kind."""
 
@@ -229,7 +240,7 @@ def _method(number: int, layer_rule: Row[Any]) -> Any:
     def act(self: LayerMachine, action: Action) -> None:
         self.act(layer_rule, action)
 
-    act.__name__ = act.__qualname__ = layer_rule.name.replace(".", "_")
+    act.__name__ = act.__qualname__ = _name_of(layer_rule)
     return precondition(is_enabled)(rule(action=_Enabled(layer_rule))(act))
 
 
@@ -248,14 +259,14 @@ def machine_for(
     """
     start = layer.start(config)
     rules = {
-        layer_rule.name.replace(".", "_"): _method(number, layer_rule)
+        _name_of(layer_rule): _method(number, layer_rule)
         for number, layer_rule in enumerate(layer.rules)
         if layer_rule.allowed(start)
     }
     places = [
         (number, name)
         for number, row in enumerate(layer.rules)
-        if (name := row.name.replace(".", "_")) in rules
+        if (name := _name_of(row)) in rules
         for _ in range(row.weight or 1)
     ]
     Random(0).shuffle(places)
