@@ -126,8 +126,10 @@ def the_least_useful_pods_go_first(nothing: None, seen: Asked) -> Iterator[str]:
     It is asked at the first deletion of a sync that has adopted and released nothing.
     """
     view = seen.view
-    rs = seen.first and isinstance(seen.request, Delete) and view.get(ReplicaSet, str(seen.key))
-    if not rs:
+    if not seen.first or not isinstance(seen.request, Delete):
+        return
+    rs = view.get(ReplicaSet, str(seen.key))
+    if rs is None:
         return
     going = getattr(seen.memory.get(rs.metadata.uid), "deletions", ())
     pods = [pod for pod in view.managed_by(Pod, rs.metadata.uid) if counts_for(rs, pod)]
