@@ -85,7 +85,7 @@ def test_what_is_spilled_may_lie_in_the_checkpoint(tmp_path: Path) -> None:
 
 
 def test_flags_without_a_name_are_told_apart() -> None:
-    bits = IntFlag("bits", ())
+    bits = IntFlag("bits", ("first",))
     assert Fingerprinter()(bits(0)) != Fingerprinter()(bits(4))
 
 

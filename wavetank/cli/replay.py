@@ -29,7 +29,7 @@ examples:
   wavetank replay traces/FILE.json --rebase   find an equivalent trace after the model changed
 
 exit codes: 1 the trace still breaks its invariant, 0 it holds now, 2 the file is bad,
-3 a step is not possible any more, or undecided: something is late, but no state repeats
+3 a step is not possible any more
 """
 
 
@@ -72,7 +72,7 @@ def run(options: argparse.Namespace) -> int:
                 }
             )
         )
-        return _exit_code(trace, outcome)
+        return _exit_code(outcome)
     _print_story(trace, pause=options.step)
     clean = replay_clean(trace)
     if clean is not None:
@@ -83,7 +83,7 @@ def run(options: argparse.Namespace) -> int:
             "from those that the trace was saved with (--rebase saves it again)"
         )
     say(f"{options.file}: {_SUMMARY[outcome.outcome]} (step {outcome.step}): {outcome.why}")
-    return _exit_code(trace, outcome)
+    return _exit_code(outcome)
 
 
 _SUMMARY = {
@@ -94,9 +94,7 @@ _SUMMARY = {
 }
 
 
-def _exit_code(trace: Trace, outcome: Replay) -> int:
-    if outcome.outcome == "same" and trace.verdict == "not_reached":
-        return 3
+def _exit_code(outcome: Replay) -> int:
     return {"same": 1, "other": 1, "holds": 0, "not_enabled": 3}[outcome.outcome]
 
 

@@ -30,8 +30,7 @@ EPILOG = """\
 examples:
   wavetank shrink traces/FILE.json      a shorter or plainer trace is saved beside it
 
-exit codes: 1 the trace, shrunk, still breaks its invariant, 2 it does not, or the file is bad,
-3 undecided: something is late, but no state repeats
+exit codes: 1 the trace, shrunk, still breaks its invariant, 2 it does not, or the file is bad
 """
 
 
@@ -73,7 +72,7 @@ def run(options: argparse.Namespace) -> int:
         else:
             say(f"{path}: {length}{cut or ', as short as it can be made'}")
     complain(kept)
-    return 3 if short.verdict == "not_reached" else 1
+    return 1
 
 
 def _shrunk(trace: Trace) -> tuple[Trace, bool]:
