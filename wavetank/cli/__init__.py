@@ -130,13 +130,13 @@ def _parsed(arguments: Sequence[str]) -> argparse.Namespace:
 def _strictly(top: argparse.ArgumentParser, arguments: Sequence[str]) -> argparse.Namespace:
     """The options; one that is unknown is told with the nearest and the usage of its command."""
     options, rest = top.parse_known_args(arguments)
+    if not rest:
+        return options
     command = _inner(top, options)
     many = [a for a in command._actions if not a.option_strings and a.nargs == "*" and not a.type]
-    if rest and many and not any(word.startswith("-") for word in rest):
+    if many and not any(word.startswith("-") for word in rest):
         # argparse ends such a list at the first option
         setattr(options, many[-1].dest, [*getattr(options, many[-1].dest), *rest])
-        return options
-    if not rest:
         return options
     known = [flag for action in command._actions for flag in action.option_strings]
     unknown = next((word for word in rest if word.startswith("-")), rest[0])

@@ -84,7 +84,7 @@ class Lively(Plain):
         )
 
     def ask(self, places: Sequence[Place]) -> None:
-        """Run the fair rounds from each; once for all that are alike but before the first round.
+        """Run the fair rounds from each; once for all that have the same ahead of them.
 
         What is late and does not repeat is undecided, and waits: something else may break for sure.
         """

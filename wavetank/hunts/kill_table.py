@@ -18,10 +18,8 @@ from wavetank.explore.own_code import own_files
 from wavetank.hunts.fault_choice import spared, striking
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.order import Order
-from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Kind
 from wavetank.runs.failure import watched
-from wavetank.runs.run import Run
+from wavetank.runs.replay import as_far_as_possible
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import replace_file
 from wavetank.worlds import variants_of
@@ -72,10 +70,7 @@ def _breaks_without(order: Order, trace: Trace) -> bool:
     if not asked:
         return False
     with watched():
-        run = Run(order.layer, without.config, Checker.of(order.layer, asked))
-        if not run.findings and not run.follow(trace.actions) and asked[0].kind is Kind.EVENTUALLY:
-            run.settle()
-    return bool(run.findings)
+        return bool(as_far_as_possible(trace, without.config, asked).findings)
 
 
 class Shots:

@@ -7,7 +7,7 @@ any more. Where the digests along the way differ, the first such step is named a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import attrs
@@ -112,16 +112,20 @@ def replay_clean(trace: Trace) -> Replay | None:
     if defect is None or isinstance(defect, Anomaly):
         return None
     layer = layer_named(trace.layer)
-    run = Run(layer, trace.config, Checker.of(layer, _asked(trace, layer, only=True)))
-    for action in trace.actions:
-        if refusal(layer, run.world, action) is None and run.step(action):
-            break
-    if not run.findings and _is_liveness(trace, layer):
-        run.settle(trace.loop)
+    run = as_far_as_possible(trace, trace.config, _asked(trace, layer, only=True))
     if run.findings:
         said = "; ".join(run.findings[0].evidence)
         return Replay("other", len(run.actions), f"the clean model breaks it too: {said}")
     return Replay("holds", len(run.actions), "the invariant holds")
+
+
+def as_far_as_possible(trace: Trace, config: Any, asked: Sequence[Invariant]) -> Run[Any]:
+    """Those of its steps that are possible in ``config``, and its calm, until something breaks."""
+    layer = layer_named(trace.layer)
+    run = Run(layer, config, Checker.of(layer, asked))
+    if not run.findings and not run.follow(trace.actions) and _is_liveness(trace, layer):
+        run.settle(trace.loop)
+    return run
 
 
 def _replay(trace: Trace, *, only: bool) -> Replay:
