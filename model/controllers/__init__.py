@@ -1,1 +1,1 @@
-"""The controllers: one file each, each a pure reconcile over what its informers show."""
+"""Kubernetes controllers, each modelled as a pure reconcile over its informer caches."""

@@ -1,11 +1,13 @@
-"""The repair loops of addresses and node ports: what no Service has is given back to its range.
+"""Service IP and node port repair loops: release allocations that no Service uses.
 
-Models ``controller/repair.go`` of pkg/registry/core/service ``ipallocator`` and ``portallocator``,
-which run beside the API servers. An API server takes a number out of its range *before* it writes
-the Service, and may die in between. Rules of this file: a range is read before the Services, so
-that whoever has a number by then is found; one that seems lost may be on its way to a Service, and
-is given back only when it was missed several times. Runs only where a world's ``controllers`` name
-it.
+Models ``controller/repair.go`` of ``ipallocator`` and ``portallocator`` in
+pkg/registry/core/service, which run alongside the API servers. An API server allocates an IP or
+port *before* it writes the Service, and can crash in between.
+
+Each pass reads the allocation range before it lists the Services, so that it finds every Service
+that holds an allocation by then. An unused allocation may belong to a Service that is still being
+created, so it is released only after several passes. The controller runs only if the configuration
+lists it in ``controllers``.
 """
 
 from __future__ import annotations
@@ -23,19 +25,19 @@ from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName
 
 EVERY = 180
-"""Seconds between two passes."""
+"""Interval between repair passes, in seconds."""
 
 TIMES = 3
-"""Passes in a row in which an address has to be missed (``numRepairsBeforeLeakCleanup``)."""
+"""Consecutive passes that must find an allocation unused (``numRepairsBeforeLeakCleanup``)."""
 
 
 def is_leaked(times: int) -> bool:
-    """Whether an address that was missed in so many passes belongs to nobody."""
+    """Return whether an allocation found unused in ``times`` passes counts as leaked."""
     return times >= TIMES
 
 
 def numbers_of(range_name: str, service: Service) -> tuple[int, ...]:
-    """What a Service has of a range."""
+    """Return the Service's allocations from a range: node ports, or its IPv4 cluster IP."""
     if range_name == PORTS:
         return node_ports(service.spec)
     number = number_of(service.spec.cluster_ip, "IPv4")
@@ -44,28 +46,36 @@ def numbers_of(range_name: str, service: Service) -> tuple[int, ...]:
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """One pass over a range, of this name."""
-    found: Response = yield Get(RangeAllocation.kind, key)
-    if found.code == 404:
+    """Run one repair pass over the allocation range named ``key``."""
+    allocation: Response = yield Get(RangeAllocation.kind, key)
+    if allocation.code == 404:
         return Reconciled(EVERY, "nothing was given yet")
     services: Response = yield List(Service.kind)
-    for answer in (found, services):
-        if not answer.ok:
-            return again_after(answer)
+    for response in (allocation, services):
+        if not response.ok:
+            return again_after(response)
     used = {number for kv in services.obj for number in numbers_of(key, kv.value)}
     memory: FrozenMap[str, FrozenMap[int, int]] = yield Recall()
     missed = memory.get(key, FrozenMap())
-    times = {number: missed.get(number, 0) + 1 for number in found.obj.given if number not in used}
-    lost = [number for number, count in times.items() if is_leaked(count)]
-    left = tuple(sorted(used.union(found.obj.given).difference(lost)))
-    if set(left) != set(found.obj.given):  # one that a Service has got after all is taken again
-        answer = yield Update(evolve(found.obj, given=left), found.resource_version)
-        if not answer.ok:
-            return again_after(answer)
+    times = {
+        number: missed.get(number, 0) + 1 for number in allocation.obj.given if number not in used
+    }
+    leaked = [number for number, count in times.items() if is_leaked(count)]
+    allocated = tuple(sorted(used.union(allocation.obj.given).difference(leaked)))
+    if set(allocated) != set(
+        allocation.obj.given
+    ):  # also re-allocates values that a Service still uses
+        response = yield Update(
+            evolve(allocation.obj, given=allocated), allocation.resource_version
+        )
+        if not response.ok:
+            return again_after(response)
     memory = yield Recall()
-    still = FrozenMap({number: count for number, count in times.items() if number not in lost})
-    yield Remember(memory.set(key, still))
-    return Reconciled(EVERY, f"given back: {', '.join(map(str, lost)) or 'nothing'}")
+    suspected = FrozenMap(
+        {number: count for number, count in times.items() if number not in leaked}
+    )
+    yield Remember(memory.set(key, suspected))
+    return Reconciled(EVERY, f"given back: {', '.join(map(str, leaked)) or 'nothing'}")
 
 
 ADDRESS_REPAIR = Controller(

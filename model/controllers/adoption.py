@@ -1,10 +1,12 @@
-"""Which objects are a controller's own: those that it has made, and orphans that it takes in.
+"""Adoption and release of the objects that a controller manages.
 
-Models ``ControllerRefManager`` (``pkg/controller/controller_ref_manager.go``). Rules of this file:
-what is managed by somebody else is never touched. An owned object whose labels the selector no
-longer finds is let go, an orphan that it finds is taken in, unless either side is on its way out;
-before the first of them the API server is asked whether the owner is still there, for the cache may
-be behind (kubernetes/kubernetes#42639). Each is an update of the version in the cache.
+Models ``ControllerRefManager`` (``pkg/controller/controller_ref_manager.go``). Objects with a
+different controller are never touched. An owned object that no longer matches the selector is
+released unless the owner is being deleted. A matching orphan is adopted unless it or the owner is
+being deleted.
+
+Before the first adoption, the owner is read from the API server, because the cache may be stale
+(kubernetes/kubernetes#42639). Each adoption or release is an update based on the cached version.
 """
 
 from __future__ import annotations
@@ -40,38 +42,39 @@ def claim(
     belongs: Callable[[Obj], bool] = _any,
     finalizers: tuple[str, ...] = (),
 ) -> Program[Ask, Any, list[Obj] | Response]:
-    """The owner's objects of a kind, by key, after orphans were taken in and others let go.
+    """Adopt matching orphans, release objects that no longer match, and return the owned objects.
 
-    ``wanted``: only these are looked at. ``belongs``: what must hold beside the selector.
-    ``finalizers``: what those get that are taken in. Gives the answer that has failed instead.
+    The result is sorted by key. If a request fails, return its response instead. Only objects that
+    pass ``wanted`` are considered. ``belongs`` must hold in addition to the selector.
+    ``finalizers`` are added to adopted objects.
     """
-    mine: list[Obj] = []
-    stays = not is_deleting(owner)
+    owned: list[Obj] = []
+    owner_is_live = not is_deleting(owner)
     for obj in filter(wanted, view.managed_by(kind, owner.metadata.uid)):
         if matches(selector, obj.metadata.labels) and belongs(obj):
-            mine.append(obj)
-        elif stays:
-            answer: Response = yield view.update(_without(obj, owner))
-            if has_failed(answer):
-                return answer
-    found = [o for o in orphans_of(view, owner, selector, kind) if wanted(o) and belongs(o)]
-    if not stays or not found:
-        return mine
-    if refused := (yield from is_still_there(owner)):
-        return refused
-    for obj in found:
-        taken: Response = yield view.update(_with(_without(obj, owner), owner, finalizers))
-        if has_failed(taken):
-            return taken
-        if taken.ok:
-            mine.append(taken.obj)
-    return sorted(mine, key=key_of)
+            owned.append(obj)
+        elif owner_is_live:
+            released: Response = yield view.update(_without(obj, owner))
+            if has_failed(released):
+                return released
+    orphans = [o for o in orphans_of(view, owner, selector, kind) if wanted(o) and belongs(o)]
+    if not owner_is_live or not orphans:
+        return owned
+    if failure := (yield from is_still_there(owner)):
+        return failure
+    for obj in orphans:
+        adopted: Response = yield view.update(_with(_without(obj, owner), owner, finalizers))
+        if has_failed(adopted):
+            return adopted
+        if adopted.ok:
+            owned.append(adopted.obj)
+    return sorted(owned, key=key_of)
 
 
 def orphans_of(
     view: View, owner: KubeObject, selector: LabelSelector | None, kind: type[Obj]
 ) -> Iterable[Obj]:
-    """The objects that nobody manages, that are not on their way out, and that it could take in."""
+    """Yield the adoptable objects: matching, without a controller and not being deleted."""
     namespace = owner.metadata.namespace
     for obj in view.managed_by(kind, ORPHANS):
         metadata = obj.metadata
@@ -81,7 +84,10 @@ def orphans_of(
 
 
 def is_still_there(owner: KubeObject) -> Program[Ask, Any, Response | None]:
-    """Ask the API server whether this very owner is there, and stays; gives why not, if so."""
+    """Check with the API server that the owner exists, has the same UID and is not being deleted.
+
+    Return None if so, and an error response otherwise.
+    """
     live: Response = yield Get(owner.kind, key_of(owner))
     if not live.ok:
         return live
@@ -92,8 +98,10 @@ def is_still_there(owner: KubeObject) -> Program[Ask, Any, Response | None]:
 
 def _with(obj: Any, owner: KubeObject, finalizers: tuple[str, ...]) -> Any:
     references = (owner_of(owner), *obj.metadata.owner_references)
-    held = tuple(dict.fromkeys((*finalizers, *obj.metadata.finalizers)))
-    return evolve(obj, metadata=evolve(obj.metadata, owner_references=references, finalizers=held))
+    merged = tuple(dict.fromkeys((*finalizers, *obj.metadata.finalizers)))
+    return evolve(
+        obj, metadata=evolve(obj.metadata, owner_references=references, finalizers=merged)
+    )
 
 
 def _without(obj: Any, owner: KubeObject) -> Any:
@@ -103,9 +111,9 @@ def _without(obj: Any, owner: KubeObject) -> Any:
 
 
 def keys_for_orphan(view: View, event: WatchEvent, kind: type[Any]) -> tuple[str, ...]:
-    """The keys of the objects of ``kind`` that could take in an orphan that has changed.
+    """Return the keys of the objects of ``kind`` whose ``spec.selector`` matches a changed orphan.
 
-    Those whose ``spec.selector`` finds it; none when nothing has changed that they look at.
+    Return nothing if the object was already an orphan and its labels are unchanged.
     """
     obj, old = event.obj, event.old
     if event.type == "DELETED" or is_deleting(obj) or controller_of(obj) is not None:
@@ -113,5 +121,5 @@ def keys_for_orphan(view: View, event: WatchEvent, kind: type[Any]) -> tuple[str
     labels = obj.metadata.labels
     if old is not None and controller_of(old) is None and old.metadata.labels == labels:
         return ()
-    found = view.list(kind, obj.metadata.namespace)
-    return tuple(key_of(each) for each in found if matches(each.spec.selector, labels))
+    owners = view.list(kind, obj.metadata.namespace)
+    return tuple(key_of(each) for each in owners if matches(each.spec.selector, labels))

@@ -1,12 +1,14 @@
-"""Volumes are attached to the nodes whose pods want them, and detached when those are done.
+"""Attach/detach controller: attaches volumes to the nodes whose pods need them.
 
-Models ``pkg/controller/volume/attachdetach`` (attach_detach_controller.go, reconciler.go). Rules of
-this file: what is attached stands in the status of its node (``volumesAttached``), and beside it
-what its kubelet has mounted (``volumesInUse``), which alone keeps a volume there. One that a single
-node may have is attached nowhere else before it is detached. A node that is not ready and does not
-let go for six minutes has it taken away, whatever still writes there (``maxWaitForUnmount``).
-A real controller keeps its own record of what it has attached (``ActualStateOfWorld``), which no
-cache lets lag; this one asks the API server before it attaches.
+Models ``pkg/controller/volume/attachdetach`` (attach_detach_controller.go, reconciler.go). A node's
+status lists its attached volumes (``volumesAttached``) and those its kubelet has mounted
+(``volumesInUse``). Only a mount delays the detach of a volume that is no longer needed. A
+single-node volume must be detached before it is attached elsewhere. If a node is not ready and does
+not unmount within six minutes, the volume is force-detached, even if something still writes to it
+(``maxWaitForUnmount``).
+
+The real controller keeps its own record of attachments (``ActualStateOfWorld``), which is not
+subject to cache lag. This model instead reads the nodes from the API server before it attaches.
 """
 
 from __future__ import annotations
@@ -28,22 +30,22 @@ from wavetank.model.sorts import ProcessName
 LOOK = "volumes"
 
 LONGEST_UNMOUNT = 360
-"""Seconds that a node which is not ready is given to let go of a volume."""
+"""Seconds to wait for a not-ready node to unmount a volume before force-detaching it."""
 
 SEVERAL_NODES = frozenset({"ReadOnlyMany", "ReadWriteMany"})
-"""Access modes with which a volume may be on several nodes."""
+"""Access modes that allow a volume to be attached to multiple nodes."""
 
 Unwanted = FrozenMap[str, Noticed]
-"""Since when a volume is wanted no longer on a node that has it, by ``node/volume``."""
+"""Time at which each attached volume stopped being needed, keyed by ``node/volume``."""
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Detach what is wanted no longer, then attach what is."""
+    """Detach the volumes that are no longer needed, then attach the missing ones."""
     since: Unwanted = yield Recall()
     nodes = {node.metadata.name: node for node in view.list(Node)}
     wanted = _wanted(view)
-    has = {name: set(attached_to(node)) for name, node in nodes.items()}
+    attached = {name: set(attached_to(node)) for name, node in nodes.items()}
     unwanted: dict[str, Noticed] = {}
     for name, node in nodes.items():
         for volume in attached_to(node):
@@ -51,14 +53,14 @@ def reconcile(view: View, key: str) -> Reconciling:
                 continue
             began = since.get(f"{name}/{volume}", Noticed(view.now)).at
             if may_detach(node, volume, view.now - began):
-                has[name].discard(volume)
+                attached[name].discard(volume)
             else:
                 unwanted[f"{name}/{volume}"] = Noticed(began)
     taken = {volume for node in nodes.values() for volume in attached_to(node)}
     for name, volumes in wanted.items():
         for volume in volumes if name in nodes else ():
             if volume not in taken or _may_be_on_several(view.get(PersistentVolume, volume)):
-                has[name].add(volume)
+                attached[name].add(volume)
                 taken.add(volume)
     yield Remember(FrozenMap(unwanted))
     if fresh := taken.difference(*map(attached_to, nodes.values())):
@@ -66,23 +68,23 @@ def reconcile(view: View, key: str) -> Reconciling:
         if not listed.ok or any(fresh.intersection(attached_to(e.value)) for e in listed.obj):
             return Reconciled(1)
     for name, node in nodes.items():
-        if has[name] != set(attached_to(node)):
-            answer: Response = yield view.update_status(with_attached(node, has[name]))
-            if not answer.ok:
+        if attached[name] != set(attached_to(node)):
+            response: Response = yield view.update_status(with_attached(node, attached[name]))
+            if not response.ok:
                 return Reconciled(1)
     waits = [each.at + LONGEST_UNMOUNT - view.now for each in unwanted.values()]
     return Reconciled(max(1, min(waits))) if waits else None
 
 
 def may_detach(node: Node, volume: str, seconds: int) -> bool:
-    """Whether a volume that is wanted no longer for so many seconds is taken from the node."""
+    """Return whether a volume that has not been needed for ``seconds`` can be detached."""
     if volume not in in_use_on(node):
         return True
     return node.status.ready != "True" and seconds >= LONGEST_UNMOUNT
 
 
 def _wanted(view: View) -> dict[str, set[str]]:
-    """By node, the volumes that its pods want; a pod that is at its end wants none."""
+    """Return the volumes that non-terminal pods need, by node name."""
     wanted: dict[str, set[str]] = {}
     for pod in view.list(Pod):
         if is_terminal(pod):

@@ -1,13 +1,15 @@
-"""Claims get their volumes: one that is there and fits, or one that is made for them.
+"""PersistentVolume controller: binds claims to existing or dynamically provisioned volumes.
 
-Models ``pkg/controller/volume/persistentvolume`` (pv_controller.go) and the provisioners of storage
-classes. Rules of this file: of the volumes with the fewest access modes that suffice the smallest
-is taken; one that is provisioned is as large as the claim.
+Models ``pkg/controller/volume/persistentvolume`` (pv_controller.go) and the storage class
+provisioners. Among the volumes with the fewest sufficient access modes, the smallest is chosen. A
+provisioned volume has the size that the claim requests.
 
-With ``WaitForFirstConsumer`` a claim waits until the scheduler has chosen a
-node for a pod that wants it, or where that does not look at claims, until such a pod has a node;
-its volume is made in that node's zone. The controller runs in served clusters, and where a world
-begins with a StorageClass or a PersistentVolume; elsewhere claims are somebody else's business.
+With ``WaitForFirstConsumer``, a claim stays unbound until the scheduler selects a node for a pod
+that uses it (or, if the scheduler ignores claims, until such a pod has a node). The volume is then
+provisioned in that node's zone.
+
+The controller runs in served clusters, and when the initial state has a StorageClass or a
+PersistentVolume. Otherwise claims are not managed here.
 """
 
 from __future__ import annotations
@@ -51,46 +53,49 @@ AVAILABLE, BOUND, RELEASED = "Available", "Bound", "Released"
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """A claim (``default/data``) looks for its volume; a volume without its claim is let go."""
+    """Bind a claim (a key such as ``default/data``), or sync a volume (a key without namespace)."""
     if not names_in_key(key)[0]:
         return (yield from _release(view, key))
     claim = view.get(PersistentVolumeClaim, key)
     if claim is None or claim.status.phase == BOUND:
         return None
-    of, named = class_of(claim, view.list(StorageClass)), claim.spec.rest.get("volumeName")
-    found = volumes_for(claim, of, view.list(PersistentVolume), None)
+    storage_class, named = (
+        class_of(claim, view.list(StorageClass)),
+        claim.spec.rest.get("volumeName"),
+    )
+    candidates = volumes_for(claim, storage_class, view.list(PersistentVolume), None)
     node = None
-    if waits_for_a_pod(of) and not named and key not in dict(map(claimant, found)):
+    if waits_for_a_pod(storage_class) and not named and key not in dict(map(claimant, candidates)):
         selected = claim.metadata.annotations.get(SELECTED_NODE) or _node_of_its_pod(view, claim)
         if not selected:
             return Reconciled(note="it waits for its first pod")
         node = view.get(Node, selected)
-        found = volumes_for(claim, of, found, node)
-    if found:
-        volume = min(found, key=lambda each: len(modes_of(each)))
-        is_its = claimant(volume) == (key, claim.metadata.uid)
-        answer = Response() if is_its else (yield view.update(with_claim(volume, claim)))
-    elif of is None or of.provisioner == BY_HAND or named:
+        candidates = volumes_for(claim, storage_class, candidates, node)
+    if candidates:
+        volume = min(candidates, key=lambda each: len(modes_of(each)))
+        is_reserved = claimant(volume) == (key, claim.metadata.uid)
+        response = Response() if is_reserved else (yield view.update(with_claim(volume, claim)))
+    elif storage_class is None or storage_class.provisioner == BY_HAND or named:
         return Reconciled(note="there is no volume for it")
     else:
-        volume = provisioned(claim, of, node)
-        answer = yield Create(volume)
+        volume = provisioned(claim, storage_class, node)
+        response = yield Create(volume)
     name, version = volume.metadata.name, view.resource_version(claim)
-    if answer.ok and not named:
+    if response.ok and not named:
         rest = claim.spec.rest.set("volumeName", str(name))
-        answer = yield view.update(evolve(claim, spec=evolve(claim.spec, rest=rest)))
-        claim, version = answer.obj, answer.resource_version
-    if answer.ok:
-        answer = yield UpdateStatus(
+        response = yield view.update(evolve(claim, spec=evolve(claim.spec, rest=rest)))
+        claim, version = response.obj, response.resource_version
+    if response.ok:
+        response = yield UpdateStatus(
             evolve(claim, status=VolumeStatus(BOUND, told_of(volume))), version
         )
-    return Reconciled(note=f"bound to {name}") if answer.ok else try_again(answer.reason)
+    return Reconciled(note=f"bound to {name}") if response.ok else try_again(response.reason)
 
 
 def _release(view: View, name: str) -> Reconciling:
-    """A volume whose claim is gone is deleted, or kept for whoever looks after it.
+    """Update a volume's phase; once its claim is deleted, delete or retain the volume.
 
-    That it is gone only the API server can tell: the cache may not show it yet.
+    A missing claim is confirmed with the API server, because the cache may not contain it yet.
     """
     volume = view.get(PersistentVolume, name)
     if volume is None:
@@ -98,18 +103,18 @@ def _release(view: View, name: str) -> Reconciling:
     key, uid = claimant(volume)
     phase = BOUND if uid else AVAILABLE
     if uid and not _has_uid(view.get(PersistentVolumeClaim, key), uid):
-        answer: Response = yield Get(PersistentVolumeClaim.kind, key)
-        if answer.code not in (200, 404):
-            return try_again(answer.reason)
-        phase = BOUND if _has_uid(answer.obj, uid) else RELEASED
+        response: Response = yield Get(PersistentVolumeClaim.kind, key)
+        if response.code not in (200, 404):
+            return try_again(response.reason)
+        phase = BOUND if _has_uid(response.obj, uid) else RELEASED
     policy = volume.spec.rest.get("persistentVolumeReclaimPolicy")
     if volume.status.phase != phase:
-        answer = yield view.update_status(evolve(volume, status=VolumeStatus(phase)))
+        response = yield view.update_status(evolve(volume, status=VolumeStatus(phase)))
     elif (phase, policy) == (RELEASED, "Delete"):
-        answer = yield view.delete(volume)
+        response = yield view.delete(volume)
     else:
         return Reconciled()
-    return None if answer.ok else try_again(answer.reason)
+    return None if response.ok else try_again(response.reason)
 
 
 def _has_uid(claim: PersistentVolumeClaim | None, uid: str) -> bool:
@@ -117,7 +122,7 @@ def _has_uid(claim: PersistentVolumeClaim | None, uid: str) -> bool:
 
 
 def _node_of_its_pod(view: View, claim: PersistentVolumeClaim) -> str:
-    """The node of the first pod that uses the claim and has one, "" for none."""
+    """Return the node of the first scheduled pod that uses the claim, or ""."""
     pods = view.list(Pod, claim.metadata.namespace)
     nodes = (pod.spec.node_name for pod in pods if key_of(claim) in claims_of(pod))
     return next(filter(None, nodes), "")
@@ -126,9 +131,9 @@ def _node_of_its_pod(view: View, claim: PersistentVolumeClaim) -> str:
 def provisioned(
     claim: PersistentVolumeClaim, of: StorageClass, node: Node | None
 ) -> PersistentVolume:
-    """The volume that the class's provisioner makes for the claim.
+    """Return the volume that the storage class's provisioner creates for the claim.
 
-    ``node``: for which it is wanted; then it is in that node's zone, and stays there.
+    If ``node`` is given, node affinity pins the volume to that node's zone.
     """
     name = f"pvc-{claim.metadata.uid}"
     rest = {
@@ -139,9 +144,9 @@ def provisioned(
     rest["volumeMode"] = claim.spec.rest.get("volumeMode", "Filesystem")
     zone = "" if node is None else node.metadata.labels.get(ZONE, "")
     if zone:
-        here = {"key": ZONE, "operator": "In", "values": [zone]}
+        in_zone = {"key": ZONE, "operator": "In", "values": [zone]}
         rest["nodeAffinity"] = freeze(
-            {"required": {"nodeSelectorTerms": [{"matchExpressions": [here]}]}}
+            {"required": {"nodeSelectorTerms": [{"matchExpressions": [in_zone]}]}}
         )
     spec = PersistentVolumeSpec(
         FrozenMap({"storage": requested_by(claim)}),
@@ -152,7 +157,7 @@ def provisioned(
 
 
 def told_of(volume: PersistentVolume) -> Rest:
-    """What a claim's status says of its volume."""
+    """Return the volume's access modes and capacity, as recorded in a bound claim's status."""
     sizes = {name: format_amount(name, amount) for name, amount in volume.spec.capacity.items()}
     return Rest({"accessModes": modes_of(volume), "capacity": FrozenMap(sizes)})
 

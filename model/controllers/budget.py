@@ -1,8 +1,8 @@
-"""The arithmetic of a PodDisruptionBudget.
+"""PodDisruptionBudget status calculation.
 
 Models ``trySync``, ``getExpectedPodCount``, ``countHealthyPods`` and ``buildDisruptedPodMap`` of
-the disruption controller. Rules of this file: plain values; times are seconds of the controller's
-own clock.
+the disruption controller, as functions of plain values. Times are in seconds on the controller's
+clock.
 """
 
 from __future__ import annotations
@@ -15,15 +15,15 @@ from wavetank.model.controllers.scaling import resolve_int_or_percent
 from wavetank.model.sorts import Uid
 
 DELETION_TIMEOUT = 120
-"""Seconds after an eviction for which its pod counts as good as gone."""
+"""Seconds after an eviction during which the pod counts as disrupted."""
 
 
 @frozen
 class Budget:
-    """A PodDisruptionBudget's spec: at most one of the two is set; with none, no pod may go.
+    """A PodDisruptionBudget's spec.
 
-    ``min_available``, ``max_unavailable``: pods, or a percentage of those expected as text
-    (``50%``).
+    ``min_available``, ``max_unavailable``: a pod count, or a percentage of the expected pods
+    (``50%``). At most one is set. If neither is, no disruption is allowed.
     """
 
     min_available: int | str | None = None
@@ -32,10 +32,12 @@ class Budget:
 
 @frozen
 class Guarded:
-    """A pod that the budget selects; ``controller`` is its controller's uid, "" for none.
+    """A pod selected by a PodDisruptionBudget.
 
-    ``name``: the pod's. ``ready``: its Ready condition is true. ``terminating``: its deletion was
-    asked for.
+    - ``name``: the pod's name.
+    - ``controller``: the UID of its controller, or "".
+    - ``ready``: whether its Ready condition is true.
+    - ``terminating``: whether its deletion has been requested.
     """
 
     name: str
@@ -46,12 +48,13 @@ class Guarded:
 
 @frozen
 class BudgetStatus:
-    """What the controller writes into the budget's status.
+    """A PodDisruptionBudget's status.
 
-    ``disrupted`` names the pods evicted lately that are still expected to go. ``expected_pods``:
-    how many there should be; ``desired_healthy``: how many of them must be healthy;
-    ``current_healthy``: how many are; ``disruptions_allowed``: how many may be evicted now, at
-    least 0.
+    - ``expected_pods``: the number of pods that should exist.
+    - ``desired_healthy``: the minimum number of healthy pods.
+    - ``current_healthy``: the current number of healthy pods.
+    - ``disruptions_allowed``: the number of evictions allowed now, at least 0.
+    - ``disrupted``: names of recently evicted pods whose deletion is still expected.
     """
 
     expected_pods: int
@@ -67,12 +70,11 @@ def budget_status(
     scales: Mapping[Uid, int],
     evicted_ago: Mapping[str, int],
 ) -> BudgetStatus | None:
-    """The status for these pods.
+    """Compute the budget's status from the pods it selects.
 
-    ``scales`` gives ``spec.replicas`` of each controller by uid; ``evicted_ago`` the seconds
-    since the eviction of each pod in ``status.disruptedPods``. None when the budget needs the
-    scale of a pod's controller and there is no such controller: then the controller gives up,
-    and allows no disruption.
+    ``scales`` maps each controller's UID to its ``spec.replicas``. ``evicted_ago`` maps each pod in
+    ``status.disruptedPods`` to the seconds since its eviction. Return None if the budget needs the
+    scale of a controller that does not exist; the sync then fails and allows no disruption.
     """
     counted = _expected(budget, pods, scales)
     if counted is None:
@@ -85,16 +87,16 @@ def budget_status(
 
 
 def disruptions_allowed(expected: int, healthy: int, desired: int) -> int:
-    """How many more pods may be evicted now."""
+    """Return how many more pods can be evicted now."""
     return max(0, healthy - desired) if expected > 0 else 0
 
 
 def _expected(
     budget: Budget, pods: Sequence[Guarded], scales: Mapping[Uid, int]
 ) -> tuple[int, int] | None:
-    """(expected pods, desired healthy), or None without the scale that it takes."""
-    said = budget.min_available if budget.max_unavailable is None else budget.max_unavailable
-    if said is None:
+    """Return (expected pods, desired healthy), or None if a required scale is missing."""
+    limit = budget.min_available if budget.max_unavailable is None else budget.max_unavailable
+    if limit is None:
         return 0, 0
     if isinstance(budget.min_available, int):
         return len(pods), budget.min_available
@@ -102,14 +104,14 @@ def _expected(
     if any(controller not in scales for controller in controllers):
         return None
     expected = sum(scales[controller] for controller in controllers)
-    count = resolve_int_or_percent(said, expected, round_up=True)
+    count = resolve_int_or_percent(limit, expected, round_up=True)
     return expected, count if budget.max_unavailable is None else max(0, expected - count)
 
 
 def disrupted_still_expected(
     pods: Sequence[Guarded], evicted_ago: Mapping[str, int]
 ) -> tuple[str, ...]:
-    """The evicted pods whose deletion is still awaited: present, not deleting, not overdue."""
+    """Return the evicted pods that still exist, are not terminating and have not timed out."""
     return tuple(
         pod.name
         for pod in sorted(pods, key=lambda pod: pod.name)

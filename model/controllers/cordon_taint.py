@@ -1,7 +1,8 @@
-"""A cordoned node has the taint that says so, by which spread constraints can leave it out.
+"""Cordon taint controller: keeps the unschedulable taint in sync with ``spec.unschedulable``.
 
-Models that part of ``doNoScheduleTaintingPass`` (pkg/controller/nodelifecycle), which has workers
-and a queue of its own there too. Rules of this file: one node a sync.
+The taint lets topology spread constraints exclude a cordoned node. Models this part of
+``doNoScheduleTaintingPass`` (pkg/controller/nodelifecycle), which also has its own queue and
+workers upstream. Each sync handles one node.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ CORDONED = Taint("node.kubernetes.io/unschedulable")
 
 
 def with_cordon_taint(node: Node, now: int | None = None) -> Node:
-    """The node with the taint if it is cordoned, and without it if not; itself where it is so."""
+    """Return the node tainted if and only if it is cordoned; the same object if unchanged."""
     spec = node.spec
     others = tuple(each for each in spec.taints if each.key != CORDONED.key)
     if (others != spec.taints) == spec.unschedulable:
@@ -27,7 +28,7 @@ def with_cordon_taint(node: Node, now: int | None = None) -> Node:
 
 
 def reconcile(view: View, key: str) -> Reconciling:
-    """Put the taint on one node, or take it off."""
+    """Add or remove the unschedulable taint on one node."""
     node = view.get(Node, key)
     if node is not None and (wanted := with_cordon_taint(node, view.now)) is not node:
         yield view.update(wanted)

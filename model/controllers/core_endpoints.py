@@ -1,8 +1,10 @@
-"""The Endpoints controller: the pods behind each Service, in one object of the Service's name.
+"""Endpoints controller: lists each Service's pods in an Endpoints object of the same name.
 
-Models ``pkg/controller/endpoint``. Rules of this file: a pod on its way out is not told. Endpoints
-have no owner; those that bear this controller's label go with their Service. Left out: the cut at
-a thousand addresses, and the mirroring into slices of Endpoints that users write.
+Models ``pkg/controller/endpoint``. Terminating pods are omitted. Endpoints objects have no owner
+reference; those with this controller's label are deleted with their Service.
+
+Not modelled: truncation at 1,000 addresses, and mirroring of user-written Endpoints into
+EndpointSlices.
 """
 
 from __future__ import annotations
@@ -32,42 +34,44 @@ MANAGED_BY_LABEL, MANAGER = "endpoints.kubernetes.io/managed-by", "endpoint-cont
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Make the Endpoints of one Service what its pods are."""
-    service, there = view.get(Service, key), view.get(Endpoints, key)
+    """Sync one Service's Endpoints object with its pods."""
+    service, existing = view.get(Service, key), view.get(Endpoints, key)
     if service is None:
-        if there is not None and there.metadata.labels.get(MANAGED_BY_LABEL) == MANAGER:
-            yield view.delete(there)
+        if existing is not None and existing.metadata.labels.get(MANAGED_BY_LABEL) == MANAGER:
+            yield view.delete(existing)
     elif service.spec.selector and service.spec.type != "ExternalName":
         meta = service.metadata
         labels = labels_of(service).set(MANAGED_BY_LABEL, MANAGER)
         subsets = freeze([*_subsets(service, view.list(Pod, meta.namespace))])
-        was = there or Endpoints(ObjectMeta(meta.name, meta.namespace))
-        rest = was.rest.set("subsets", subsets) if subsets else was.rest.discard("subsets")
-        wanted = Endpoints(evolve(was.metadata, labels=labels), rest)
-        if wanted != there:
-            yield Create(wanted) if there is None else view.update(wanted)
+        base = existing or Endpoints(ObjectMeta(meta.name, meta.namespace))
+        rest = base.rest.set("subsets", subsets) if subsets else base.rest.discard("subsets")
+        wanted = Endpoints(evolve(base.metadata, labels=labels), rest)
+        if wanted != existing:
+            yield Create(wanted) if existing is None else view.update(wanted)
     return None
 
 
 def _subsets(service: Service, pods: Iterable[Pod]) -> Iterator[dict[str, Any]]:
-    """One for all ports that lead to the same addresses (``RepackSubsets``)."""
+    """Yield one subset for each group of ports with the same addresses (``RepackSubsets``)."""
     by_port: dict[Ports, list[Endpoint]] = {}
     for ports, endpoints in endpoints_of(service, pods).items():
-        alone: list[Ports] = [(port,) for port in ports] if service.spec.ports else [()]
-        for port, each in product(alone, endpoints):
+        single_ports: list[Ports] = [(port,) for port in ports] if service.spec.ports else [()]
+        for port, each in product(single_ports, endpoints):
             if each.conditions.ready or not each.conditions.terminating:
                 by_port.setdefault(port, []).append(each)
     packed: dict[tuple[Endpoint, ...], list[EndpointPort]] = {}
-    for port, behind in by_port.items():
-        packed.setdefault(tuple(sorted(behind, key=lambda each: each.addresses)), []).extend(port)
-    for endpoints, leading in packed.items():
+    for port, backends in by_port.items():
+        packed.setdefault(tuple(sorted(backends, key=lambda each: each.addresses)), []).extend(port)
+    for endpoints, shared_ports in packed.items():
         subset: dict[str, Any] = {}
         for each in endpoints:
             key = "addresses" if each.conditions.ready else "notReadyAddresses"
             address = _said(each, "hostname", "nodeName", "targetRef")
             subset.setdefault(key, []).append(address | {"ip": each.addresses[0]})
-        told = [_said(each, "name", "port", "protocol", "appProtocol") for each in leading]
-        yield subset | {"ports": told} if told else subset
+        encoded_ports = [
+            _said(each, "name", "port", "protocol", "appProtocol") for each in shared_ports
+        ]
+        yield subset | {"ports": encoded_ports} if encoded_ports else subset
 
 
 def _said(value: Any, *keys: str) -> dict[str, Any]:

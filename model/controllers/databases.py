@@ -1,10 +1,12 @@
-"""An operator of a kind of one's own, as there are hundreds: databases, each with its volumes.
+"""Example operator for a Database custom resource with one pod and one PVC per member.
 
-Models what operators of Cassandra, RabbitMQ or ZooKeeper have in common: a custom resource says how
-many members a database has and how large their volumes are; each member is a pod and a claim. What
-the operator does wrong in the bank (A10, A12, A13, A14) each of those has done once (Sieve, OSDI
-2022). Rules of this file: it decides from what there is, never from what it has seen happen; an
-object is its uid, not its name. It runs only where a world's ``controllers`` name it.
+Models the pattern shared by the Cassandra, RabbitMQ and ZooKeeper operators: a custom resource
+specifies the number of members and their volume size. Its entries in the bug catalogue (A10, A12,
+A13, A14) are bugs that were found in those operators (Sieve, OSDI 2022).
+
+The operator is level-triggered: it acts on the current state, never on observed events. It
+identifies objects by UID, not by name. It runs only if the configuration lists it in
+``controllers``.
 """
 
 from __future__ import annotations
@@ -35,67 +37,67 @@ from wavetank.model.program import Program, program
 from wavetank.model.sorts import ProcessName
 
 DATABASE = "Database.example.com"
-"""The custom kind, as its objects are called in a world."""
+"""Qualified kind name of the custom resource."""
 
 VOLUMES = "example.com/volumes"
-"""The finalizer by which a database waits until its volumes are gone."""
+"""Finalizer that keeps a database until its volumes are deleted."""
 
 LABEL = "database"
-"""On pods and claims: the name of the database whose they are."""
+"""Label on pods and claims that holds the name of their database."""
 
 GIB = 1024**3
 
 
 def database(name: str, members: int, gigabytes: int) -> CustomResource:
-    """A database of so many members, each with a volume of this size."""
+    """Build a Database with ``members`` members, each with a volume of ``gigabytes`` GiB."""
     spec = FrozenMap({"members": members, "gigabytes": gigabytes})
     return CustomResource("Database", ObjectMeta(name), spec, api_version="example.com/v1")
 
 
 def members_of(it: CustomResource) -> tuple[str, ...]:
-    """The names of its members: of their pods and of their claims."""
+    """Return the member names, which are also the names of their pods and claims."""
     return tuple(f"{it.metadata.name}-{nth}" for nth in range(it.spec["members"]))
 
 
-def _labelled(view: View, kind: Any, it: CustomResource) -> dict[str, Any]:
-    """By name, what bears the label of the database."""
+def _labelled(view: View, kind: Any, db: CustomResource) -> dict[str, Any]:
+    """Return the objects of ``kind`` that carry the database's label, by name."""
     return {
         obj.metadata.name: obj
-        for obj in view.list(kind, it.metadata.namespace)
-        if obj.metadata.labels.get(LABEL) == it.metadata.name
+        for obj in view.list(kind, db.metadata.namespace)
+        if obj.metadata.labels.get(LABEL) == db.metadata.name
     }
 
 
-def _is_of(obj: Any, it: CustomResource) -> bool:
+def _is_of(obj: Any, db: CustomResource) -> bool:
     owner = controller_of(obj)
-    return owner is not None and owner.uid == it.metadata.uid
+    return owner is not None and owner.uid == db.metadata.uid
 
 
-def _metadata(it: CustomResource, name: str) -> ObjectMeta:
-    labels = FrozenMap({LABEL: it.metadata.name})
-    return ObjectMeta(name, it.metadata.namespace, labels=labels, owner_references=(owner_of(it),))
+def _metadata(db: CustomResource, name: str) -> ObjectMeta:
+    labels = FrozenMap({LABEL: db.metadata.name})
+    return ObjectMeta(name, db.metadata.namespace, labels=labels, owner_references=(owner_of(db),))
 
 
-def _claim(it: CustomResource, name: str) -> PersistentVolumeClaim:
-    size = ResourceRequirements(FrozenMap({"storage": it.spec["gigabytes"] * GIB}))
+def _claim(db: CustomResource, name: str) -> PersistentVolumeClaim:
+    size = ResourceRequirements(FrozenMap({"storage": db.spec["gigabytes"] * GIB}))
     spec = PersistentVolumeClaimSpec(size, rest=Rest({"accessModes": ("ReadWriteOnce",)}))
-    return PersistentVolumeClaim(_metadata(it, name), spec)
+    return PersistentVolumeClaim(_metadata(db, name), spec)
 
 
-def _pod(it: CustomResource, name: str) -> Pod:
-    return Pod(_metadata(it, name), PodSpec((Container("db", "db:1"),)))
+def _pod(db: CustomResource, name: str) -> Pod:
+    return Pod(_metadata(db, name), PodSpec((Container("db", "db:1"),)))
 
 
-# -- what is easily got wrong -------------------------------------------------------------------
+# -- error-prone steps --------------------------------------------------------------------------
 
 
 def written_back(view: View, it: CustomResource) -> Update:
-    """The database with what the operator notes on it: refused if a user has changed it since."""
+    """Return an update of the database that fails with a conflict if it changed since the read."""
     return view.update(it)
 
 
 def hold(view: View, it: CustomResource) -> Program[Ask, Response, Response]:
-    """The finalizer is written, before anything is made that it is there for."""
+    """Add the finalizer. This must happen before any resource that it protects is created."""
     finalizers = (*it.metadata.finalizers, VOLUMES)
     return (
         yield written_back(view, evolve(it, metadata=evolve(it.metadata, finalizers=finalizers)))
@@ -103,17 +105,17 @@ def hold(view: View, it: CustomResource) -> Program[Ask, Response, Response]:
 
 
 def deletion_of(view: View, obj: Any) -> Delete:
-    """The deletion of this very object, not of a later one of its name."""
+    """Return a delete request that cannot hit a recreated object of the same name."""
     return view.delete(obj)
 
 
 def may_go(pod: Pod | None) -> bool:
-    """Whether the claim of a member that is wanted no longer can go: when its pod is gone."""
+    """Return whether a removed member's claim can be deleted, which requires its pod to be gone."""
     return pod is None
 
 
 def is_too_small(it: CustomResource, claim: PersistentVolumeClaim) -> bool:
-    """Whether the claim has still to grow, by what it says itself."""
+    """Return whether the claim's own storage request is below the database's volume size."""
     wanted: int = it.spec["gigabytes"] * GIB
     return claim.spec.resources.requests.get("storage", 0) < wanted
 
@@ -123,30 +125,30 @@ def is_too_small(it: CustomResource, claim: PersistentVolumeClaim) -> bool:
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Bring the pods and claims of one database to where it wants them."""
-    it = view.get(DATABASE, key)
-    if it is None:
+    """Reconcile the pods and claims of one database with its spec."""
+    db = view.get(DATABASE, key)
+    if db is None:
         return None
-    if is_deleting(it):
-        return (yield from _let_go(view, it))
-    if VOLUMES not in it.metadata.finalizers:
-        yield from hold(view, it)
+    if is_deleting(db):
+        return (yield from _let_go(view, db))
+    if VOLUMES not in db.metadata.finalizers:
+        yield from hold(view, db)
         return None
-    for request in steps(view, it):
-        answer: Response = yield request
-        if has_failed(answer) and answer.reason != "AlreadyExists":
-            return again_after(answer)
+    for request in steps(view, db):
+        response: Response = yield request
+        if has_failed(response) and response.reason != "AlreadyExists":
+            return again_after(response)
     return None
 
 
 def steps(view: View, it: CustomResource) -> Iterator[Request]:
-    """What is to be written, in this order: the size is told, then claims and pods follow."""
+    """Yield the writes in order: the size in the status first, then claims and pods."""
     claims, pods = _labelled(view, PersistentVolumeClaim, it), _labelled(view, Pod, it)
     wanted = members_of(it)
     growing = [each for each in claims.values() if is_too_small(it, each)]
-    told = FrozenMap({"gigabytes": it.spec["gigabytes"]})
-    if it.status != told:
-        yield view.update_status(evolve(it, status=told))
+    status = FrozenMap({"gigabytes": it.spec["gigabytes"]})
+    if it.status != status:
+        yield view.update_status(evolve(it, status=status))
     for claim in growing:
         size = _claim(it, claim.metadata.name).spec.resources
         yield view.update(evolve(claim, spec=evolve(claim.spec, resources=size)))
@@ -163,34 +165,34 @@ def steps(view: View, it: CustomResource) -> Iterator[Request]:
             yield deletion_of(view, claim)
 
 
-def _let_go(view: View, it: CustomResource) -> Reconciling:
-    """Nobody wants the database any more: its pods and claims go, then it goes itself."""
-    there = (
-        *_labelled(view, Pod, it).values(),
-        *_labelled(view, PersistentVolumeClaim, it).values(),
+def _let_go(view: View, db: CustomResource) -> Reconciling:
+    """Finalize a deleted database: delete its pods and claims, then remove the finalizer."""
+    labelled = (
+        *_labelled(view, Pod, db).values(),
+        *_labelled(view, PersistentVolumeClaim, db).values(),
     )
-    for obj in there:
-        if _is_of(obj, it) and not is_deleting(obj):
-            answer: Response = yield deletion_of(view, obj)
-            if has_failed(answer):
-                return again_after(answer)
+    for obj in labelled:
+        if _is_of(obj, db) and not is_deleting(obj):
+            response: Response = yield deletion_of(view, obj)
+            if has_failed(response):
+                return again_after(response)
     for kind in (Pod.kind, PersistentVolumeClaim.kind):
-        left: Response = yield List(kind, f"{it.metadata.namespace}/")
-        if not left.ok:
-            return try_again(left.reason)
-        if any(_is_of(kv.value, it) for kv in left.obj):
+        remaining: Response = yield List(kind, f"{db.metadata.namespace}/")
+        if not remaining.ok:
+            return try_again(remaining.reason)
+        if any(_is_of(kv.value, db) for kv in remaining.obj):
             return Reconciled(LOOK_AGAIN, "something of it is left")
-    finalizers = tuple(each for each in it.metadata.finalizers if each != VOLUMES)
-    answer = yield view.update(evolve(it, metadata=evolve(it.metadata, finalizers=finalizers)))
-    return again_after(answer) if has_failed(answer) else None
+    finalizers = tuple(each for each in db.metadata.finalizers if each != VOLUMES)
+    response = yield view.update(evolve(db, metadata=evolve(db.metadata, finalizers=finalizers)))
+    return again_after(response) if has_failed(response) else None
 
 
 LOOK_AGAIN = 10
-"""Seconds until it is looked again whether all that a database had is gone."""
+"""Seconds between checks that a deleted database's pods and claims are gone."""
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """The database itself, or that whose label the object bears."""
+    """Return the key of the changed database, or of the database named by the object's label."""
     if event.kind == DATABASE:
         return (event.key,)
     name = event.obj.metadata.labels.get(LABEL)

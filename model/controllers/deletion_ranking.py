@@ -1,13 +1,12 @@
-"""Which pods a ReplicaSet deletes first when it has too many.
+"""Pod deletion order for a ReplicaSet that scales down.
 
-Models ``ActivePodsWithRanks`` of ``controller_utils.go``. Rules of this file: it ranks plain
-:class:`Candidate` values; equal candidates stay in the order given (the callers give pods by
-name). The ranks on a node are computed once, before any pod is gone: that k victims may all come
-from one node is how it is (kubernetes/kubernetes#111443).
+Models ``ActivePodsWithRanks`` of ``controller_utils.go`` on plain :class:`Candidate` values. Ties
+keep their input order (callers pass pods sorted by name). As upstream, per-node ranks are computed
+once, before any deletion, so all victims may come from one node (kubernetes/kubernetes#111443).
 
-Times are seconds of the controller's clock. Ages in powers of two are what Kubernetes 1.22
-added: of two pods of about the same age either may go, by uid. The ``1.20`` profile compares
-times exactly and knows no deletion cost.
+Times are in seconds on the controller's clock. Since Kubernetes 1.22, ages are compared in
+power-of-two buckets, and the UID breaks ties between pods of similar age. The ``1.20`` profile
+compares times exactly and ignores the deletion cost.
 """
 
 from __future__ import annotations
@@ -23,20 +22,22 @@ from wavetank.model.evolve import evolve
 from wavetank.model.sorts import NodeName, ObjectName, Uid
 
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
-"""The annotation by which users say which pods to keep."""
+"""Annotation that lets users influence which pods are kept."""
 
 _NANOSECONDS = 1_000_000_000
 
 
 @frozen
 class Candidate:
-    """What the ranking reads of one pod.
+    """The fields of a pod that determine its deletion rank.
 
-    ``ready_since`` is None when the pod is not ready, 0 when it is and nobody noted since when;
-    ``created`` is 0 when unknown. ``related`` counts the active pods on its node that belong to the
-    same Deployment. ``cost`` is the annotation ``pod-deletion-cost``. ``name``, ``uid``: the pod's.
-    ``node_name``: "" while it is not bound. ``phase``: of its status. ``restarts``: of its
-    containers, the most of any.
+    - ``name``, ``uid``, ``phase``: as in the pod.
+    - ``node_name``: its node, or "" if it is not bound.
+    - ``ready_since``: when it became ready; None if it is not ready, 0 if the time is unknown.
+    - ``cost``: its ``pod-deletion-cost`` annotation.
+    - ``restarts``: the highest restart count of its containers.
+    - ``created``: its creation time, or 0 if unknown.
+    - ``related``: the number of active pods of the same Deployment on its node.
     """
 
     name: ObjectName
@@ -51,9 +52,10 @@ class Candidate:
 
 
 def ranked(pods: Sequence[Pod], related: Iterable[Pod] = (), now: int | None = None) -> list[Pod]:
-    """The pods, first to be deleted first. ``related``: the active ones of the same Deployment.
+    """Return the pods in deletion order.
 
-    ``now``: see :func:`rank_for_deletion`. Jobs give neither (``ActivePods``).
+    ``related`` are the active pods of the same Deployment. For ``now``, see
+    :func:`rank_for_deletion`. Jobs pass neither (``ActivePods``).
     """
     by_name = {pod.metadata.name: pod for pod in pods}
     candidates = with_related(map(_candidate_of, pods), (pod.spec.node_name for pod in related))
@@ -77,7 +79,7 @@ def _candidate_of(pod: Pod) -> Candidate:
 def with_related(
     candidates: Iterable[Candidate], active_on: Iterable[str]
 ) -> tuple[Candidate, ...]:
-    """The candidates with ``related`` counted; ``active_on`` names each related pod's node."""
+    """Return the candidates with ``related`` set; ``active_on`` lists each related pod's node."""
     count = Counter(active_on)
     return tuple(evolve(c, related=count[c.node_name]) for c in candidates)
 
@@ -85,18 +87,20 @@ def with_related(
 def rank_for_deletion(
     candidates: Sequence[Candidate], now: int | None = None
 ) -> tuple[Candidate, ...]:
-    """The candidates, first to be deleted first.
+    """Return the candidates in deletion order.
 
-    ``now`` compares ages in powers of two, as current releases do; None compares exactly (1.20).
+    With ``now``, ages are compared in power-of-two buckets, as in current releases. With None,
+    times are compared exactly, as in 1.20.
     """
     return tuple(sorted(candidates, key=lambda candidate: deletion_key(candidate, now)))
 
 
 def deletion_key(candidate: Candidate, now: int | None = None) -> tuple[object, ...]:
-    """What orders the candidates: the first component that differs decides.
+    """Return the sort key of a candidate; lower keys are deleted first.
 
-    Unassigned first, then pending before unknown before running, not ready before ready, cheap
-    before dear, crowded node before lonely one, ready more recently, more restarts, younger.
+    In order of precedence: unassigned before assigned, Pending before Unknown before Running, not
+    ready before ready, lower deletion cost, more related pods on the node, ready more recently,
+    more restarts, created more recently.
     """
     return (
         bool(candidate.node_name),
@@ -113,7 +117,7 @@ def deletion_key(candidate: Candidate, now: int | None = None) -> tuple[object, 
 
 
 def _recent(moment: int | None, now: int | None) -> float:
-    """Smaller for a more recent moment; an unknown one (0) counts as the most recent."""
+    """Return a sort key that is lower for more recent times. Unknown (0) counts as most recent."""
     if not moment:
         return -inf
     return -moment if now is None else (max(0, now - moment) * _NANOSECONDS).bit_length()

@@ -1,8 +1,8 @@
-"""The Deployment controller: one ReplicaSet a version, and the way from one to the next.
+"""Deployment controller: keeps one ReplicaSet per revision and rolls out between them.
 
-Models ``pkg/controller/deployment`` (``sync.go``, ``rolling.go``, ``recreate.go``). The
-arithmetic is in ``scaling.py``, what is about a version in ``new_replica_set.py``. Rules of this
-file: availability is what the ReplicaSets' *status* says in the cache. One sync does one thing.
+Models ``pkg/controller/deployment`` (``sync.go``, ``rolling.go``, ``recreate.go``). The replica
+arithmetic is in ``scaling.py`` and revision handling in ``new_replica_set.py``. Availability comes
+from the cached *status* of the ReplicaSets. Each sync takes one step of the rollout.
 """
 
 from __future__ import annotations
@@ -66,15 +66,16 @@ from wavetank.model.sorts import ProcessName
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """One step of the rollout: make the new ReplicaSet, or scale some, then report."""
+    """Take one rollout step (create the new ReplicaSet, or scale), then update the status."""
     return (yield from _step(view, key, in_full=False))
 
 
 @program
 def reconcile_in_full(view: View, key: str) -> Reconciling:
-    """The same, and the Deployment tells clients what nobody else looks at.
+    """Reconcile a Deployment and also maintain the fields that only clients read.
 
-    Its revision, why it is available or not, and whether its rollout still makes progress.
+    These are the revision annotation, the reason of the Available condition, and the Progressing
+    condition.
     """
     return (yield from _step(view, key, in_full=True))
 
@@ -97,9 +98,9 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
         return None
     strategy = strategy_of(deployment)
     if in_full and new is not None:
-        told = with_revision(deployment, max(revision_of(new), next_revision(owned, new)))
-        if told != deployment:
-            yield view.update(told)
+        annotated = with_revision(deployment, max(revision_of(new), next_revision(owned, new)))
+        if annotated != deployment:
+            yield view.update(annotated)
             return None
     rollout = Rollout.of(_size(new) if new else None, [_size(rs) for rs in owned if rs is not new])
     recreates = deployment.spec.strategy.type == "Recreate"
@@ -117,20 +118,22 @@ def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
     if deployment.spec.paused or is_over(deployment):
         writes.extend(_old_history(deployment, owned, new))
     for write in writes:
-        answer: Response = yield write
-        if has_failed(answer):
-            return again_after(answer)
-    words = ", ".join(f"{name} to {count}" for name, count in sizes.items())
+        response: Response = yield write
+        if has_failed(response):
+            return again_after(response)
+    summary = ", ".join(f"{name} to {count}" for name, count in sizes.items())
     return (
-        yield from report(view, deployment, owned, new, in_full, note=words and f"scale {words}")
+        yield from report(
+            view, deployment, owned, new, in_full, note=summary and f"scale {summary}"
+        )
     )
 
 
 def is_scaling(deployment: Deployment, rollout: Rollout) -> bool:
-    """Whether nothing is rolled out now: it is paused, or its size has changed.
+    """Return whether to scale instead of rolling out: the Deployment is paused or was resized.
 
-    That is told by what its ReplicaSets were annotated with when they were last scaled, and comes
-    first: a new template waits until all have their share (``isScalingEvent``).
+    A resize is detected from the annotation written on the ReplicaSets when they were last scaled.
+    It takes precedence: a new template waits until all have been scaled (``isScalingEvent``).
     """
     return deployment.spec.paused or any(
         size.desired is not None and size.desired != deployment.spec.replicas
@@ -140,14 +143,16 @@ def is_scaling(deployment: Deployment, rollout: Rollout) -> bool:
 
 
 def is_over(deployment: Deployment) -> bool:
-    """Whether its status says that its rollout is complete."""
+    """Return whether the Deployment's status reports a complete rollout of the current
+    generation.
+    """
     status = deployment.status
-    seen = status.observed_generation >= deployment.metadata.generation
-    return seen and is_complete(deployment, status)
+    is_observed = status.observed_generation >= deployment.metadata.generation
+    return is_observed and is_complete(deployment, status)
 
 
 def strategy_of(deployment: Deployment) -> Strategy:
-    """Its bounds as counts."""
+    """Return the Deployment's strategy with maxSurge and maxUnavailable resolved to pod counts."""
     spec = deployment.spec
     if spec.strategy.type == "Recreate":
         return Strategy(spec.replicas, 0, 0)
@@ -172,9 +177,10 @@ def recreate_step(
     owned: list[ReplicaSet],
     new: ReplicaSet | None,
 ) -> dict[str, int] | None:
-    """All old ones down first; the new one only when no old pod is left.
+    """Return the ReplicaSet sizes for the next step of a Recreate rollout.
 
-    None: it has to be made now.
+    Old ReplicaSets are scaled to zero first; the new one is scaled up only when no old pod is left.
+    None means that the new ReplicaSet must be created now.
     """
     down = {size.name: 0 for size in rollout.old if size.replicas}
     if down:
@@ -198,25 +204,28 @@ def _resize(
     sizes: dict[str, int],
     in_full: bool,
 ) -> list[Request]:
-    """The updates of the ReplicaSets: their sizes, and what the new one has from the Deployment."""
+    """Return the updates that resize the ReplicaSets and sync the new one with the Deployment."""
     writes: list[Request] = []
     for rs in owned:
-        name, notes, spec = rs.metadata.name, rs.metadata.annotations, rs.spec
-        # 1.34 leaves the note of one that has the right size already, and never rolls out again.
-        is_behind = number_in(rs, DESIRED) not in (None, deployment.spec.replicas)
-        if name in sizes or (is_behind and spec.replicas):
-            notes = sized(notes, strategy_of(deployment))
+        name, annotations, spec = rs.metadata.name, rs.metadata.annotations, rs.spec
+        # 1.34 leaves a stale desired-replicas annotation on a ReplicaSet that already has the right
+        # size, and then never rolls out again.
+        is_stale = number_in(rs, DESIRED) not in (None, deployment.spec.replicas)
+        if name in sizes or (is_stale and spec.replicas):
+            annotations = sized(annotations, strategy_of(deployment))
             spec = evolve(spec, replicas=sizes.get(name, spec.replicas))
         if rs is new:
-            notes = inherited(notes, deployment)
+            annotations = inherited(annotations, deployment)
             if revision_of(rs) < next_revision(owned, new):
                 if in_full and revision_of(rs):
-                    earlier = (notes[key] for key in (HISTORY, REVISION) if key in notes)
-                    notes = notes.set(HISTORY, ",".join(earlier))
-                notes = notes.set(REVISION, str(next_revision(owned, new)))
+                    earlier = (
+                        annotations[key] for key in (HISTORY, REVISION) if key in annotations
+                    )
+                    annotations = annotations.set(HISTORY, ",".join(earlier))
+                annotations = annotations.set(REVISION, str(next_revision(owned, new)))
             spec = evolve(spec, min_ready_seconds=deployment.spec.min_ready_seconds)
-        if notes != rs.metadata.annotations or spec != rs.spec:
-            metadata = evolve(rs.metadata, annotations=notes)
+        if annotations != rs.metadata.annotations or spec != rs.spec:
+            metadata = evolve(rs.metadata, annotations=annotations)
             writes.append(view.update(evolve(rs, metadata=metadata, spec=spec)))
     return writes
 
@@ -224,8 +233,10 @@ def _resize(
 def _old_history(
     deployment: Deployment, owned: list[ReplicaSet], new: ReplicaSet | None
 ) -> list[Request]:
-    """Of the old ReplicaSets those beyond the history limit go, the oldest first, if they are empty
-    and their controller has seen that."""
+    """Return deletes for the old ReplicaSets beyond revisionHistoryLimit, oldest first.
+
+    A ReplicaSet is deleted only if it is empty and its controller has observed that.
+    """
     old = sorted((rs for rs in owned if rs is not new and not is_deleting(rs)), key=revision_of)
     surplus = old[: max(0, len(old) - deployment.spec.revision_history_limit)]
     return [
@@ -245,7 +256,7 @@ def report(
     in_full: bool,
     note: str,
 ) -> Program[Ask, Any, Reconciled]:
-    """Write the Deployment's status, where it has changed."""
+    """Write the Deployment's status if it changed."""
     available = sum(rs.status.available_replicas for rs in owned)
     enough = available >= strategy_of(deployment).least_available
     status = evolve(
@@ -257,25 +268,25 @@ def report(
         unavailable_replicas=max(0, sum(rs.spec.replicas for rs in owned) - available),
         observed_generation=deployment.metadata.generation,
     )
-    after = None
+    requeue_after = None
     if not in_full:
         status = evolve(status, conditions=_told(deployment, "Available", str(enough), view.now))
     else:
         status = with_available(status, enough, view.now)
         if not is_deleting(deployment):
             status = with_progress(deployment, status, new, view.now)
-            after = seconds_left(deployment, status, view.now)
+            requeue_after = seconds_left(deployment, status, view.now)
             if not deployment.spec.paused:
                 status = with_failure(status, [new, *owned] if new else owned)
     if status != deployment.status:
-        answer: Response = yield view.update_status(evolve(deployment, status=status))
-        if not answer.ok:
-            return again_after(answer)
-    return Reconciled(after, note)
+        response: Response = yield view.update_status(evolve(deployment, status=status))
+        if not response.ok:
+            return again_after(response)
+    return Reconciled(requeue_after, note)
 
 
 def _told(deployment: Deployment, type: str, status: str, now: int) -> tuple[Condition, ...]:
-    """The Deployment's conditions with this one told, since now if it was otherwise before."""
+    """Return the conditions with this one set. Its transition time changes only with its status."""
     conditions = deployment.status.conditions
     found = condition(conditions, type)
     if found is not None and found.status == status:
@@ -292,7 +303,7 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
 
 
 def _waiting_for_pods(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """A pod that is gone may be the last one that a Recreate has waited for."""
+    """Return the Deployment of a deleted pod, whose Recreate rollout may be waiting for it."""
     if event.type != "DELETED":
         return ()
     sets = filter(None, (view.get(ReplicaSet, key) for key in owner_key("ReplicaSet", event)))
@@ -307,4 +318,4 @@ DEPLOYMENT = Controller(
 )
 
 DEPLOYMENT_IN_FULL = evolve(DEPLOYMENT, reconcile=reconcile_in_full)
-"""The same controller where clients look at Deployments."""
+"""The Deployment controller for clusters in which clients read Deployments."""

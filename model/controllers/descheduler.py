@@ -1,8 +1,8 @@
-"""The descheduler evicts pods that are not spread as they want, and hopes for the scheduler.
+"""Descheduler: evicts pods that violate a topology spread constraint, to be rescheduled.
 
-Models ``RemovePodsViolatingTopologySpreadConstraint`` of kubernetes-sigs/descheduler, with soft
-constraints and without ``nodeFit``. Rules of this file: one constraint at a time, one pod a look.
-It runs only in worlds that name it.
+Models ``RemovePodsViolatingTopologySpreadConstraint`` of kubernetes-sigs/descheduler, including
+soft constraints and without ``nodeFit``. It considers one constraint at a time and evicts at most
+one pod per sync. It runs only if the configuration lists it.
 """
 
 from __future__ import annotations
@@ -23,20 +23,23 @@ INTERVAL_SECONDS = 10
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Evict a pod of the fullest domain of the first constraint that does not hold."""
+    """Evict one pod from the fullest domain of the first violated constraint."""
     pods = [pod for pod in view.list(Pod) if is_active(pod)]
-    said = ((p.metadata.namespace, c) for p in pods for c in p.spec.topology_spread_constraints)
-    for space, spread in dict.fromkeys(said):
-        its = [
+    constraints = (
+        (p.metadata.namespace, c) for p in pods for c in p.spec.topology_spread_constraints
+    )
+    for namespace, spread in dict.fromkeys(constraints):
+        matching = [
             p
             for p in pods
-            if p.metadata.namespace == space and matches(spread.label_selector, p.metadata.labels)
+            if p.metadata.namespace == namespace
+            and matches(spread.label_selector, p.metadata.labels)
         ]
         domains: dict[str, list[Pod]] = {}
         for node in view.list(Node):
             if spread.topology_key in node.metadata.labels:
-                there = domains.setdefault(node.metadata.labels[spread.topology_key], [])
-                there += [pod for pod in its if pod.spec.node_name == node.metadata.name]
+                in_domain = domains.setdefault(node.metadata.labels[spread.topology_key], [])
+                in_domain += [pod for pod in matching if pod.spec.node_name == node.metadata.name]
         ranked = sorted(domains.values(), key=len)
         managed = [pod for fullest in ranked[-1:] for pod in fullest if controller_of(pod)]
         if managed and len(ranked[-1]) - len(ranked[0]) > spread.max_skew:

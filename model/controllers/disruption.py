@@ -1,8 +1,8 @@
-"""The disruption controller: how many pods of each budget may be evicted now.
+"""Disruption controller: computes how many evictions each PodDisruptionBudget allows.
 
-Models ``pkg/controller/disruption``; the arithmetic is in ``budget.py``. Rules of this file: one
-write a sync, refused on a conflict (the eviction API writes the same status) and then computed
-anew, never written again as it was (kubernetes/kubernetes#82149).
+Models ``pkg/controller/disruption``; the calculation is in ``budget.py``. Each sync makes at most
+one write. The eviction API writes the same status, so the write can conflict. The status is then
+recomputed, never resubmitted as is (kubernetes/kubernetes#82149).
 """
 
 from __future__ import annotations
@@ -36,18 +36,18 @@ from wavetank.model.program import Program, program
 from wavetank.model.sorts import ProcessName, Uid
 
 NOBODY = Uid("")
-"""The controller of pods that have none."""
+"""Placeholder controller UID for unmanaged pods."""
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Count the pods of one budget, and write how many may be evicted."""
+    """Count one budget's pods and write the number of allowed disruptions."""
     return (yield from _sync(view, key, counts_unmanaged=False))
 
 
 @program
 def reconcile_1_20(view: View, key: str) -> Reconciling:
-    """The same as of Kubernetes 1.20: pods that nobody manages stop all evictions."""
+    """Reconcile as Kubernetes 1.20 does: an unmanaged pod blocks all evictions."""
     return (yield from _sync(view, key, counts_unmanaged=True))
 
 
@@ -62,17 +62,17 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
     for pod in pods if needs_scales(pdb.spec) else ():
         owner = controller_of(pod)
         if owner is not None and owner.uid not in managers:
-            found = yield from _scale_of(view, namespace, owner)
-            if isinstance(found, Response):
-                return again_after(found)
-            if found is not None:
-                managers[owner.uid] = found[0]
-                scales[found[0]] = found[1]
+            scale = yield from _scale_of(view, namespace, owner)
+            if isinstance(scale, Response):
+                return again_after(scale)
+            if scale is not None:
+                managers[owner.uid] = scale[0]
+                scales[scale[0]] = scale[1]
     evicted = {name: view.now - at for name, at in pdb.status.disrupted_pods.items()}
-    wanted = Budget(pdb.spec.min_available, pdb.spec.max_unavailable)
-    counted = budget_status(wanted, [_guarded(pod, managers) for pod in pods], scales, evicted)
+    budget = Budget(pdb.spec.min_available, pdb.spec.max_unavailable)
+    counted = budget_status(budget, [_guarded(pod, managers) for pod in pods], scales, evicted)
     if counted is None:
-        status, again = evolve(pdb.status, disruptions_allowed=0), None
+        status, requeue_after = evolve(pdb.status, disruptions_allowed=0), None
     else:
         kept = {name: pdb.status.disrupted_pods[name] for name in counted.disrupted}
         status = evolve(
@@ -84,48 +84,48 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
             disruptions_allowed=counted.disruptions_allowed,
             disrupted_pods=FrozenMap(kept),
         )
-        again = min((DELETION_TIMEOUT - evicted[name] for name in kept), default=None)
-    if counted is None or status != pdb.status:  # what cannot be counted is always said
-        answer = yield from write(view, pdb, status)
-        if not answer.ok:
-            return again_after(answer)
-    return Reconciled(requeue_after=again)
+        requeue_after = min((DELETION_TIMEOUT - evicted[name] for name in kept), default=None)
+    if counted is None or status != pdb.status:  # a failed count is always written
+        response = yield from write(view, pdb, status)
+        if not response.ok:
+            return again_after(response)
+    return Reconciled(requeue_after=requeue_after)
 
 
 def write(
     view: View, pdb: PodDisruptionBudget, status: PodDisruptionBudgetStatus
 ) -> Program[Ask, Response, Response]:
-    """Write the status over the budget that was counted, and over no later one."""
+    """Write the status, conditional on the resourceVersion from which it was computed."""
     return (yield view.update_status(evolve(pdb, status=status)))
 
 
 def needs_scales(spec: PodDisruptionBudgetSpec) -> bool:
-    """Whether it matters how many pods there should be: not for a plain number of them."""
+    """Return whether the budget needs its controllers' scale; an integer minAvailable does not."""
     return not isinstance(spec.min_available, int)
 
 
 def _scale_of(
     view: View, namespace: str, owner: OwnerReference
 ) -> Program[Ask, Any, tuple[Uid, int] | Response | None]:
-    """(who decides, how many pods there should be) for the pods of this owner, None if unknown.
+    """Return (controller UID, desired replicas) for this owner's pods, or None if unknown.
 
-    Of a Deployment's ReplicaSets the Deployment decides, so a surge counts for nothing; where
-    that is gone, each for itself. A real controller has caches of workloads, which cannot fail: so
-    a failed read is given back, to be made again.
+    For a ReplicaSet of a Deployment, use the Deployment's scale, so that surge pods do not count.
+    If the Deployment is gone, use the ReplicaSet's own. The real controller reads workloads from
+    caches, which cannot fail, so a failed read is returned here for the caller to retry.
     """
-    alone = None
+    own_scale = None
     if owner.kind == ReplicaSet.kind:
         rs = view.get(ReplicaSet, f"{namespace}/{owner.name}")
         if rs is None or rs.metadata.uid != owner.uid:
             return None
-        alone, above = (owner.uid, rs.spec.replicas), controller_of(rs)
-        if above is None or above.kind != Deployment.kind:
-            return alone
-        owner = above
-    found: Response = yield Get(owner.kind, f"{namespace}/{owner.name}")
-    if not found.ok or found.obj.metadata.uid != owner.uid:
-        return found if has_failed(found) else alone
-    replicas = getattr(getattr(found.obj, "spec", None), "replicas", None)
+        own_scale, parent = (owner.uid, rs.spec.replicas), controller_of(rs)
+        if parent is None or parent.kind != Deployment.kind:
+            return own_scale
+        owner = parent
+    response: Response = yield Get(owner.kind, f"{namespace}/{owner.name}")
+    if not response.ok or response.obj.metadata.uid != owner.uid:
+        return response if has_failed(response) else own_scale
+    replicas = getattr(getattr(response.obj, "spec", None), "replicas", None)
     return None if replicas is None else (owner.uid, replicas)
 
 
@@ -144,13 +144,14 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
         return (event.key,)
     obj, old, namespace = event.obj, event.old, event.obj.metadata.namespace
     if event.kind == "ReplicaSet":
-        # Where a real one asks the API server, this waits for its cache to show a new one.
+        # The real controller would query the API server; this one waits for a new ReplicaSet to
+        # appear in its cache.
         if old is not None and old.metadata.uid == obj.metadata.uid:
             return ()
         return tuple(map(key_of, view.list(PodDisruptionBudget, namespace)))
     budgets = view.list(PodDisruptionBudget, namespace)
-    said = {obj.metadata.labels, (old or obj).metadata.labels}
-    return tuple(sorted({key for labels in said for key in _selecting(budgets, labels)}))
+    label_sets = {obj.metadata.labels, (old or obj).metadata.labels}
+    return tuple(sorted({key for labels in label_sets for key in _selecting(budgets, labels)}))
 
 
 def _selecting(budgets: Iterable[PodDisruptionBudget], labels: Mapping[str, str]) -> list[str]:
@@ -159,7 +160,7 @@ def _selecting(budgets: Iterable[PodDisruptionBudget], labels: Mapping[str, str]
         key_of(pdb)
         for pdb in budgets
         if (selector := pdb.spec.selector) is not None
-        and selector.match_labels.items() <= pairs  # spares nearly all calls
+        and selector.match_labels.items() <= pairs  # fast pre-check that avoids most calls
         and matches(selector, labels)
     ]
 
@@ -172,4 +173,4 @@ DISRUPTION = Controller(
 )
 
 DISRUPTION_1_20 = evolve(DISRUPTION, reconcile=reconcile_1_20)
-"""As of Kubernetes 1.20."""
+"""The disruption controller of Kubernetes 1.20."""

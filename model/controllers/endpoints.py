@@ -1,9 +1,11 @@
-"""The EndpointSlice controller: the pods behind each Service, in slices of a hundred.
+"""EndpointSlice controller: lists each Service's pods in slices of up to 100 endpoints.
 
-Models ``pkg/controller/endpointslice`` and ``staging/src/k8s.io/endpointslice``; which endpoint is
-in which slice is in ``slicing.py``. Rules of this file: it only reads its caches, and leaves a
-Service alone until they show what it has written for it. The slices of a Service that is gone are
-the garbage collector's. One address family; hints are in ``hints.py``.
+Models ``pkg/controller/endpointslice`` and ``staging/src/k8s.io/endpointslice``. Assignment of
+endpoints to slices is in ``slicing.py``, and topology hints are in ``hints.py``.
+
+The controller reads only from its caches, and skips a Service until they reflect its last writes
+for it. The garbage collector deletes the slices of a deleted Service. Only one address family is
+modelled.
 """
 
 from __future__ import annotations
@@ -37,7 +39,7 @@ from wavetank.model.sorts import ProcessName
 
 MANAGED_BY_LABEL = "endpointslice.kubernetes.io/managed-by"
 MANAGER = "endpointslice-controller.k8s.io"
-"""Whose slices these are; others leave them alone, and it leaves alone those of others."""
+"""Value of the managed-by label. Each controller touches only the slices with its own value."""
 
 NO_NODES: Mapping[str, Node] = FrozenMap()
 
@@ -45,7 +47,7 @@ HEADLESS_LABEL = "service.kubernetes.io/headless"
 
 
 def selected(service: Service, pod: Pod) -> bool:
-    """Whether the Service selects the pod; one without a selector selects nothing."""
+    """Return whether the Service selects the pod. A Service without a selector selects none."""
     wanted = service.spec.selector
     return (
         bool(wanted)
@@ -55,7 +57,7 @@ def selected(service: Service, pod: Pod) -> bool:
 
 
 def endpoint_of(service: Service, pod: Pod) -> Endpoint | None:
-    """The pod as an endpoint; None without an address, or when it has ended."""
+    """Return the pod's endpoint, or None if the pod has no IP or is terminal."""
     if not pod.status.pod_ip or is_terminal(pod):
         return None
     serving, terminating = pod.status.ready, is_deleting(pod)
@@ -70,17 +72,17 @@ def endpoint_of(service: Service, pod: Pod) -> Endpoint | None:
 
 
 def _called(service: Service, pod: Pod) -> Rest:
-    """The pod's own name within the Service, where it has one: those of StatefulSets do."""
-    said = pod.spec.rest
-    if said.get("hostname") and said.get("subdomain") == service.metadata.name:
-        return NOTHING.set("hostname", said["hostname"])
+    """Return the endpoint's hostname field, if the pod has one in this Service (StatefulSets)."""
+    fields = pod.spec.rest
+    if fields.get("hostname") and fields.get("subdomain") == service.metadata.name:
+        return NOTHING.set("hostname", fields["hostname"])
     return NOTHING
 
 
 def port_of(port: ServicePort, pod: Pod) -> int | None:
-    """Where a port of a Service leads to on this pod; None where the pod has no port of that name.
+    """Resolve a Service port's targetPort on the pod; None if it has no port of that name.
 
-    A pod may have another number under the same name than its neighbours.
+    A named port can resolve to different numbers on different pods.
     """
     target = port.target_port or port.port
     if isinstance(target, int):
@@ -94,84 +96,84 @@ def port_of(port: ServicePort, pod: Pod) -> int | None:
 
 
 def ports_of(service: Service, pod: Pod) -> Ports:
-    """The ports of the pod that the Service leads to."""
-    found = ((port, port_of(port, pod)) for port in service.spec.ports)
+    """Return the Service's ports as resolved on the pod."""
+    resolved = ((port, port_of(port, pod)) for port in service.spec.ports)
     return tuple(
         EndpointPort(port.name, number, port.protocol, _spoken(port))
-        for port, number in found
+        for port, number in resolved
         if number is not None
     )
 
 
 def _spoken(port: ServicePort) -> Rest:
-    said = port.rest.get("appProtocol")
-    return NOTHING.set("appProtocol", said) if said else NOTHING
+    protocol = port.rest.get("appProtocol")
+    return NOTHING.set("appProtocol", protocol) if protocol else NOTHING
 
 
 def endpoints_of(
     service: Service, pods: Iterable[Pod], nodes: Mapping[str, Node] = NO_NODES
 ) -> Mapping[Ports, tuple[Endpoint, ...]]:
-    """The endpoints of the Service among these pods, by the ports that lead to them.
+    """Return the Service's endpoints among the pods, grouped by their resolved ports.
 
-    ``nodes``: by name, whose zones are told.
+    ``nodes`` maps names to nodes, and supplies the endpoints' zones.
     """
-    found: dict[Ports, tuple[Endpoint, ...]] = {}
+    by_ports: dict[Ports, tuple[Endpoint, ...]] = {}
     for pod in pods:
         endpoint = endpoint_of(service, pod) if selected(service, pod) else None
         if endpoint is not None:
             ports = ports_of(service, pod)
             endpoint = with_hints(endpoint, service, nodes)
-            found[ports] = (*found.get(ports, ()), endpoint)
-    return found
+            by_ports[ports] = (*by_ports.get(ports, ()), endpoint)
+    return by_ports
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Make the slices of one Service what its pods are."""
+    """Sync one Service's EndpointSlices with its pods."""
     service = view.get(Service, key)
     if service is None or not service.spec.selector or service.spec.type == "ExternalName":
         return None
     namespace = service.metadata.namespace
-    there = [each for each in view.list(EndpointSlice, namespace) if key_of_service(each) == key]
-    there = [each for each in there if not is_deleting(each)]
-    ours = [each for each in there if is_owned(each, service)]
+    existing = [each for each in view.list(EndpointSlice, namespace) if key_of_service(each) == key]
+    existing = [each for each in existing if not is_deleting(each)]
+    owned = [each for each in existing if is_owned(each, service)]
     nodes = view.list(Node) if Node.kind in view.kinds else ()
     by_name = {each.metadata.name: each for each in nodes}
     wanted = endpoints_of(service, view.list(Pod, namespace), by_name)
-    plan = sliced(ours, wanted, empty_slice(service), view.flag("max-endpoints-per-slice"))
+    plan = sliced(owned, wanted, empty_slice(service), view.flag("max-endpoints-per-slice"))
     creates = () if is_deleting(service) else plan.creates
-    foreign = [each for each in there if not is_owned(each, service)]
+    foreign = [each for each in existing if not is_owned(each, service)]
     writes: list[Request] = [Create(each) for each in creates]
     writes.extend(view.update(each) for each in plan.updates)
     writes.extend(view.delete(each) for each in (*plan.deletes, *foreign))
     for write in writes:
-        answer: Response = yield write
-        if has_failed(answer):
-            return again_after(answer)
+        response: Response = yield write
+        if has_failed(response):
+            return again_after(response)
     return Reconciled()
 
 
 def is_owned(each: EndpointSlice, service: Service) -> bool:
-    """Whether it is a slice of this Service, and not of an earlier one of its name."""
+    """Return whether this Service owns the slice, rather than a deleted one of the same name."""
     owner = controller_of(each)
     return owner is not None and owner.uid == service.metadata.uid
 
 
 def key_of_service(each: EndpointSlice) -> str:
-    """The key of the Service that the slice is of; "" for a slice that somebody else manages."""
+    """Return the key of the slice's Service, or "" if another controller manages the slice."""
     labels = each.metadata.labels
     name = labels.get(SERVICE_NAME_LABEL, "") if labels.get(MANAGED_BY_LABEL) == MANAGER else ""
     return f"{each.metadata.namespace}/{name}" if name else ""
 
 
 def labels_of(service: Service) -> FrozenMap[str, str]:
-    """Those that a Service hands down, and whether it is headless."""
+    """Return the labels inherited from the Service, with the headless label if it applies."""
     labels = service.metadata.labels.discard(HEADLESS_LABEL)
     return labels.set(HEADLESS_LABEL, "") if service.spec.cluster_ip == "None" else labels
 
 
 def empty_slice(service: Service) -> EndpointSlice:
-    """A slice of the Service with nothing in it, named by the API server."""
+    """Build an empty EndpointSlice for the Service; the API server generates its name."""
     meta = service.metadata
     labels = labels_of(service).set(SERVICE_NAME_LABEL, meta.name).set(MANAGED_BY_LABEL, MANAGER)
     return EndpointSlice(
@@ -190,7 +192,7 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == EndpointSlice.kind:
         key = key_of_service(event.obj)
         return (key,) if key else ()
-    if event.kind == Node.kind:  # a real sync is repeated until the nodes of its pods are there
+    if event.kind == Node.kind:  # upstream retries a sync until its pods' nodes are cached
         return tuple(map(key_of, view.list(Service))) if event.type == "ADDED" else ()
     pod, old = event.obj, event.old or event.obj
     return tuple(

@@ -1,10 +1,12 @@
-"""Pods that a controller has asked for and does not see yet; how it makes and deletes pods.
+"""Controller expectations, and the pod creation and deletion that maintain them.
 
-Models ``ControllerExpectations`` (pkg/controller/controller_utils.go) and ``slowStartBatch``. Rules
-of this file: a controller counts the pods in its cache, which may not show yet what it has just
-asked for. So it remembers what it expects, and leaves an owner alone until the cache has caught up,
-or five minutes have passed. What is expected is kept by the owner's uid: another one of the same
-name expects nothing (kubernetes/kubernetes#69376). It is lost with the process.
+Models ``ControllerExpectations`` (pkg/controller/controller_utils.go) and ``slowStartBatch``. A
+controller counts pods in its cache, which may not yet reflect its latest requests. It therefore
+records the creations and deletions it expects, and does not create or delete an owner's pods until
+the cache has caught up or five minutes have passed.
+
+Expectations are keyed by the owner's UID, so a recreated owner of the same name starts with none
+(kubernetes/kubernetes#69376). They are held in memory and lost on restart.
 """
 
 from __future__ import annotations
@@ -26,15 +28,16 @@ from wavetank.model.program import Program
 from wavetank.model.sorts import Moment, Uid, Unread
 
 EXPECTATIONS_TTL = 300
-"""Seconds after which unmet expectations are given up (ExpectationsTimeout)."""
+"""Seconds after which unmet expectations expire (ExpectationsTimeout)."""
 
 
 @frozen
 class Expectations:
-    """Creations and deletions of one owner that the cache has not shown yet.
+    """One owner's pod creations and deletions that the cache does not reflect yet.
 
-    ``creations``: how many more pods are to appear; ``deletions``: uids of the pods that are to
-    go. ``since``: when they were last set, in seconds of the controller's clock.
+    - ``creations``: the number of pods still expected to appear.
+    - ``deletions``: UIDs of the pods expected to be deleted.
+    - ``since``: when the expectations were last set, in seconds on the controller's clock.
     """
 
     creations: int = 0
@@ -45,46 +48,47 @@ class Expectations:
 
     @property
     def fulfilled(self) -> bool:
-        """Whether the cache has shown everything."""
+        """Whether all expected creations and deletions have been observed."""
         return self.creations <= 0 and not self.deletions
 
     def without(self, uid: str) -> Expectations:
-        """The same, once the cache has shown that the pod with this uid goes."""
+        """Return a copy that no longer expects the deletion of the pod with this UID."""
         return evolve(self, deletions=tuple(each for each in self.deletions if each != uid))
 
 
 Memory = FrozenMap[str, Expectations]
-"""What is expected of each owner, by its uid."""
+"""Expectations by owner UID."""
 
 
 def may_sync_pods(expected: Expectations | None, now: int) -> bool:
-    """Whether to create or delete pods now: not while the cache is known to be behind."""
+    """Return whether pods may be created or deleted: expectations are absent, met or expired."""
     return expected is None or expected.fulfilled or now - expected.since > EXPECTATIONS_TTL
 
 
 def create_pods(
     uid: Uid, pods: Sequence[Pod], now: int, *, gone: Sequence[Pod] = ()
 ) -> Program[Ask, Any, Response | None]:
-    """Slow start: one pod, then two, then four...; the first that fails ends it.
+    """Create pods in slow-start batches of 1, 2, 4, ..., stopping after a batch with a failure.
 
-    So an owner whose pods are all refused does not flood the API server. Gives the answer that
-    failed, if any. ``gone``: pods that are to be deleted next, which are expected to go already.
+    This keeps an owner whose pods are all rejected from flooding the API server. Return the failed
+    response, if any. ``gone`` lists pods that will be deleted next; their deletions are recorded as
+    expected now.
     """
     yield from _expect(uid, len(pods), gone, now)
     failed = None
-    for asked, pod in enumerate(pods, 1):
-        made: Response = yield Create(pod)
-        if not made.ok:
-            failed = made
+    for sent, pod in enumerate(pods, 1):
+        response: Response = yield Create(pod)
+        if not response.ok:
+            failed = response
             yield Remember(_lowered((yield Recall()), uid, 1))
-        if failed and ends_a_batch(asked):
-            yield Remember(_lowered((yield Recall()), uid, len(pods) - asked))
+        if failed and ends_a_batch(sent):
+            yield Remember(_lowered((yield Recall()), uid, len(pods) - sent))
             break
     return failed
 
 
 def ends_a_batch(asked: int) -> bool:
-    """Whether a slow start looks at its answers after so many requests: 1, 3, 7..."""
+    """Return whether request number ``asked`` ends a slow-start batch (1, 3, 7, ...)."""
     return (asked + 1).bit_count() == 1
 
 
@@ -96,33 +100,33 @@ def delete_pods(
     are_expected: bool = False,
     first: Callable[[Pod], Program[Ask, Any, Response]] | None = None,
 ) -> Program[Ask, Any, Response | None]:
-    """Delete these pods, whatever becomes of each. Gives the last answer that failed, if any.
+    """Delete the pods, continuing after failures. Return the last failed response, if any.
 
-    ``are_expected``: they are noted already, or need not be. ``first``: what has to succeed for
-    each before.
+    With ``are_expected``, the deletions are already recorded as expectations, or need not be.
+    ``first`` is a step that must succeed for each pod before it is deleted.
     """
     if not are_expected:
         yield from _expect(uid, 0, pods, now)
     failed = None
     for pod in pods:
-        done = (yield from first(pod)) if first else Response()
-        if done.ok:
-            done = yield Delete(Pod.kind, key_of(pod), uid=pod.metadata.uid)
-        if not done.ok:
+        response = (yield from first(pod)) if first else Response()
+        if response.ok:
+            response = yield Delete(Pod.kind, key_of(pod), uid=pod.metadata.uid)
+        if not response.ok:
             yield Remember(_lowered((yield Recall()), uid, deleted=pod))
-            failed = failed if done.code == 404 else done
+            failed = failed if response.code == 404 else response
     return failed
 
 
 def _expect(uid: str, creations: int, gone: Sequence[Pod], now: int) -> Program[Ask, Any, None]:
-    """From now on so many pods of this owner are to appear, and these to go."""
+    """Set the owner's expectations to ``creations`` new pods and the deletion of ``gone``."""
     memory: Memory = yield Recall()
     before, uids = memory.get(uid, Expectations()), tuple(pod.metadata.uid for pod in gone)
     yield Remember(memory.set(uid, evolve(before, creations=creations, deletions=uids, since=now)))
 
 
 def _lowered(memory: Memory, uid: str, creations: int = 0, deleted: Pod | None = None) -> Memory:
-    """What has been seen, was refused or never asked for is expected no more."""
+    """Lower the expectations for requests that were observed, rejected or never sent."""
     if uid not in memory:
         return memory
     expected = memory[uid].without(deleted.metadata.uid) if deleted else memory[uid]
@@ -130,7 +134,9 @@ def _lowered(memory: Memory, uid: str, creations: int = 0, deleted: Pod | None =
 
 
 def observe(memory: Memory, event: WatchEvent) -> Memory:
-    """A pod has appeared or begun to go: what was expected has happened; an owner is forgotten."""
+    """Lower expectations when a pod is added or starts terminating; drop those of a deleted
+    owner.
+    """
     obj, gone = event.obj, gone_by(event)
     if event.kind != Pod.kind:
         return memory.discard(gone.metadata.uid) if gone else memory
@@ -142,13 +148,13 @@ def observe(memory: Memory, event: WatchEvent) -> Memory:
 
 
 def gone_by(event: WatchEvent) -> Any:
-    """The object that is no more, deleted or replaced by a namesake; None for none."""
+    """Return the object that the event deletes or replaces with one of the same name, or None."""
     if event.type == "DELETED":
         return event.obj
     return event.old if event.old and event.old.metadata.uid != event.obj.metadata.uid else None
 
 
 def owner_uid(pod: Pod) -> str:
-    """Of who manages the pod, "" for nobody."""
+    """Return the UID of the pod's controller, or ""."""
     owner = controller_of(pod)
     return owner.uid if owner else ""

@@ -1,13 +1,12 @@
-"""The garbage collector: what goes, waits or stays with an owner.
+"""Garbage collector: cascading deletion and orphaning, based on owner references.
 
-Models ``pkg/controller/garbagecollector/garbagecollector.go``. Rules of this file: an owner is its
-uid, not its name. What the cache does not show is only *suspected* gone: the API server is asked,
-and only its answer counts. An object goes when none of its owners holds it: each is gone, or is
-itself on its way out and waits for what it owns (``foregroundDeletion``). One whose kind nobody
-here watches holds, for it cannot be looked up. Every write names the version that it was decided
-from.
+Models ``pkg/controller/garbagecollector/garbagecollector.go``. Owners are identified by UID, not by
+name. An owner missing from the cache counts as deleted only once the API server confirms it. An
+object is deleted when each of its owners is either gone or waiting for its dependents
+(``foregroundDeletion``). An owner of an unwatched kind cannot be looked up and counts as present.
+Every write is conditional on the resourceVersion on which the decision was based.
 
-The same program runs in every world; a collector differs from another in what it watches.
+All configurations run the same program; collectors differ only in the kinds they watch.
 """
 
 from __future__ import annotations
@@ -40,16 +39,15 @@ from wavetank.model.program import Program, program
 from wavetank.model.sorts import ObjectKey, ProcessName
 
 HOLDS, WAITS, GONE, UNSEEN = "holds", "waits", "gone", "unseen"
-"""What an owner is to an object: there; there, but waits for it to go; no more; there, and the
-cache does not show it yet."""
+"""Owner states: present; waiting for its dependents; deleted; present but not yet in the cache."""
 
 UNSEEN_SECONDS = 1
-"""After so long an owner is looked for again that is there, and that no event has told of."""
+"""Requeue delay, in seconds, when an owner exists but is not yet in the cache."""
 
 
 @frozen
 class Dependent:
-    """An object that has to be looked at. ``kind`` and ``key`` (``default/web``) name it."""
+    """A work queue item: the object identified by ``kind`` and ``key`` (``default/web``)."""
 
     kind: str
     key: ObjectKey
@@ -58,23 +56,23 @@ class Dependent:
         return f"{self.kind} {self.key}"
 
 
-# -- what the caches show -----------------------------------------------------------------------
+# -- cache lookups ------------------------------------------------------------------------------
 
 
 def cached(view: View, kind: str, key: str) -> Cached | None:
-    """The object of this kind and key as the cache has it."""
+    """Return the cached object with this kind and key, or None."""
     if EVERYTHING in view.kinds:
         return view.cache(EVERYTHING).objects.get(f"{kind} {key}")
     return view.cache(kind).objects.get(key)
 
 
 def dependents_of(view: View, uid: str) -> tuple[Cached, ...]:
-    """What names the owner with this uid, controller or not."""
+    """Return the objects with any owner reference to ``uid``, controller or not."""
     return tuple(each for cache in view.caches for each in cache.owned_by(uid))
 
 
 def kind_of(view: View, owner: OwnerReference) -> Kind | None:
-    """The row of an owner's kind, None when it is not watched, or nobody serves it."""
+    """Return the :class:`Kind` of an owner, or None if it is not watched or not served."""
     if EVERYTHING not in view.kinds:
         kind = owners_kind(owner)
         return kind_named(kind) if kind in view.kinds else None
@@ -90,10 +88,10 @@ def kind_of(view: View, owner: OwnerReference) -> Kind | None:
 
 
 def places_of(view: View, obj: KubeObject, owner: OwnerReference) -> Iterator[tuple[str, str]]:
-    """(kind, key) under which an owner may be: in the object's namespace, or in none.
+    """Yield each (kind, key) that the owner may have: in the object's namespace, or cluster-scoped.
 
-    Nothing when it cannot be looked up: nobody watches its kind, or that is in namespaces and the
-    object not.
+    Yield nothing if the owner cannot be looked up: its kind is not watched, or it is namespaced
+    while the object is cluster-scoped.
     """
     row, namespace = kind_of(view, owner), obj.metadata.namespace
     if row is None:
@@ -106,34 +104,37 @@ def places_of(view: View, obj: KubeObject, owner: OwnerReference) -> Iterator[tu
 
 
 def _scopes(view: View, row: Kind) -> tuple[bool, ...]:
-    """Whether a kind is in namespaces. Who watches no definitions knows that of a custom kind only
-    by an object of it, and has to reckon with both while there is none."""
+    """Return the possible values of ``namespaced`` for a kind.
+
+    A collector that does not watch CRDs infers a custom kind's scope from a cached object, and must
+    try both scopes while there is none.
+    """
     if row.name in KINDS or EVERYTHING in view.kinds:
         return (row.namespaced,)
     return next((("/" in key,) for key in view.cache(row.name).objects), (True, False))
 
 
 def waits_for_dependents(obj: KubeObject) -> bool:
-    """Whether the object is on its way out, and goes after what it owns."""
+    """Return whether the object is undergoing foreground deletion."""
     return is_deleting(obj) and FOREGROUND in obj.metadata.finalizers
 
 
 def _as_shown(view: View, obj: KubeObject, owner: OwnerReference) -> str | None:
-    """What the cache says of an owner, None where the API server has to be asked."""
+    """Return the owner's state according to the cache, or None if a live lookup is needed."""
     place = next(places_of(view, obj, owner), None)
     if place is None:
         return HOLDS
-    shown = cached(view, *place)
-    if shown is None or shown.obj.metadata.uid != owner.uid:
+    entry = cached(view, *place)
+    if entry is None or entry.obj.metadata.uid != owner.uid:
         return None
-    return WAITS if waits_for_dependents(shown.obj) else HOLDS
+    return WAITS if waits_for_dependents(entry.obj) else HOLDS
 
 
-# -- one object ---------------------------------------------------------------------------------
+# -- reconciling one object ---------------------------------------------------------------------
 
 
 def is_owner_gone(answer: Response, uid: str) -> bool:
-    """Whether the API server's answer shows that the object with this uid is no more."""
+    """Return whether a Get response shows that the object with this UID no longer exists."""
     if answer.code == 404:
         return True
     return answer.ok and answer.obj.metadata.uid != uid
@@ -142,9 +143,9 @@ def is_owner_gone(answer: Response, uid: str) -> bool:
 def looked_up(
     view: View, obj: KubeObject, owner: OwnerReference
 ) -> Program[Ask, Any, str | Response]:
-    """What an owner is to the object, or the answer from which it cannot be told."""
-    if shown := _as_shown(view, obj, owner):
-        return shown
+    """Return the owner's state, or the failed response if the live lookup fails."""
+    if cached_state := _as_shown(view, obj, owner):
+        return cached_state
     for place in places_of(view, obj, owner):
         live: Response = yield Get(*place)
         if not is_owner_gone(live, owner.uid):
@@ -156,72 +157,72 @@ def looked_up(
 
 @program
 def reconcile(view: View, item: Dependent) -> Reconciling:
-    """Look at one object: does it go, does it let its owners go, does it wait for dependents?"""
-    found = cached(view, item.kind, item.key)
-    if found is None:
+    """Process one object: delete it, drop stale owner references, or handle its finalizers."""
+    entry = cached(view, item.kind, item.key)
+    if entry is None:
         return None
-    if is_deleting(found.obj):
-        return (yield from _on_its_way_out(view, found))
-    obj, owners = found.obj, found.obj.metadata.owner_references
+    if is_deleting(entry.obj):
+        return (yield from _on_its_way_out(view, entry))
+    obj, owners = entry.obj, entry.obj.metadata.owner_references
     states: list[str] = []
-    held: tuple[OwnerReference, ...] = ()
+    live_owners: tuple[OwnerReference, ...] = ()
     for owner in owners:
         state = yield from looked_up(view, obj, owner)
         if isinstance(state, Response):
             return again_after(state)
         states.append(state)
         if state in (HOLDS, UNSEEN):
-            held = (*held, owner)
-    if held == owners:
-        is_behind = Reconciled(UNSEEN_SECONDS, "its owner is there, the cache is behind")
-        return is_behind if UNSEEN in states else None
-    if held:
-        return (yield from _with_owners(found, held))
+            live_owners = (*live_owners, owner)
+    if live_owners == owners:
+        retry = Reconciled(UNSEEN_SECONDS, "its owner is there, the cache is behind")
+        return retry if UNSEEN in states else None
+    if live_owners:
+        return (yield from _with_owners(entry, live_owners))
     dependents = dependents_of(view, obj.metadata.uid)
     policy = _policy_of(obj)
     if WAITS in states and dependents:
         if any(waits_for_dependents(each.obj) for each in dependents):
-            free = tuple(evolve(owner, block_owner_deletion=False) for owner in owners)
-            if free != owners:  # it may own its own owner: one of them must not wait
-                return (yield from _with_owners(found, free))
+            non_blocking = tuple(evolve(owner, block_owner_deletion=False) for owner in owners)
+            if non_blocking != owners:  # break a possible ownership cycle
+                return (yield from _with_owners(entry, non_blocking))
         policy = "Foreground"
-    return (yield from _delete(found, policy))
+    return (yield from _delete(entry, policy))
 
 
-def _delete(found: Cached, policy: str) -> Reconciling:
-    """Delete the object as it was seen; or as it is, if it has the same owners still."""
-    obj, version = found.obj, found.resource_version
+def _delete(entry: Cached, policy: str) -> Reconciling:
+    """Delete the cached version; on a conflict, delete the live one if its owners are unchanged."""
+    obj, version = entry.obj, entry.resource_version
     kind, key, uid = obj.kind, key_of(obj), obj.metadata.uid
-    gone: Response = yield Delete(kind, key, uid, version, propagation=policy)
-    if gone.code == 409:
+    response: Response = yield Delete(kind, key, uid, version, propagation=policy)
+    if response.code == 409:
         live: Response = yield Get(kind, key)
         if is_owner_gone(live, uid):
             return None
         if not live.ok:
             return again_after(live)
         if live.obj.metadata.owner_references == obj.metadata.owner_references:
-            gone = yield Delete(kind, key, uid, live.resource_version, propagation=policy)
-    if has_failed(gone):
-        return again_after(gone)
+            response = yield Delete(kind, key, uid, live.resource_version, propagation=policy)
+    if has_failed(response):
+        return again_after(response)
     return Reconciled(note="none of its owners holds it")
 
 
 def _policy_of(obj: KubeObject) -> str:
-    """How an object is deleted that says so itself, by a finalizer."""
+    """Return the propagation policy implied by the object's finalizers."""
     finalizers = obj.metadata.finalizers
     if ORPHAN in finalizers:
         return "Orphan"
     return "Foreground" if FOREGROUND in finalizers else "Background"
 
 
-def _on_its_way_out(view: View, found: Cached) -> Reconciling:
-    """Take away what the collector itself has to do before the object goes."""
-    metadata = found.obj.metadata
+def _on_its_way_out(view: View, entry: Cached) -> Reconciling:
+    """Process the foregroundDeletion or orphan finalizer of an object that is being deleted."""
+    metadata = entry.obj.metadata
     if FOREGROUND in metadata.finalizers:
         count = sum(blocks(each.obj, metadata.uid) for each in dependents_of(view, metadata.uid))
         if count:
             return Reconciled(note=f"it waits for {count} of its dependents")
-        return (yield from _without_finalizer(found, FOREGROUND))
+        return (yield from _without_finalizer(entry, FOREGROUND))
     if ORPHAN in metadata.finalizers:
         for each in dependents_of(view, metadata.uid):
             owners = each.obj.metadata.owner_references
@@ -229,34 +230,34 @@ def _on_its_way_out(view: View, found: Cached) -> Reconciling:
             failed = yield from _with_owners(each, others)
             if failed is not None:
                 return failed
-        return (yield from _without_finalizer(found, ORPHAN))
+        return (yield from _without_finalizer(entry, ORPHAN))
     return None
 
 
 def blocks(obj: KubeObject, uid: str) -> bool:
-    """Whether an object holds up the foreground deletion of the owner with this uid."""
+    """Return whether the object blocks the foreground deletion of the owner with this UID."""
     owners = obj.metadata.owner_references
     return any(owner.uid == uid and owner.block_owner_deletion for owner in owners)
 
 
-def _with_owners(found: Cached, owners: tuple[OwnerReference, ...]) -> Reconciling:
-    return (yield from _rewrite(found, evolve(found.obj.metadata, owner_references=owners)))
+def _with_owners(entry: Cached, owners: tuple[OwnerReference, ...]) -> Reconciling:
+    return (yield from _rewrite(entry, evolve(entry.obj.metadata, owner_references=owners)))
 
 
-def _without_finalizer(found: Cached, finalizer: str) -> Reconciling:
-    metadata = found.obj.metadata
-    left = tuple(name for name in metadata.finalizers if name != finalizer)
-    return (yield from _rewrite(found, evolve(metadata, finalizers=left)))
+def _without_finalizer(entry: Cached, finalizer: str) -> Reconciling:
+    metadata = entry.obj.metadata
+    remaining = tuple(name for name in metadata.finalizers if name != finalizer)
+    return (yield from _rewrite(entry, evolve(metadata, finalizers=remaining)))
 
 
-def _rewrite(found: Cached, metadata: ObjectMeta) -> Reconciling:
-    """Write an object's metadata; None when that is done, or the object gone."""
-    obj = evolve(found.obj, metadata=metadata)
-    answer: Response = yield Update(obj, found.resource_version)
-    return again_after(answer) if has_failed(answer) else None
+def _rewrite(entry: Cached, metadata: ObjectMeta) -> Reconciling:
+    """Update an object's metadata. Return None on success or if the object is gone."""
+    obj = evolve(entry.obj, metadata=metadata)
+    response: Response = yield Update(obj, entry.resource_version)
+    return again_after(response) if has_failed(response) else None
 
 
-# -- what an event brings -----------------------------------------------------------------------
+# -- event handlers -----------------------------------------------------------------------------
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[Dependent, ...]:
@@ -267,12 +268,16 @@ def _keys(view: View, event: WatchEvent) -> tuple[Dependent, ...]:
         and metadata.uid == old.metadata.uid
         and metadata.deletion_timestamp is None
     ):
-        return ()  # it is as it was to those that it owns, and to its owners
+        return ()  # nothing changed for its owners or dependents
     return tuple(dict.fromkeys(_concerned(view, event)))
 
 
 def _concerned(view: View, event: WatchEvent) -> Iterator[Dependent]:
-    """The object; what it owns, when it is gone or goes after that; owners that wait for it."""
+    """Yield the objects to enqueue for an event.
+
+    These are the object itself, its dependents if it is deleted or waits for them, and any owners
+    that wait for it.
+    """
     obj, old = event.obj, event.old
     is_deleted = event.type == "DELETED"
     if not is_deleted and _has_work(view, obj):
@@ -290,18 +295,18 @@ def _concerned(view: View, event: WatchEvent) -> Iterator[Dependent]:
 
 
 def _has_work(view: View, obj: KubeObject) -> bool:
-    """Whether an object has to be looked at: an owner may be gone, or it has to be let go."""
+    """Return whether the object may have lost an owner, or has a GC finalizer to process."""
     metadata = obj.metadata
     if is_deleting(obj):
         return FOREGROUND in metadata.finalizers or ORPHAN in metadata.finalizers
     return any(_as_shown(view, obj, owner) != HOLDS for owner in metadata.owner_references)
 
 
-# -- the collectors of the worlds ---------------------------------------------------------------
+# -- collector instances ------------------------------------------------------------------------
 
 
 def collector(name: str, watches: Iterable[str], for_kinds: tuple[str, ...] = ()) -> Controller:
-    """The garbage collector of what is in these streams; ``for_kinds``: as of any controller."""
+    """Build a garbage collector for the watched kinds; ``for_kinds`` is as in ``Controller``."""
     return Controller(
         ProcessName(name), tuple(dict.fromkeys(watches)), reconcile, _keys, for_kinds=for_kinds
     )
@@ -309,8 +314,11 @@ def collector(name: str, watches: Iterable[str], for_kinds: tuple[str, ...] = ()
 
 BATCH = ("CronJob", "Job")
 SETS = ("StatefulSet", "DaemonSet")
-"""Kinds that most worlds have none of: what they own has a collector of its own, where there is
-any, so that nobody else pays for their informers."""
+"""Kinds that most configurations lack.
+
+Their dependents have separate collectors that run only when needed, so that other configurations do
+not pay for their informers.
+"""
 
 _OF_SETS = ("ControllerRevision", "PersistentVolumeClaim")
 _ELSEWHERE = (*BATCH, *SETS, *_OF_SETS)
@@ -323,13 +331,13 @@ GARBAGE_COLLECTOR = collector(
         *(row.kind for row in _ACTED_ON if row.owners),
     ),
 )
-"""For Deployments, ReplicaSets and Services, and what they own."""
+"""Collector for Deployments, ReplicaSets, Services and their dependents."""
 
 OTHER_COLLECTORS = (
     collector("batch-garbage-collector", (*BATCH, Pod.kind), BATCH),
     collector("sets-garbage-collector", (*SETS, Pod.kind, *_OF_SETS), SETS),
 )
-"""Those that run only where there is anything for them."""
+"""Collectors that run only in configurations that contain their kinds."""
 
 COLLECTOR_OF_ALL = collector(GARBAGE_COLLECTOR.name, (EVERYTHING,))
-"""For clusters whose clients bring kinds of their own: any kind can own any other."""
+"""Collector for clusters whose clients define custom kinds, where any kind can own any other."""

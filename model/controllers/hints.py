@@ -1,8 +1,7 @@
-"""Hints: for which zones and nodes an endpoint is meant, where a Service wants to stay near.
+"""EndpointSlice topology hints for Services that set ``trafficDistribution``.
 
-Models ``staging/src/k8s.io/endpointslice/trafficdist``. Rules of this file: only a Service with
-``trafficDistribution`` has hints, and only its ready endpoints. Zones are told where the world has
-such a Service.
+Models ``staging/src/k8s.io/endpointslice/trafficdist``. Only the ready endpoints of such a Service
+get zone and node hints. Endpoints report their zone only if the configuration has such a Service.
 """
 
 from __future__ import annotations
@@ -19,24 +18,27 @@ ZONE = "topology.kubernetes.io/zone"
 
 SAME_NODE = "PreferSameNode"
 SAME_ZONE = frozenset({"PreferClose", "PreferSameZone", SAME_NODE})
-"""Values of ``trafficDistribution`` that keep requests in their zone, if that has an endpoint."""
+"""``trafficDistribution`` values that keep traffic in its zone if that has an endpoint."""
 
 
 def with_hints(endpoint: Endpoint, service: Service, nodes: Mapping[str, Node]) -> Endpoint:
-    """The endpoint with its zone, and with hints if the Service asks for them.
+    """Return the endpoint with its zone, and with hints if the Service requests them.
 
-    ``nodes``: by name, empty where nobody looks at them.
+    ``nodes`` maps names to nodes, and is empty if nodes are not watched.
     """
     node = nodes.get(endpoint.node_name)
     if node is None:
         return endpoint
-    zone, wanted = node.metadata.labels.get(ZONE), service.spec.rest.get("trafficDistribution")
+    zone, distribution = (
+        node.metadata.labels.get(ZONE),
+        service.spec.rest.get("trafficDistribution"),
+    )
     hints = {}
-    if zone and wanted in SAME_ZONE:
+    if zone and distribution in SAME_ZONE:
         hints["forZones"] = [{"name": zone}]
-    if wanted == SAME_NODE:
+    if distribution == SAME_NODE:
         hints["forNodes"] = [{"name": str(endpoint.node_name)}]
-    said: dict[str, Any] = {"zone": zone} if zone else {}
+    fields: dict[str, Any] = {"zone": zone} if zone else {}
     if hints and endpoint.conditions.ready:
-        said["hints"] = hints
-    return evolve(endpoint, rest=Rest({**endpoint.rest, **freeze(said)}))
+        fields["hints"] = hints
+    return evolve(endpoint, rest=Rest({**endpoint.rest, **freeze(fields)}))

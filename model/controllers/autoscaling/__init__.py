@@ -1,1 +1,1 @@
-"""The HorizontalPodAutoscaler: as many pods as the load asks for."""
+"""HorizontalPodAutoscaler (HPA) controller: scales workloads according to their metrics."""

@@ -1,9 +1,9 @@
-"""How fast an autoscaler may go up and down.
+"""HPA scaling behavior: stabilization windows and scaling policies.
 
-Models ``normalizeDesiredReplicasWithBehaviors`` and what it calls (pkg/controller/podautoscaler
-/horizontal.go). Rules of this file: it remembers what was recommended and what was changed, with
-the seconds on its clock. First it waits until recommendations agree for long enough (the
-stabilization window), then the policies bound how much may change in their periods.
+Models ``normalizeDesiredReplicasWithBehaviors`` and its callees
+(pkg/controller/podautoscaler/horizontal.go). The autoscaler records its recommendations and scale
+events, timestamped by its own clock. The stabilization window is applied first; the policies then
+limit the change within each policy's period.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Moment
 
 DOWN_WINDOW = 300
-"""Seconds for which the highest recommendation holds when nothing else is said."""
+"""Default scale-down stabilization window, in seconds."""
 
 Event = tuple[int, Moment]
-"""A number of pods, and when."""
+"""A replica count, or a change in it, and its timestamp."""
 
 
 @frozen
 class History:
-    """What an autoscaler remembers: each a number of pods, and when.
+    """An autoscaler's recent recommendations and scale events, with timestamps.
 
-    ``recommended``: what the metrics have asked for; ``changes``: by how many pods it has grown,
-    below 0 for shrunk.
+    ``recommended``: replica counts computed from the metrics. ``changes``: replicas added by each
+    scale event, negative for a scale-down.
     """
 
     recommended: tuple[Event, ...] = ()
@@ -37,7 +37,7 @@ class History:
 
 
 def _rules(behavior: Any) -> tuple[Any, Any]:
-    """The JSON of ``scaleUp`` and ``scaleDown``, with what the API server adds."""
+    """Return the ``scaleUp`` and ``scaleDown`` rules as JSON, with the API server's defaults."""
     full = full_behavior(behavior or FrozenMap())
     return full["scaleUp"], full["scaleDown"]
 
@@ -51,8 +51,11 @@ def _since(events: tuple[Event, ...], then: int) -> tuple[Event, ...]:
 
 
 def stabilized(current: int, wanted: int, history: History, behavior: Any, now: int) -> int:
-    """What recent recommendations agree on: no more than the lowest asks for, no fewer than the
-    highest. Without a behavior it is the highest."""
+    """Return the replica count after applying the stabilization windows.
+
+    Scale up no further than the lowest recent recommendation, and down no further than the highest.
+    Without a ``behavior``, return the highest recent recommendation.
+    """
     up, down = (
         (wanted, *(count for count, _ in _since(history.recommended, now - _window(rules))))
         for rules in _rules(behavior)
@@ -61,7 +64,7 @@ def stabilized(current: int, wanted: int, history: History, behavior: Any, now: 
 
 
 def _step(current: int, history: History, rules: Any, now: int, sign: int) -> int:
-    """By how many pods the policies let it go up (``sign`` 1) or down (-1)."""
+    """Return how many replicas the policies allow adding (``sign`` 1) or removing (-1)."""
     if rules["selectPolicy"] == "Disabled":
         return 0
     steps = []
@@ -78,9 +81,9 @@ def _step(current: int, history: History, rules: Any, now: int, sign: int) -> in
 def limited(
     current: int, wanted: int, least: int, most: int, history: History, behavior: Any, now: int
 ) -> tuple[int, str]:
-    """The number of pods that the autoscaler goes to, and the reason of ``ScalingLimited``.
+    """Return the rate-limited replica count and the reason for the ``ScalingLimited`` condition.
 
-    ``least``, ``most``: its own bounds.
+    ``least`` and ``most`` are the autoscaler's minReplicas and maxReplicas.
     """
     lowest, highest = least, max(2 * current, 4)
     if behavior is not None:
@@ -95,7 +98,7 @@ def limited(
 
 
 def remembered(history: History, behavior: Any, now: int, wanted: int) -> History:
-    """The history with one more recommendation, without what no rule looks at any more."""
+    """Return the history with a new recommendation added and expired entries dropped."""
     both = _rules(behavior)
     period = max(each["periodSeconds"] for rules in both for each in rules["policies"])
     recent = _since(history.recommended, now - max(map(_window, both)))

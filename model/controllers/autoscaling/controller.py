@@ -1,9 +1,8 @@
-"""The HorizontalPodAutoscaler's controller: looks every 15 seconds, and scales what it is told to.
+"""HPA controller: evaluates each autoscaler's metrics every 15 seconds and scales its target.
 
-Models ``reconcileAutoscaler`` (pkg/controller/podautoscaler/horizontal.go). Rules of this file: it
-reads how far its target is scaled from the API, not from a cache, and writes that number alone. Of
-several metrics the one that asks for most pods decides; where one cannot be read, it does not scale
-down.
+Models ``reconcileAutoscaler`` (pkg/controller/podautoscaler/horizontal.go). It reads the target's
+replica count from the API server, not from a cache, and changes only that field. With several
+metrics, the highest proposal wins. If any metric is unavailable, it does not scale down.
 """
 
 from __future__ import annotations
@@ -49,24 +48,26 @@ from wavetank.model.program import Program, program
 from wavetank.model.sorts import ProcessName, Uid
 
 EVERY_SECONDS = 15
-"""How often it looks."""
+"""Sync period, in seconds."""
 
 SOURCES = ("Resource", "ContainerResource", "Pods", "Object", "External")
 ABLE, ACTIVE, LIMITED = "AbleToScale", "ScalingActive", "ScalingLimited"
 
 Said = dict[str, tuple[str, str, str]]
-"""Conditions: status, reason and message by type."""
+"""Conditions to set: (status, reason, message) by condition type."""
 
 Memory = FrozenMap[Uid, History]
-"""What is remembered of each autoscaler, by uid."""
+"""Scaling history of each autoscaler, by UID."""
 
 
 @frozen
 class Asked:
-    """What a metric asks for: a ``proposal``, or ``error``, why there is no telling.
+    """Result of evaluating one metric.
 
-    ``status``: what was read, as the JSON of a MetricStatus, empty with an error. ``reason``: of
-    the condition that tells the error.
+    - ``proposal``: the proposed replica count, or None on error.
+    - ``status``: the observed value as MetricStatus JSON; empty on error.
+    - ``error``: why the metric could not be evaluated.
+    - ``reason``: the reason of the condition that reports the error.
     """
 
     proposal: Proposal | None = None
@@ -77,13 +78,13 @@ class Asked:
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Look at the metrics of one autoscaler, and scale."""
+    """Evaluate one autoscaler's metrics and scale its target."""
     return (yield from _sync(view, key, as_of_1_20=False))
 
 
 @program
 def reconcile_1_20(view: View, key: str) -> Reconciling:
-    """The same as of Kubernetes 1.20."""
+    """Reconcile one autoscaler as Kubernetes 1.20 does."""
     return (yield from _sync(view, key, as_of_1_20=True))
 
 
@@ -92,17 +93,21 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Program[Ask, Any, Reconc
     if hpa is None:
         return Reconciled(note="it is gone")
     reference, namespace = hpa.spec.scale_target_ref, hpa.metadata.namespace
-    known: Memory = yield Recall()  # it may be deleted, and forgotten, during the read
+    known: Memory = yield Recall()  # the HPA's history may be dropped during the Get below
     found = Response(404, "NotFound", f"no kind {reference.kind}")
     if reference.kind in KINDS:
         found = yield Get(reference.kind, f"{namespace}/{reference.name}")
     current, now = getattr(getattr(found.obj, "spec", None), "replicas", None), view.now
     if current is None:
-        why = f"the HPA controller was unable to get the target's current scale: {found.message}"
-        return (yield from _say(view, hpa, hpa.status, {ABLE: ("False", "FailedGetScale", why)}))
+        message = (
+            f"the HPA controller was unable to get the target's current scale: {found.message}"
+        )
+        return (
+            yield from _say(view, hpa, hpa.status, {ABLE: ("False", "FailedGetScale", message)})
+        )
     target = found.obj
     history = known.get(hpa.metadata.uid, History(((current, now),)))
-    wanted, said, metrics, history = _decided(view, hpa, target, history, as_of_1_20)
+    wanted, conditions, metrics, history = _decided(view, hpa, target, history, as_of_1_20)
     status = evolve(hpa.status, current_replicas=current, current_metrics=metrics)
     if wanted == current:
         status = evolve(status, desired_replicas=wanted)
@@ -111,28 +116,33 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Program[Ask, Any, Reconc
         scaled: Response = yield Update(evolve(target, spec=spec), found.resource_version)
         if scaled.code == 409:
             return try_again(scaled.message)
-        why = f"the HPA controller was unable to update the target scale: {scaled.message}"
-        said[ABLE] = "False", "FailedUpdateScale", why
+        message = f"the HPA controller was unable to update the target scale: {scaled.message}"
+        conditions[ABLE] = "False", "FailedUpdateScale", message
         if scaled.ok:
-            why = f"the HPA controller was able to update the target scale to {wanted}"
-            said[ABLE] = "True", "SucceededRescale", why
+            message = f"the HPA controller was able to update the target scale to {wanted}"
+            conditions[ABLE] = "True", "SucceededRescale", message
             history = evolve(history, changes=(*history.changes, (wanted - current, now)))
             status = evolve(status, desired_replicas=wanted, last_scale_time=now)
     memory: Memory = yield Recall()
     yield Remember(memory.set(hpa.metadata.uid, history))
-    return (yield from _say(view, hpa, status, said))
+    return (yield from _say(view, hpa, status, conditions))
 
 
 def _say(
-    view: View, hpa: HorizontalPodAutoscaler, status: HorizontalPodAutoscalerStatus, said: Said
+    view: View,
+    hpa: HorizontalPodAutoscaler,
+    status: HorizontalPodAutoscalerStatus,
+    conditions: Said,
 ) -> Program[Ask, Any, Reconciled]:
-    """Write the status with these conditions where it has changed. If that fails, next time."""
-    told = {each.type: each for each in status.conditions}
-    for type, (value, reason, message) in said.items():
-        stays = type in told and told[type].status == value
-        since = told[type].last_transition_time if stays else view.now
-        told[type] = Condition(type, value, since, reason, message)
-    status = evolve(status, conditions=tuple(told.values()))
+    """Set the conditions and write the status if it changed. The next sync repeats a failed
+    write.
+    """
+    by_type = {each.type: each for each in status.conditions}
+    for type, (value, reason, message) in conditions.items():
+        unchanged = type in by_type and by_type[type].status == value
+        since = by_type[type].last_transition_time if unchanged else view.now
+        by_type[type] = Condition(type, value, since, reason, message)
+    status = evolve(status, conditions=tuple(by_type.values()))
     if status != hpa.status:
         yield view.update_status(evolve(hpa, status=status))
     return Reconciled(EVERY_SECONDS, f"{status.desired_replicas} replicas wanted")
@@ -141,54 +151,58 @@ def _say(
 def _decided(
     view: View, hpa: HorizontalPodAutoscaler, target: Any, history: History, as_of_1_20: bool
 ) -> tuple[int | None, Said, tuple[Any, ...], History]:
-    """How many pods there are to be, None where there is no telling; conditions; what was read of
-    each metric; what is remembered."""
+    """Return the desired replica count, conditions, metric statuses and updated history.
+
+    The count is None if it cannot be computed.
+    """
     spec, now, current = hpa.spec, view.now, target.spec.replicas
-    why = "the HPA controller was able to get the target's scale"
-    said: Said = {ABLE: ("True", "SucceededGetScale", why)}
-    least, most = spec.min_replicas, spec.max_replicas
-    if current == 0 and least != 0:
-        why = "scaling is disabled since the replica count of the target is zero"
-        return 0, said | {ACTIVE: ("False", "ScalingDisabled", why)}, (), history
-    if not least <= current <= most:
-        return max(least, min(most, current)), said, (), history
+    message = "the HPA controller was able to get the target's scale"
+    conditions: Said = {ABLE: ("True", "SucceededGetScale", message)}
+    min_replicas, max_replicas = spec.min_replicas, spec.max_replicas
+    if current == 0 and min_replicas != 0:
+        message = "scaling is disabled since the replica count of the target is zero"
+        return 0, conditions | {ACTIVE: ("False", "ScalingDisabled", message)}, (), history
+    if not min_replicas <= current <= max_replicas:
+        return max(min_replicas, min(max_replicas, current)), conditions, (), history
     selector: LabelSelector | None = getattr(target.spec, "selector", None)
     pods = view.cache(Pod).selected(hpa.metadata.namespace, selector)
     if pods and not as_of_1_20 and _is_shared(view, hpa):
-        why = "its pods are controlled by multiple HPAs"
-        return None, said | {ACTIVE: ("False", "AmbiguousSelector", why)}, (), history
+        message = "its pods are controlled by multiple HPAs"
+        return None, conditions | {ACTIVE: ("False", "AmbiguousSelector", message)}, (), history
     measured = Measured(pods, current, {}, "", now, as_of_1_20)
-    asked = [_ask(hpa, target, metric, measured) for metric in spec.metrics or (None,)]
-    metrics = tuple(each.status for each in asked)
-    proposals = [each.proposal.replicas for each in asked if each.proposal is not None]
-    for each in asked:
+    results = [_ask(hpa, target, metric, measured) for metric in spec.metrics or (None,)]
+    metrics = tuple(each.status for each in results)
+    proposals = [each.proposal.replicas for each in results if each.proposal is not None]
+    for each in results:
         if each.proposal is None and all(count < current for count in proposals):
-            why = f"the HPA was unable to compute the replica count: {each.error}"
-            return None, said | {ACTIVE: ("False", each.reason, why)}, metrics, history
-    asks = max(proposals)
-    steady = stabilized(current, asks, history, spec.behavior, now)
-    wanted, limit = limited(current, steady, least, most, history, spec.behavior, now)
-    is_up = spec.behavior is not None and asks > current
-    held = "ScaleUpStabilized" if is_up else "ScaleDownStabilized"
-    why = f"{asks} replicas are recommended, {steady} with the recent recommendations"
-    said = {
-        ABLE: ("True", "ReadyForNewScale" if steady == asks else held, why),
+            message = f"the HPA was unable to compute the replica count: {each.error}"
+            return None, conditions | {ACTIVE: ("False", each.reason, message)}, metrics, history
+    recommended = max(proposals)
+    steady = stabilized(current, recommended, history, spec.behavior, now)
+    wanted, limit = limited(
+        current, steady, min_replicas, max_replicas, history, spec.behavior, now
+    )
+    is_up = spec.behavior is not None and recommended > current
+    stabilized_reason = "ScaleUpStabilized" if is_up else "ScaleDownStabilized"
+    message = f"{recommended} replicas are recommended, {steady} with the recent recommendations"
+    conditions = {
+        ABLE: ("True", "ReadyForNewScale" if steady == recommended else stabilized_reason, message),
         ACTIVE: ("True", "ValidMetricFound", "the HPA was able to calculate a replica count"),
         LIMITED: (str(wanted != steady), limit, f"its bounds and policies allow {wanted} replicas"),
     }
-    return wanted, said, metrics, remembered(history, spec.behavior, now, asks)
+    return wanted, conditions, metrics, remembered(history, spec.behavior, now, recommended)
 
 
 def _is_shared(view: View, hpa: HorizontalPodAutoscaler) -> bool:
-    """Whether another one has the same target: since 1.26 neither goes by its metrics then."""
-    there = view.list(HorizontalPodAutoscaler, hpa.metadata.namespace)
-    its = hpa.spec.scale_target_ref
-    targets = [(e.spec.scale_target_ref.kind, e.spec.scale_target_ref.name) for e in there]
-    return targets.count((its.kind, its.name)) > 1
+    """Return whether another HPA has the same target. Since 1.26, neither then uses its metrics."""
+    autoscalers = view.list(HorizontalPodAutoscaler, hpa.metadata.namespace)
+    reference = hpa.spec.scale_target_ref
+    targets = [(e.spec.scale_target_ref.kind, e.spec.scale_target_ref.name) for e in autoscalers]
+    return targets.count((reference.kind, reference.name)) > 1
 
 
 def _ask(hpa: HorizontalPodAutoscaler, target: Any, metric: Any, measured: Measured) -> Asked:
-    """What one metric asks for."""
+    """Evaluate one metric."""
     type = metric.get("type", "") if isinstance(metric, Mapping) else ""
     source = metric.get(f"{type[:1].lower()}{type[1:]}") if type in SOURCES else None
     if not isinstance(source, FrozenMap):
@@ -199,8 +213,8 @@ def _ask(hpa: HorizontalPodAutoscaler, target: Any, metric: Any, measured: Measu
     measured = evolve(measured, usage=usage_of(target, pods, name), resource=resource)
     proposal: Proposal | str
     if type in ("Object", "External"):
-        of = hpa if type == "External" else _described(target, source)
-        amount = None if of is None else declared(of, LOAD, name)
+        described = hpa if type == "External" else _described(target, source)
+        amount = None if described is None else declared(described, LOAD, name)
         proposal = _of_object(measured, target, amount, goal)
     elif goal.get("averageUtilization") is not None:
         requests = requests_of(pods, name, text_of(source, "container"))
@@ -218,25 +232,27 @@ def _ask(hpa: HorizontalPodAutoscaler, target: Any, metric: Any, measured: Measu
 
 
 def _described(target: Any, source: Rest) -> Any:
-    """The object that a metric is of, where it is the target itself; others are not looked at."""
+    """Return the metric's ``describedObject`` if it is the scale target; others are unsupported."""
     named = within(source, "describedObject")
     is_target = (named.get("kind"), named.get("name")) == (target.kind, target.metadata.name)
     return target if is_target else None
 
 
-def _of_object(of: Measured, target: Any, amount: int | None, goal: Rest) -> Proposal | str:
+def _of_object(measured: Measured, target: Any, amount: int | None, goal: Rest) -> Proposal | str:
     if amount is None:
         return "no metrics returned"
-    whole, average = _amount(goal.get("value")), _amount(goal.get("averageValue"))
+    total, average = _amount(goal.get("value")), _amount(goal.get("averageValue"))
     if average:
-        return for_object_per_pod(of, target.status.replicas or of.current, amount, average)
-    if not whole:
+        return for_object_per_pod(
+            measured, target.status.replicas or measured.current, amount, average
+        )
+    if not total:
         return "neither a value target nor an average value target was set"
-    return for_object(of, amount, whole)
+    return for_object(measured, amount, total)
 
 
 def _amount(quantity: Any) -> int | None:
-    """A quantity in thousandths, None for none."""
+    """Parse a quantity into milli-units; return None if it is missing or invalid."""
     try:
         return parse_quantity(str(quantity), 1000)
     except NotAQuantity:
@@ -246,23 +262,23 @@ def _amount(quantity: Any) -> int | None:
 def _status(
     type: str, source: Mapping[str, Any], read: Proposal, goal: Mapping[str, Any]
 ) -> FrozenMap[str, Any]:
-    """The JSON of a MetricStatus: what was read."""
+    """Return the observed value of a metric as MetricStatus JSON."""
     key = "value" if goal.get("value") is not None else "averageValue"
     current: dict[str, Any] = {key: format_cpu(read.usage)}
     if read.percent is not None:
         current["averageUtilization"] = read.percent
-    kept = {name: said for name, said in source.items() if name != "target"}
-    of = FrozenMap({**kept, "current": FrozenMap(current)})
-    return FrozenMap({"type": type, f"{type[:1].lower()}{type[1:]}": of})
+    kept = {name: value for name, value in source.items() if name != "target"}
+    source_status = FrozenMap({**kept, "current": FrozenMap(current)})
+    return FrozenMap({"type": type, f"{type[:1].lower()}{type[1:]}": source_status})
 
 
 def _observe(memory: Memory, event: WatchEvent) -> Memory:
-    """An autoscaler that is gone is forgotten."""
+    """Drop the history of a deleted autoscaler."""
     return memory.discard(event.obj.metadata.uid) if event.type == "DELETED" else memory
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """A new one is looked at at once; whatever changes then, when it is time."""
+    """Enqueue a new autoscaler immediately. Later changes wait for the periodic sync."""
     return (
         (event.key,) if (event.kind, event.type) == (HorizontalPodAutoscaler.kind, "ADDED") else ()
     )
@@ -279,4 +295,4 @@ AUTOSCALER = Controller(
 )
 
 AUTOSCALER_1_20 = evolve(AUTOSCALER, reconcile=reconcile_1_20)
-"""As of Kubernetes 1.20."""
+"""The HPA controller of Kubernetes 1.20."""

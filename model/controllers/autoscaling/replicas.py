@@ -1,9 +1,9 @@
-"""How many pods a metric asks for.
+"""HPA replica calculator: computes the replica count that a metric calls for.
 
-Models ``ReplicaCalculator`` (pkg/controller/podautoscaler/replica_calculator.go). Rules of this
-file: where the code computes in floating point, the same operations in the same order are done
-here, since a number rounded up may hang on the last bit. A change within the tolerance is none, and
-what is guessed of pods without a metric never turns the direction round.
+Models ``ReplicaCalculator`` (pkg/controller/podautoscaler/replica_calculator.go). Floating-point
+operations match upstream in kind and order, because rounding up can depend on the last bit. A
+change within the tolerance is ignored. Values assumed for pods without metrics never reverse the
+scaling direction.
 """
 
 from __future__ import annotations
@@ -18,24 +18,28 @@ from wavetank.model.api.pod import READY, Pod
 from wavetank.model.sorts import Moment
 
 TOLERANCE = 0.1
-"""A usage that is off its target by this share, or less, is left as it is."""
+"""Largest relative deviation of usage from the target that does not trigger scaling."""
 
 CPU_INITIALIZATION = 300
-"""Seconds after its start for which a pod's cpu counts only while it is ready."""
+"""Seconds after a pod starts during which its CPU usage counts only while it is ready."""
 
 INITIAL_READINESS = 30
-"""Seconds after its start within which a pod that is not ready has never been so."""
+"""Initial readiness delay, in seconds. A pod unready since this period counts as never ready."""
 
 WINDOW = 30
-"""Seconds over which cpu is measured: a sample is of use that long after a pod got ready."""
+"""CPU sampling window, in seconds. A sample is valid this long after the pod became ready."""
 
 NO_METRICS = "did not receive metrics for any ready pods"
 
 
 @frozen
 class Proposal:
-    """``replicas``: how many pods a metric asks for. ``usage``: what was measured, the average of a
-    pod in thousandths; ``percent``: of what they request, None where that is not looked at."""
+    """Replica count proposed by one metric.
+
+    - ``replicas``: the proposed count.
+    - ``usage``: the measured average per pod, in milli-units.
+    - ``percent``: usage as a percentage of requests; None unless the target is a utilization.
+    """
 
     replicas: int
     usage: int
@@ -44,13 +48,16 @@ class Proposal:
 
 @frozen
 class Measured:
-    """What there is to decide from.
+    """Inputs to the replica calculation.
 
-    ``pods``: of the target; ``current``: how many it is to have now; ``usage``: of each pod, in
-    thousandths, by name. ``resource``: that is measured, "" for a metric that is none. ``now``: in
-    seconds on the autoscaler's clock. ``as_of_1_20``: as in that release an average may lead to
-    more pods though each uses little (kubernetes/kubernetes#102910), and a pod without a metric is
-    taken to use what it requests though the target is higher.
+    - ``pods``: the target's pods.
+    - ``current``: the target's current ``spec.replicas``.
+    - ``usage``: usage by pod name, in milli-units.
+    - ``resource``: the measured resource, or "" for a non-resource metric.
+    - ``now``: the autoscaler's clock, in seconds.
+    - ``as_of_1_20``: use the Kubernetes 1.20 behavior. An average-value target can then scale up
+      although usage is low (kubernetes/kubernetes#102910), and a pod without a metric is assumed to
+      use 100% of its request even if the target is higher.
     """
 
     pods: Sequence[Pod]
@@ -61,26 +68,26 @@ class Measured:
     as_of_1_20: bool
 
 
-def _grouped(of: Measured) -> tuple[dict[str, int], list[str], list[str]]:
-    """The usage that counts; the pods whose usage says nothing yet; those without a metric."""
+def _grouped(measured: Measured) -> tuple[dict[str, int], list[str], list[str]]:
+    """Return the usage of the pods that count, the unready pods, and the pods without metrics."""
     counted, unready, missing = {}, [], []
-    for pod in of.pods:
+    for pod in measured.pods:
         name = pod.metadata.name
         if is_deleting(pod) or pod.status.phase == "Failed":
             continue
         if pod.status.phase == "Pending":
             unready.append(name)
-        elif name not in of.usage:
+        elif name not in measured.usage:
             missing.append(name)
-        elif of.resource == "cpu" and _is_starting(pod, of.now):
+        elif measured.resource == "cpu" and _is_starting(pod, measured.now):
             unready.append(name)
         else:
-            counted[name] = of.usage[name]
+            counted[name] = measured.usage[name]
     return counted, unready, missing
 
 
 def _is_starting(pod: Pod, now: int) -> bool:
-    """Whether what the pod uses of cpu is only what it takes to start."""
+    """Return whether the pod's CPU usage still reflects only its startup."""
     ready, began = condition(pod.status.conditions, READY), pod.status.start_time
     if ready is None or began is None:
         return True
@@ -91,7 +98,7 @@ def _is_starting(pod: Pod, now: int) -> bool:
 
 
 def for_resource(of: Measured, requests: Mapping[str, int], target: int) -> Proposal | str:
-    """For a share of what pods request, ``target`` in percent; or why there is no telling."""
+    """Return the proposal for a utilization ``target`` in percent, or an error message."""
 
     def percent(usage: Mapping[str, int]) -> int:
         return sum(usage.values()) * 100 // sum(requests[name] for name in usage)
@@ -106,7 +113,7 @@ def for_resource(of: Measured, requests: Mapping[str, int], target: int) -> Prop
 
 
 def for_average(of: Measured, target: int) -> Proposal | str:
-    """For so much a pod, ``target`` in thousandths; or why there is no telling."""
+    """Return the proposal for a per-pod average ``target`` in milli-units, or an error message."""
     counted = _grouped(of)[0]
     if not counted:
         return NO_METRICS
@@ -120,43 +127,49 @@ def _average(usage: Mapping[str, int]) -> int:
 
 
 def _proposed(
-    of: Measured,
+    measured: Measured,
     ratio: Callable[[Mapping[str, int]], float],
     guess: Mapping[str, int],
     *,
     may_turn: bool,
 ) -> int:
-    """The replicas.
+    """Return the replica count, allowing for unready pods and missing metrics.
 
-    ``ratio``: of usage to target. ``guess``: what a pod without a metric uses when fewer would do.
-    ``may_turn``: a low usage may lead to more pods, a high one to fewer.
+    ``ratio`` computes usage divided by target. ``guess`` is the usage assumed for pods without a
+    metric on a scale-down. ``may_turn`` allows low usage to add pods, and high usage to remove
+    them.
     """
-    counted, unready, missing = _grouped(of)
-    first = ratio(counted)
-    if first > 1.0:
+    counted, unready, missing = _grouped(measured)
+    measured_ratio = ratio(counted)
+    if measured_ratio > 1.0:
         guessed = dict.fromkeys((*missing, *unready), 0)
-    elif first < 1.0:
+    elif measured_ratio < 1.0:
         guessed = {name: guess[name] for name in missing}
     else:
         guessed = dict.fromkeys(missing if may_turn else (), 0)
-    second = ratio(counted | guessed)
-    if _is_tolerated(of, second) or (first - 1.0) * (second - 1.0) < 0:
-        return of.current
-    replicas = ceil(second * len(counted | guessed))
+    adjusted_ratio = ratio(counted | guessed)
+    if (
+        _is_tolerated(measured, adjusted_ratio)
+        or (measured_ratio - 1.0) * (adjusted_ratio - 1.0) < 0
+    ):
+        return measured.current
+    replicas = ceil(adjusted_ratio * len(counted | guessed))
     if may_turn or not guessed:
         return replicas
-    return min(replicas, of.current) if second < 1.0 else max(replicas, of.current)
+    return (
+        min(replicas, measured.current) if adjusted_ratio < 1.0 else max(replicas, measured.current)
+    )
 
 
-def _is_tolerated(of: Measured, ratio: float) -> bool:
-    """Whether a usage is near enough to its target to be left alone; just 1.1 was not in 1.20."""
-    if of.as_of_1_20:
+def _is_tolerated(measured: Measured, ratio: float) -> bool:
+    """Return whether the usage ratio is within the tolerance. In 1.20, exactly 1.1 is not."""
+    if measured.as_of_1_20:
         return abs(1.0 - ratio) <= TOLERANCE
     return 1.0 - TOLERANCE <= ratio <= 1.0 + TOLERANCE
 
 
 def for_object(of: Measured, usage: int, target: int) -> Proposal | str:
-    """For the metric of an object, or an external one, as a whole; or why there is no telling."""
+    """Return the proposal for an object or external metric's total value, or an error message."""
     ratio = usage / target
     if of.current == 0:
         return Proposal(ceil(ratio), usage)
@@ -169,7 +182,10 @@ def for_object(of: Measured, usage: int, target: int) -> Proposal | str:
 
 
 def for_object_per_pod(of: Measured, there: int, usage: int, target: int) -> Proposal:
-    """For the same, shared among the pods that are ``there`` by the status of their owner."""
+    """Return the proposal for an object or external metric averaged per pod.
+
+    ``there`` is the replica count in the target's status.
+    """
     if there == 0:
         return Proposal(ceil(usage / target), usage)
     is_near = _is_tolerated(of, usage / (target * there))

@@ -1,1 +1,1 @@
-"""The CronJob controller: a Job whenever the clock says so."""
+"""CronJob controller: creates Jobs on a schedule."""

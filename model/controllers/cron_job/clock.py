@@ -1,7 +1,7 @@
-"""What the clocks on the wall say in a time zone.
+"""Time zones: conversion from UTC to local wall-clock time.
 
-Rules of this file: a zone is the rule that it goes by now (``zones.py``), for all times. Seconds
-are those since 1970 in UTC; what is local is counted from 1970-01-01 00:00 on the wall.
+Each zone's current rule (``zones.py``) applies to all dates. Timestamps are Unix seconds. Local
+times count seconds from 1970-01-01 00:00 on the local wall clock.
 """
 
 from __future__ import annotations
@@ -24,8 +24,13 @@ _CHANGE = re.compile(r"M(\d+)\.(\d)\.(\d)(?:/([-+\d:]+))?\Z")
 
 @frozen
 class Change:
-    """Clocks are changed in this ``month``, on the ``week``-th (5: the last) ``weekday`` (0 is
-    Sunday), so many seconds (``at``) after midnight on the wall."""
+    """A yearly daylight saving time transition.
+
+    - ``month``: the month, from 1.
+    - ``week``: which occurrence of the weekday in that month; 5 means the last.
+    - ``weekday``: the day of the week; 0 is Sunday.
+    - ``at``: the time of day, in seconds after local midnight.
+    """
 
     month: int
     week: int
@@ -35,10 +40,11 @@ class Change:
 
 @frozen
 class Zone:
-    """How far the clocks are ahead of UTC, in seconds.
+    """A time zone.
 
-    ``standard``: in winter, ``summer``: in summer, which begins and ends at the two ``changes``;
-    None where clocks are never changed.
+    - ``standard``: the UTC offset of standard time, in seconds.
+    - ``summer``: the UTC offset of daylight saving time, in seconds.
+    - ``changes``: the start and end of daylight saving time, or None if the zone has none.
     """
 
     standard: int = 0
@@ -46,7 +52,7 @@ class Zone:
     changes: tuple[Change, Change] | None = None
 
     def ahead(self, seconds: int) -> int:
-        """How far the clocks are ahead then."""
+        """Return the UTC offset at a Unix time, in seconds."""
         if self.changes is None:
             return self.standard
         year = format_time(seconds)[:4]
@@ -57,12 +63,12 @@ class Zone:
         return self.standard if ends <= seconds < begins else self.summer
 
     def local(self, seconds: int) -> int:
-        """What the clocks say then."""
+        """Convert a Unix time to local time."""
         return seconds + self.ahead(seconds)
 
 
 def zone_named(name: str | None) -> Zone | None:
-    """The zone ``Europe/Berlin``, None when there is none of that name; UTC for None."""
+    """Return the zone for a name such as ``Europe/Berlin``, or None if unknown. None means UTC."""
     if name is None:
         return Zone()
     rule = _rules().get(name)
@@ -98,7 +104,7 @@ def _change(text: str) -> Change:
 
 
 def _duration(text: str) -> int:
-    """``-5:30`` in seconds."""
+    """Convert an offset such as ``-5:30`` to seconds."""
     sign = -1 if text.startswith("-") else 1
     hours, _, minutes = text.lstrip("+-").partition(":")
     return sign * (int(hours) * 3600 + int(minutes or 0) * 60)
@@ -106,7 +112,7 @@ def _duration(text: str) -> int:
 
 @cache
 def _when(year: str, change: Change) -> int:
-    """When clocks are changed in a year, on the wall."""
+    """Return the local time of a daylight saving transition in the given year."""
     first = parse_time(f"{year}-{change.month:02}-01T00:00:00Z")
     assert first is not None
     days = (change.weekday - weekday(first)) % 7 + 7 * (change.week - 1)
@@ -116,5 +122,5 @@ def _when(year: str, change: Change) -> int:
 
 
 def weekday(local: int) -> int:
-    """The day of the week, 0 for Sunday: the first of January 1970 was a Thursday."""
+    """Return the day of the week, with 0 for Sunday. 1970-01-01 was a Thursday."""
     return (local // DAY + 4) % 7

@@ -1,9 +1,9 @@
-"""One sync of a CronJob: note what its Jobs have come to, and start one if it is time.
+"""CronJob sync: records finished Jobs and creates a Job when one is due.
 
-Models ``syncCronJob`` (pkg/controller/cronjob/cronjob_controllerv2.go) and ``utils.go``. Rules of
-this file: of several missed times at most the latest is made up for, however many there were
-(kubernetes/kubernetes#42649). A Job is named after its time, so that none is started twice, not
-even by a controller that has forgotten.
+Models ``syncCronJob`` (pkg/controller/cronjob/cronjob_controllerv2.go) and ``utils.go``. However
+many scheduled times were missed, at most the latest gets a Job (kubernetes/kubernetes#42649). A
+Job's name is derived from its scheduled time, so it is never created twice, even if the controller
+loses its state.
 """
 
 from __future__ import annotations
@@ -36,18 +36,18 @@ from wavetank.model.program import Program, program
 from wavetank.model.sorts import ProcessName
 
 SCHEDULED = "batch.kubernetes.io/cronjob-scheduled-timestamp"
-"""The annotation of a Job that says for which time it was started."""
+"""Job annotation that records the scheduled time."""
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Bring one CronJob up to date."""
+    """Sync one CronJob."""
     cron = view.get(CronJob, key)
     if cron is None:
         return Reconciled(note="it is gone")
     jobs = view.managed_by(Job, cron.metadata.uid)
     for old in too_old(cron, jobs):
-        yield view.delete(old)  # if that fails, it is left to the next sync
+        yield view.delete(old)  # on failure, the next sync retries
     status = yield from _noted(cron, jobs)
     if isinstance(status, Response):
         return again_after(status)
@@ -58,42 +58,42 @@ def reconcile(view: View, key: str) -> Reconciling:
         return (yield from _say(view, cron, status, None, "its schedule says no time"))
     times, now = schedule(cron.spec.schedule), view.now
     due = missed(cron, times, zone, now)
-    then = times.next(_earliest(cron, now), now, zone)
-    again = None if then is None else then - now
+    next_time = times.next(_earliest(cron, now), now, zone)
+    requeue_after = None if next_time is None else next_time - now
     if due is None:
-        return (yield from _say(view, cron, status, again, "it is not time yet"))
+        return (yield from _say(view, cron, status, requeue_after, "it is not time yet"))
     job = new_job(cron, due)
     if any(each.name == job.metadata.name for each in status.active):
-        return (yield from _say(view, cron, status, again, "its Job has been started"))
+        return (yield from _say(view, cron, status, requeue_after, "its Job has been started"))
     if status.active and cron.spec.concurrency_policy == "Forbid":
-        return (yield from _say(view, cron, status, again, "the Job before still runs"))
+        return (yield from _say(view, cron, status, requeue_after, "the Job before still runs"))
     if cron.spec.concurrency_policy == "Replace":
         for each in status.active:
-            gone: Response = yield Delete(Job.kind, f"{each.namespace}/{each.name}")
-            if has_failed(gone):
-                return again_after(gone)
+            deleted: Response = yield Delete(Job.kind, f"{each.namespace}/{each.name}")
+            if has_failed(deleted):
+                return again_after(deleted)
         status = evolve(status, active=())
-    made: Response = yield Create(job)
-    if made.reason == "AlreadyExists":
-        made = yield Get(Job.kind, key_of(job))
-    if not made.ok:
-        return again_after(made)
-    owner = controller_of(made.obj)
+    created: Response = yield Create(job)
+    if created.reason == "AlreadyExists":
+        created = yield Get(Job.kind, key_of(job))
+    if not created.ok:
+        return again_after(created)
+    owner = controller_of(created.obj)
     if owner is None or owner.uid != cron.metadata.uid:
-        return (yield from _say(view, cron, status, again, "another Job has its name"))
-    if not is_finished(made.obj):
-        status = evolve(status, active=(*status.active, _reference(made.obj)))
+        return (yield from _say(view, cron, status, requeue_after, "another Job has its name"))
+    if not is_finished(created.obj):
+        status = evolve(status, active=(*status.active, _reference(created.obj)))
     status = evolve(status, last_schedule_time=due)
-    return (yield from _say(view, cron, status, again, f"started {job.metadata.name}"))
+    return (yield from _say(view, cron, status, requeue_after, f"started {job.metadata.name}"))
 
 
 def missed(cron: CronJob, times: Schedule, zone: Zone, now: int) -> int | None:
-    """The latest time for which no Job was started yet, None when there is none."""
+    """Return the latest scheduled time that has no Job yet, or None."""
     return times.last(_earliest(cron, now), now, zone)
 
 
 def _earliest(cron: CronJob, now: int) -> int:
-    """Only times after this one can still get their Job."""
+    """Return the cutoff time: only later scheduled times can still get a Job."""
     last, deadline = cron.status.last_schedule_time, cron.spec.starting_deadline_seconds
     since = cron.metadata.creation_timestamp if last is None else last
     return since if deadline is None else max(since, now - deadline)
@@ -102,16 +102,16 @@ def _earliest(cron: CronJob, now: int) -> int:
 def _say(
     view: View, cron: CronJob, status: CronJobStatus, again: int | None, note: str
 ) -> Program[Ask, Any, Reconciled]:
-    """Write the status where it has changed."""
+    """Write the status if it changed, and requeue after ``again`` seconds."""
     if status != cron.status:
-        answer: Response = yield view.update_status(evolve(cron, status=status))
-        if has_failed(answer):
-            return again_after(answer)
+        response: Response = yield view.update_status(evolve(cron, status=status))
+        if has_failed(response):
+            return again_after(response)
     return Reconciled(again, note)
 
 
 def _noted(cron: CronJob, jobs: Iterable[Job]) -> Program[Ask, Any, CronJobStatus | Response]:
-    """The status without the Jobs that run no more, and with the last that has succeeded."""
+    """Return the status with finished and deleted Jobs removed and lastSuccessfulTime updated."""
     by_uid = {job.metadata.uid: job for job in jobs}
     status, active = cron.status, []
     for each in status.active:
@@ -131,38 +131,38 @@ def _noted(cron: CronJob, jobs: Iterable[Job]) -> Program[Ask, Any, CronJobStatu
 
 
 def _reference(job: Job) -> ObjectReference:
-    about = job.metadata
+    metadata = job.metadata
     version = FrozenMap({"apiVersion": "batch/v1"})
-    return ObjectReference(Job.kind, about.namespace, about.name, about.uid, version)
+    return ObjectReference(Job.kind, metadata.namespace, metadata.name, metadata.uid, version)
 
 
 def new_job(cron: CronJob, due: int) -> Job:
-    """The Job for this time."""
+    """Build the Job for the scheduled time ``due``."""
     template = cron.spec.job_template
-    about = template.metadata
+    template_metadata = template.metadata
     metadata = ObjectMeta(
         f"{cron.metadata.name}-{due // 60}",
         cron.metadata.namespace,
-        labels=about.labels,
-        annotations=about.annotations.set(SCHEDULED, format_time(due)),
+        labels=template_metadata.labels,
+        annotations=template_metadata.annotations.set(SCHEDULED, format_time(due)),
         owner_references=(owner_of(cron),),
     )
     return Job(metadata, template.spec)
 
 
 def too_old(cron: CronJob, jobs: Iterable[Job]) -> list[Job]:
-    """The Jobs that have ended and are not kept any longer, the oldest first."""
+    """Return the finished Jobs that exceed the history limits, oldest first."""
     ended: dict[bool, list[Job]] = {True: [], False: []}
     for job in jobs:
         if is_finished(job):
             ended[is_true(job, COMPLETE)].append(job)
-    found = []
-    for succeeded, of_sort in ended.items():
+    excess = []
+    for succeeded, group in ended.items():
         spec = cron.spec
-        kept = spec.successful_jobs_history_limit if succeeded else spec.failed_jobs_history_limit
-        of_sort.sort(key=lambda job: (job.status.start_time or 0, job.metadata.name))
-        found += of_sort[: max(0, len(of_sort) - kept)]
-    return found
+        limit = spec.successful_jobs_history_limit if succeeded else spec.failed_jobs_history_limit
+        group.sort(key=lambda job: (job.status.start_time or 0, job.metadata.name))
+        excess += group[: max(0, len(group) - limit)]
+    return excess
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:

@@ -1,9 +1,9 @@
-"""When a schedule comes round.
+"""Cron schedules: parsing and computation of activation times.
 
-Models ``SpecSchedule`` and ``ConstantDelaySchedule`` of github.com/robfig/cron. Rules of this file:
-a schedule is looked up on the wall of its time zone, so an hour that is left out in spring has no
-times, and one that comes twice in autumn has them twice. Where both the day of the month and that
-of the week are named, one of them suffices.
+Models ``SpecSchedule`` and ``ConstantDelaySchedule`` of github.com/robfig/cron. Schedules are
+evaluated in local time, so they never fire in the hour that daylight saving time skips, and fire
+twice in the hour that it repeats. If both day of month and day of week are restricted, either may
+match.
 """
 
 from __future__ import annotations
@@ -34,15 +34,17 @@ _UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
 _PART = re.compile(r"(\d+(?:\.\d*)?)(ns|us|ms|s|m|h)")
 
 LONGEST = 5 * 366 * DAY
-"""Seconds after which a schedule that has not come round never does: 31 February, say."""
+"""Search horizon, in seconds. A schedule with no match by then (31 February) never fires."""
 
 
 @frozen
 class Schedule:
-    """The values of each field at which it comes round; or ``every`` so many seconds.
+    """A parsed cron schedule.
 
-    ``minutes``, ``hours``, ``days``, ``months``, ``weekdays``: 0 is Sunday. ``any_day``: one of the
-    two sorts of days is a star, so both have to fit.
+    - ``minutes``, ``hours``, ``days``, ``months``, ``weekdays``: the matching values of each field.
+      Weekday 0 is Sunday.
+    - ``any_day``: day of month or day of week is a wildcard, so both must match.
+    - ``every``: the interval of an ``@every`` schedule in seconds, otherwise 0.
     """
 
     minutes: frozenset[int] = frozenset()
@@ -54,7 +56,7 @@ class Schedule:
     every: int = 0
 
     def after(self, seconds: int, zone: Zone) -> int | None:
-        """The first time after this one at which it comes round, None for never."""
+        """Return the first activation time after ``seconds``, or None if there is none."""
         if self.every:
             return seconds + self.every
         at, last = seconds // 60 * 60 + 60, seconds + LONGEST
@@ -78,14 +80,14 @@ class Schedule:
         return all(fits) if self.any_day else any(fits)
 
     def next(self, since: int, now: int, zone: Zone) -> int | None:
-        """The first time to come; ``every`` is counted from ``since``."""
+        """Return the next activation time after ``now``. ``every`` counts from ``since``."""
         return self.after(now - (now - since) % self.every if self.every else now, zone)
 
     def last(self, after: int, until: int, zone: Zone) -> int | None:
-        """The latest time at which it came round: after the first of these, up to the second.
+        """Return the latest activation time in (``after``, ``until``], or None.
 
-        As ``mostRecentScheduleTime``, it looks back for less than two of the gaps between the first
-        two times, and so may find none of an uneven schedule.
+        Like ``mostRecentScheduleTime``, this searches back less than twice the gap between the
+        first two activations, so it can miss the activations of an irregular schedule.
         """
         for first, second in islice(pairwise(self._between(after, until, zone)), 1):
             gap = second - first
@@ -100,7 +102,7 @@ class Schedule:
 
 
 def _when(at: int, local: int, unit: int, zone: Zone) -> int:
-    """When the next day or hour begins on the wall, though clocks are changed until then."""
+    """Return the Unix time at which the next local day or hour begins, allowing for DST."""
     begins = (local // unit + 1) * unit
     then = at + begins - local
     sooner = begins - zone.ahead(then)
@@ -109,7 +111,7 @@ def _when(at: int, local: int, unit: int, zone: Zone) -> int:
 
 @cache
 def schedule(text: str) -> Schedule:
-    """The schedule of a text that ``api/schedules.py`` has found to be one."""
+    """Parse a schedule that ``api/schedules.py`` has already validated."""
     if text.startswith("@every"):
         parts = _PART.findall(text)
         return Schedule(every=max(1, int(sum(float(n) * _UNITS[unit] for n, unit in parts))))
@@ -122,8 +124,8 @@ def schedule(text: str) -> Schedule:
 
 
 def _values(text: str, least: int, most: int, words: dict[str, int]) -> frozenset[int]:
-    """The values of one field: ``*/15``, ``1-5``, ``mon,wed``, ``10/5``."""
-    found: set[int] = set()
+    """Expand one cron field, such as ``*/15``, ``1-5``, ``mon,wed`` or ``10/5``."""
+    values: set[int] = set()
     for part in text.split(","):
         inside, slash, step = part.partition("/")
         if inside in ("*", "?"):
@@ -133,5 +135,5 @@ def _values(text: str, least: int, most: int, words: dict[str, int]) -> frozense
             first, last = ends[0], ends[-1]
             if slash and len(ends) == 1:
                 last = most
-        found.update(range(first, last + 1, int(step) if slash else 1))
-    return frozenset(found)
+        values.update(range(first, last + 1, int(step) if slash else 1))
+    return frozenset(values)

@@ -1,1 +1,1 @@
-"""The DaemonSet controller: a pod on every node that lets one in."""
+"""DaemonSet controller: runs one pod on every eligible node."""

@@ -1,9 +1,9 @@
-"""One sync of a DaemonSet: pods where they are missing, then the next step of an update.
+"""DaemonSet sync: creates missing pods, then advances a rolling update.
 
-Models ``daemon_controller.go`` and ``update.go`` (pkg/controller/daemon). Rules of this file: it
-waits until its cache shows what it has asked for (``expectations.py``). A failed pod is deleted at
-once the first time; if its node goes on refusing, it takes longer each time, else controller and
-kubelet would keep each other busy (kubernetes/kubernetes#30628).
+Models ``daemon_controller.go`` and ``update.go`` (pkg/controller/daemon). The controller waits
+until its cache reflects its own creates and deletes (``expectations.py``). The first failed pod on
+a node is deleted immediately. Further failures there are deleted with exponential backoff, to avoid
+a hot loop with a kubelet that keeps rejecting the pod (kubernetes/kubernetes#30628).
 """
 
 from __future__ import annotations
@@ -48,21 +48,21 @@ from wavetank.model.program import Program, program
 from wavetank.model.sorts import Moment, ProcessName
 
 BURST_REPLICAS = 250
-"""Pods that are created or deleted in one sync at most."""
+"""Maximum number of pods created, and of pods deleted, in one sync."""
 
 LONGEST_WAIT = 900
-"""Seconds after which a failed pod is deleted at the latest."""
+"""Maximum backoff before a failed pod is deleted, in seconds."""
 
 Memory = FrozenMap[str, Any]
-"""What is expected of each DaemonSet, by its uid; :class:`Failures` by uid and node."""
+"""Expectations by DaemonSet UID, and :class:`Failures` by UID and node name."""
 
 
 @frozen
 class Failures:
-    """Pods of a DaemonSet fail on a node.
+    """Backoff state for a DaemonSet's failed pods on one node.
 
-    ``wait``: seconds for which the next one is left alone. ``since``: when the last one was
-    deleted, in seconds of the controller's clock.
+    ``wait``: seconds before the next failed pod can be deleted. ``since``: when the last one was
+    deleted, in seconds on the controller's clock.
     """
 
     wait: int
@@ -71,7 +71,7 @@ class Failures:
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Bring the pods one step nearer to one on each node, and report."""
+    """Create and delete pods toward one per eligible node, then update the status."""
     owner = view.get(DaemonSet, key)
     if owner is None or is_deleting(owner):
         return Reconciled(note="it is gone")
@@ -95,19 +95,21 @@ def reconcile(view: View, key: str) -> Reconciling:
     in_use = {pod.metadata.labels.get(HASH) for pod in claimed}
     live = [each.metadata.name for each in versions.every if each.metadata.labels[HASH] in in_use]
     kept = owner.spec.revision_history_limit - len({*live} - {versions.wanted.metadata.name})
-    forgotten = yield from forget_old(view, versions, kept, live)  # old ones in use count too
+    cleanup_failure = yield from forget_old(
+        view, versions, kept, live
+    )  # revisions in use also count
     status = status_of(owner, nodes, pods, hashed, versions.collisions, view.now)
     if status != owner.status:
-        answer: Response = yield view.update_status(evolve(owner, status=status))
-        failed = failed if answer.ok else answer
-    failed = failed or forgotten
+        response: Response = yield view.update_status(evolve(owner, status=status))
+        failed = failed if response.ok else response
+    failed = failed or cleanup_failure
     if failed is not None:
         return again_after(failed)
-    ripe = available_in(claimed, owner.spec.min_ready_seconds, view.now)
-    waits = [each for each in (wait, ripe) if each]
+    until_available = available_in(claimed, owner.spec.min_ready_seconds, view.now)
+    waits = [each for each in (wait, until_available) if each]
     memory: Memory = yield Recall()
     if not memory.get(owner.metadata.uid, Expectations()).fulfilled:
-        waits.append(EXPECTATIONS_TTL + 1)  # what never shows, no event tells of
+        waits.append(EXPECTATIONS_TTL + 1)  # expectations expire without any event
     wanted = status.desired_number_scheduled
     note = f"{status.current_number_scheduled} of {wanted} nodes have their pod"
     return Reconciled(min(waits, default=None), note)
@@ -121,41 +123,41 @@ def _may_sync(owner: DaemonSet, now: int) -> Program[Ask, Any, bool]:
 def _carry_out(
     owner: DaemonSet, plan: Plan, hashed: str, now: int
 ) -> Program[Ask, Any, Response | None]:
-    """Make and delete pods. Gives the answer that failed, if any."""
+    """Create and delete the plan's pods. Return the failed response, if any."""
     nodes, gone = plan.nodes[:BURST_REPLICAS], plan.gone[:BURST_REPLICAS]
     if not nodes and not gone:
         return None
     uid = owner.metadata.uid
     new = [new_pod(owner, hashed, node) for node in nodes]
-    refused = yield from create_pods(uid, new, now, gone=gone)
-    failed = yield from delete_pods(uid, gone, now, are_expected=True)
-    return refused or failed
+    create_failure = yield from create_pods(uid, new, now, gone=gone)
+    delete_failure = yield from delete_pods(uid, gone, now, are_expected=True)
+    return create_failure or delete_failure
 
 
 def without_hot_loop(
     owner: DaemonSet, plan: Plan, now: int
 ) -> Program[Ask, Any, tuple[Plan, int | None]]:
-    """The plan without failed pods that have to wait; in how many seconds to look again."""
+    """Remove failed pods in backoff from the plan; return it and the requeue delay in seconds."""
     memory: Memory = yield Recall()
-    left: list[Pod] = []
+    in_backoff: list[Pod] = []
     waits: list[int] = []
     for pod in plan.failed:
         key = f"{owner.metadata.uid} {node_for(pod)}"
-        before: Failures | None = memory.get(key)
-        if before is None or now - before.since > 2 * LONGEST_WAIT:
+        backoff: Failures | None = memory.get(key)
+        if backoff is None or now - backoff.since > 2 * LONGEST_WAIT:
             memory = memory.set(key, Failures(1, Moment(now)))
-        elif now - before.since < before.wait:
-            left.append(pod)
-            waits.append(before.wait)
+        elif now - backoff.since < backoff.wait:
+            in_backoff.append(pod)
+            waits.append(backoff.wait)
         else:
-            memory = memory.set(key, Failures(min(2 * before.wait, LONGEST_WAIT), Moment(now)))
+            memory = memory.set(key, Failures(min(2 * backoff.wait, LONGEST_WAIT), Moment(now)))
     yield Remember(memory)
-    gone = tuple(pod for pod in plan.gone if pod not in left)
+    gone = tuple(pod for pod in plan.gone if pod not in in_backoff)
     return evolve(plan, gone=gone), min(waits, default=None)
 
 
 def _observe(memory: Memory, event: WatchEvent) -> Memory:
-    """What is expected, as by all who make pods; a DaemonSet that is gone is forgotten."""
+    """Update the expectations from a watch event, and drop the state of a deleted DaemonSet."""
     if event.kind not in (Pod.kind, DaemonSet.kind):
         return memory
     memory = observe(memory, event)
@@ -177,20 +179,21 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
 
 
 def _concerned(view: View, event: WatchEvent) -> Iterator[str]:
-    """The DaemonSets that lack a pod on a new or changed node, or may have a wrong one there.
+    """Yield the DaemonSets that lack a pod on a new or changed node, or may have a wrong one there.
 
-    As ``syncNodeUpdate``: where only their counts change, or the node goes, none is woken.
+    As in ``syncNodeUpdate``, nothing is enqueued if only status counts would change, or if the node
+    is deleted.
     """
     node, old = event.obj, event.old
     if event.type == "DELETED":
         return
     if old and (node.spec.taints, node.metadata.labels) == (old.spec.taints, old.metadata.labels):
         return
-    there = {key_of_owner(DaemonSet.kind, pod) for pod in view.on_node(Pod, node.metadata.name)}
+    with_pod = {key_of_owner(DaemonSet.kind, pod) for pod in view.on_node(Pod, node.metadata.name)}
     for owner in view.list(DaemonSet):
         wanted, may_stay = should_run(owner, node)
-        is_amiss = not may_stay or owner.status.number_misscheduled
-        if is_amiss if key_of(owner) in there else wanted:
+        may_be_misscheduled = not may_stay or owner.status.number_misscheduled
+        if may_be_misscheduled if key_of(owner) in with_pod else wanted:
             yield key_of(owner)
 
 

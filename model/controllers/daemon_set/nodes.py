@@ -1,8 +1,8 @@
-"""Which nodes a DaemonSet wants a pod on, and for which node a pod is.
+"""Node eligibility for DaemonSets, and construction of daemon pods.
 
-Models ``NodeShouldRunDaemonPod`` (pkg/controller/daemon) and ``util/daemonset_util.go``. Rules of
-this file: resources are not looked at, the scheduler does that. A pod is made for one node: its
-affinity names it, so the scheduler can put it nowhere else.
+Models ``NodeShouldRunDaemonPod`` (pkg/controller/daemon) and ``util/daemonset_util.go``. Resource
+fit is left to the scheduler. Each pod's node affinity names its target node, so it cannot be
+scheduled elsewhere.
 """
 
 from __future__ import annotations
@@ -36,14 +36,14 @@ STOOD = tuple(
         ("unschedulable", "NoSchedule"),
     )
 )
-"""What the pods of every DaemonSet stand."""
+"""Tolerations added to every DaemonSet pod."""
 
 NO_NETWORK = Toleration("node.kubernetes.io/network-unavailable", "Exists", effect="NoSchedule")
-"""What those on the node's own network stand besides."""
+"""Additional toleration for DaemonSet pods that use the host network."""
 
 
 def should_run(owner: DaemonSet, node: Node) -> tuple[bool, bool]:
-    """(whether the node should get a pod, whether one that is there may stay)."""
+    """Return (whether the node should get a pod, whether an existing pod may keep running)."""
     spec, metadata = owner.spec.template.spec, node.metadata
     if spec.node_name not in ("", metadata.name):
         return False, False
@@ -57,25 +57,25 @@ def should_run(owner: DaemonSet, node: Node) -> tuple[bool, bool]:
 
 
 def stood_by(spec: PodSpec) -> tuple[Toleration, ...]:
-    """The taints that the pods of this template stand."""
+    """Return the template's tolerations plus those that the controller adds."""
     more = (*STOOD, NO_NETWORK) if spec.rest.get("hostNetwork") is True else STOOD
     own = (each for each in spec.tolerations if evolve(each, toleration_seconds=None) not in more)
     return (*own, *more)
 
 
 def node_for(pod: Pod) -> str:
-    """The node that the pod is on, or is to be on; "" for a pod that was made for none."""
+    """Return the node that the pod is bound to or targets, or "" if it has none."""
     if pod.spec.node_name or pod.spec.affinity is None:
         return pod.spec.node_name
     for term in pod.spec.affinity.node or ():
         for field in term.match_fields:
-            if field.operator == "In":  # the name is the only field that can be asked for
+            if field.operator == "In":  # matchFields supports only the node name
                 return field.values[0]
     return ""
 
 
 def new_pod(owner: DaemonSet, hashed: str, node: str) -> Pod:
-    """A pod of the current template for this node; ``hashed`` says the version."""
+    """Build a pod for ``node`` from the current template; ``hashed`` is the revision hash."""
     template = owner.spec.template
     metadata = ObjectMeta(
         namespace=owner.metadata.namespace,
@@ -91,7 +91,7 @@ def new_pod(owner: DaemonSet, hashed: str, node: str) -> Pod:
 
 
 def _tied_to(node: str, affinity: Affinity) -> Affinity:
-    """The affinity, but to this node alone."""
+    """Return the affinity with its required node terms replaced by one that selects ``node``."""
     fields = (Requirement(_NAME, "In", (node,)),)
     selector = NodeSelector((NodeSelectorTerm(match_fields=fields),))
     nodes = evolve(affinity.node_affinity or NodeAffinity(), required=selector)

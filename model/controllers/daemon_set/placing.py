@@ -1,9 +1,8 @@
-"""Where a DaemonSet's pods are missing, and which are too many.
+"""DaemonSet planning: decides where to create pods and which pods to delete.
 
-Models ``podsShouldBeOnNode`` and ``rollingUpdate`` (pkg/controller/daemon). Rules of this file:
-functions of what the controller sees; it says what to do and does nothing. Of several pods on a
-node the oldest stays. An update replaces pods that are not available whatever the bounds say, for
-that makes nothing worse.
+Models ``podsShouldBeOnNode`` and ``rollingUpdate`` (pkg/controller/daemon) as pure functions of the
+cached state. Of several pods on a node, the oldest is kept. A rolling update replaces unavailable
+pods regardless of its limits, because that cannot reduce availability.
 """
 
 from __future__ import annotations
@@ -21,14 +20,16 @@ from wavetank.model.controllers.revisions import HASH
 from wavetank.model.controllers.scaling import resolve_int_or_percent
 
 ByNode = Mapping[str, Sequence[Pod]]
-"""The pods of one DaemonSet by the node that they are for, the oldest first."""
+"""One DaemonSet's pods by target node, oldest first."""
 
 
 @frozen
 class Plan:
-    """What is to be done: a pod for each of the ``nodes``, and ``gone`` pods to delete.
+    """Pod creations and deletions for one sync.
 
-    ``failed``: those of ``gone`` that have failed, which are given time between one and the next.
+    - ``nodes``: the nodes to create a pod on.
+    - ``gone``: the pods to delete.
+    - ``failed``: the failed pods among ``gone``, whose deletion is subject to backoff.
     """
 
     nodes: tuple[str, ...] = ()
@@ -37,21 +38,21 @@ class Plan:
 
 
 def by_node(pods: Iterable[Pod]) -> ByNode:
-    """The pods by node, but those for none, and those that have ended and are on their way out."""
-    found: dict[str, list[Pod]] = {}
+    """Group pods by node. Omit pods without a target node, and terminal pods being deleted."""
+    grouped: dict[str, list[Pod]] = {}
     for pod in sorted(pods, key=_age):
         if node_for(pod) and not (is_terminal(pod) and is_deleting(pod)):
-            found.setdefault(node_for(pod), []).append(pod)
-    return found
+            grouped.setdefault(node_for(pod), []).append(pod)
+    return grouped
 
 
 def _age(pod: Pod) -> tuple[bool, int, str]:
-    """Pods that are on a node before those that are not, then by age."""
+    """Return a sort key that puts scheduled pods first, then older pods."""
     return not pod.spec.node_name, pod.metadata.creation_timestamp, pod.metadata.name
 
 
 def to_place(owner: DaemonSet, nodes: Iterable[Node], pods: ByNode, hashed: str, now: int) -> Plan:
-    """Pods for nodes that have none, away with those that are too many or at their end."""
+    """Plan to create pods on nodes without one, and to delete surplus and terminal pods."""
     missing: list[str] = []
     gone: list[Pod] = []
     failed: list[Pod] = []
@@ -60,24 +61,28 @@ def to_place(owner: DaemonSet, nodes: Iterable[Node], pods: ByNode, hashed: str,
         name = str(node.metadata.name)
         known.add(name)
         wanted, may_stay = should_run(owner, node)
-        here = [pod for pod in pods.get(name, ()) if not is_deleting(pod)]
-        running = [pod for pod in here if not is_terminal(pod)]
+        node_pods = [pod for pod in pods.get(name, ()) if not is_deleting(pod)]
+        running = [pod for pod in node_pods if not is_terminal(pod)]
         if wanted and not (running if surges else name in pods):
             missing.append(name)
         if not may_stay:
-            gone.extend(here)
+            gone.extend(node_pods)
         else:
-            over = [pod for pod in here if is_terminal(pod)]
-            failed.extend(pod for pod in over if pod.status.phase == "Failed")
-            gone.extend(over)
+            terminal = [pod for pod in node_pods if is_terminal(pod)]
+            failed.extend(pod for pod in terminal if pod.status.phase == "Failed")
+            gone.extend(terminal)
             gone.extend(surplus(owner, running, hashed, now) if surges else running[1:])
-    lost = (pod for name, here in pods.items() if name not in known for pod in here)
-    gone.extend(pod for pod in lost if not pod.spec.node_name and not is_deleting(pod))
+    on_missing_nodes = (
+        pod for name, node_pods in pods.items() if name not in known for pod in node_pods
+    )
+    gone.extend(pod for pod in on_missing_nodes if not pod.spec.node_name and not is_deleting(pod))
     return Plan(tuple(missing), tuple(gone), tuple(failed))
 
 
 def surplus(owner: DaemonSet, running: Sequence[Pod], hashed: str, now: int) -> Sequence[Pod]:
-    """The pods that are too many on a node with a surge: an old one stays until the new one is."""
+    """Return a node's surplus pods under maxSurge. A ready old pod waits until the new is
+    available.
+    """
     new, old = split(running, hashed)
     gone = [*new[1:], *old[1:]]
     if new and old:
@@ -88,7 +93,7 @@ def surplus(owner: DaemonSet, running: Sequence[Pod], hashed: str, now: int) -> 
 
 
 def split(pods: Iterable[Pod], hashed: str) -> tuple[list[Pod], list[Pod]]:
-    """(those of the current template, the others), of those that stay."""
+    """Split the non-terminating pods into (current revision, older revisions)."""
     new: list[Pod] = []
     old: list[Pod] = []
     for pod in pods:
@@ -98,7 +103,7 @@ def split(pods: Iterable[Pod], hashed: str) -> tuple[list[Pod], list[Pod]]:
 
 
 def surge(owner: DaemonSet, count: int) -> int:
-    """On how many of so many nodes there may be two pods."""
+    """Resolve maxSurge for ``count`` nodes: how many of them may run two pods."""
     if owner.spec.update_strategy.type != "RollingUpdate":
         return 0
     return resolve_int_or_percent(_bounds(owner).max_surge, count, round_up=True)
@@ -109,59 +114,73 @@ def _bounds(owner: DaemonSet) -> NodeByNode:
 
 
 def to_update(owner: DaemonSet, nodes: Sequence[Node], pods: ByNode, hashed: str, now: int) -> Plan:
-    """The next pods of a rolling update."""
+    """Plan the next step of a rolling update."""
     wanted = [str(node.metadata.name) for node in nodes if should_run(owner, node)[0]]
-    at_once = surge(owner, len(wanted))
-    down = resolve_int_or_percent(_bounds(owner).max_unavailable, len(wanted), round_up=True)
-    here = {name: split(pods.get(name, ()), hashed) for name in sorted({*pods, *wanted})}
+    max_surge = surge(owner, len(wanted))
+    max_unavailable = resolve_int_or_percent(
+        _bounds(owner).max_unavailable, len(wanted), round_up=True
+    )
+    new_and_old = {name: split(pods.get(name, ()), hashed) for name in sorted({*pods, *wanted})}
     seconds = owner.spec.min_ready_seconds
 
     def is_up(pod: Pod) -> bool:
         return is_available(pod, seconds, now)
 
-    if at_once:
+    if max_surge:
         unwanted = {str(node.metadata.name) for node in nodes}.difference(wanted)
-        return _surging(here, wanted, unwanted, is_up, at_once)
-    return _one_by_one(here, is_up, down)
+        return _surging(new_and_old, wanted, unwanted, is_up, max_surge)
+    return _one_by_one(new_and_old, is_up, max_unavailable)
 
 
 _Here = Mapping[str, tuple[list[Pod], list[Pod]]]
 
 
-def _one_by_one(here: _Here, is_up: Callable[[Pod], bool], most: int) -> Plan:
-    """Old pods go, so many that no more than ``most`` nodes are without one that is available."""
+def _one_by_one(new_and_old: _Here, is_up: Callable[[Pod], bool], max_unavailable: int) -> Plan:
+    """Plan to delete old pods, leaving at most ``max_unavailable`` nodes without an available
+    pod.
+    """
     unavailable = 0
-    broken: list[Pod] = []
+    old_unavailable: list[Pod] = []
     candidates: list[Pod] = []
-    for new, old in here.values():
+    for new, old in new_and_old.values():
         if len(new) + len(old) != 1:
             unavailable += 1  # one is missing, or too many
         elif new:
             unavailable += not is_up(new[0])
         else:
-            (candidates if is_up(old[0]) else broken).append(old[0])
-    return Plan(gone=(*broken, *candidates[: max(0, most - unavailable - len(broken))]))
+            (candidates if is_up(old[0]) else old_unavailable).append(old[0])
+    return Plan(
+        gone=(
+            *old_unavailable,
+            *candidates[: max(0, max_unavailable - unavailable - len(old_unavailable))],
+        )
+    )
 
 
 def _surging(
-    here: _Here, wanted: Sequence[str], unwanted: set[str], is_up: Callable[[Pod], bool], most: int
+    new_and_old: _Here,
+    wanted: Sequence[str],
+    unwanted: set[str],
+    is_up: Callable[[Pod], bool],
+    max_surge: int,
 ) -> Plan:
-    """New pods come beside old ones on ``most`` nodes; ``surplus`` takes the old ones away.
+    """Plan new pods beside old ones on up to ``max_surge`` nodes; :func:`surplus` removes the old.
 
-    Old pods on ``unwanted`` nodes go if they are not up, or more are up than nodes are ``wanted``.
+    Old pods on ``unwanted`` nodes are deleted if they are unavailable, or if there are more
+    available pods than ``wanted`` nodes.
     """
-    busy, spare = 0, -len(wanted)
-    broken: list[str] = []
+    surging, spare = 0, -len(wanted)
+    old_unavailable: list[str] = []
     candidates: list[str] = []
     stranded: list[Pod] = []
-    for name, (new, old) in here.items():
+    for name, (new, old) in new_and_old.items():
         spare += any(map(is_up, old or new))
         if len(new) + len(old) > 1:
-            busy += 1
+            surging += 1
         elif name in unwanted:
             stranded.extend(old)
         elif old and name in wanted:
-            (candidates if is_up(old[0]) else broken).append(name)
+            (candidates if is_up(old[0]) else old_unavailable).append(name)
     needed = [pod for pod in stranded if is_up(pod)][max(0, spare) :]
     gone = tuple(pod for pod in stranded if pod not in needed)
-    return Plan((*broken, *candidates[: max(0, most - busy)]), gone)
+    return Plan((*old_unavailable, *candidates[: max(0, max_surge - surging)]), gone)

@@ -1,7 +1,7 @@
-"""What a DaemonSet's controller tells of its pods, counted by node.
+"""DaemonSet status calculation.
 
-Models ``updateDaemonSetStatus`` (pkg/controller/daemon). Rules of this file: of several pods on a
-node the oldest counts.
+Models ``updateDaemonSetStatus`` (pkg/controller/daemon). The counts are of nodes; of several pods
+on a node, only the oldest counts.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from wavetank.model.evolve import evolve
 def status_of(
     owner: DaemonSet, nodes: Iterable[Node], pods: ByNode, hashed: str, collisions: int, now: int
 ) -> DaemonSetStatus:
-    """The status after counting these pods; ``hashed``: the version that is wanted."""
+    """Compute the status from the pods; ``hashed`` is the hash of the desired revision."""
     wanted = {str(node.metadata.name) for node in nodes if should_run(owner, node)[0]}
     known = {str(node.metadata.name) for node in nodes}
     counted = [here[0] for name, here in pods.items() if name in wanted]

@@ -1,1 +1,1 @@
-"""The Job controller: pods that run to their end, and what has come of them."""
+"""Job controller: runs pods to completion and records their results."""

@@ -1,7 +1,7 @@
-"""The Job controller as it was until pods had a tracking finalizer: it counts the pods there are.
+"""Legacy Job controller without tracking finalizers: counts the pods that currently exist.
 
-Models ``syncJob`` of Kubernetes 1.20. Rules of this file: a pod that somebody removes is in no
-count any more (kubernetes/kubernetes#78721); a Job is complete while some of its pods still run.
+Models ``syncJob`` of Kubernetes 1.20. A deleted pod drops out of all counts
+(kubernetes/kubernetes#78721), and a Job can be Complete while some of its pods are still running.
 """
 
 from __future__ import annotations
@@ -46,48 +46,49 @@ from wavetank.model.program import Program, program
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Bring one Job further."""
+    """Sync one Job."""
     return (yield from sync(view, key, sync_untracked))
 
 
 def sync_untracked(view: View, job: Job) -> Program[Ask, Any, Reconciled]:
-    """Make or delete pods, and count those that there are."""
+    """Create or delete pods, and compute the status from the pods that exist."""
     uid, now = job.metadata.uid, view.now
     known = yield from known_of(uid)
-    of = counted(job, view.managed_by(Pod, uid))
-    active, failed = len(of.active), of.failed
+    pod_tally = counted(job, view.managed_by(Pod, uid))
+    active, failed = len(pod_tally.active), pod_tally.failed
     status = evolve(job.status, start_time=job.status.start_time or now)
-    over = failure(job, of, now)
-    refused: Response | None = None
-    if over is not None:
-        refused = yield from delete_active(job, of, now)
+    outcome = failure(job, pod_tally, now)
+    error: Response | None = None
+    if outcome is not None:
+        error = yield from delete_active(job, pod_tally, now)
         active, failed = 0, failed + active
     else:
         if may_sync_pods(known, now) and not is_deleting(job):
-            active, refused = yield from _resize(view, job, of)
-        over = _complete(job, of, active, now)
-    status = evolve(status, active=active, succeeded=of.succeeded, failed=failed)
-    status = status if over is None else with_told(status, over)
+            active, error = yield from _resize(view, job, pod_tally)
+        outcome = _complete(job, pod_tally, active, now)
+    status = evolve(status, active=active, succeeded=pod_tally.succeeded, failed=failed)
+    status = status if outcome is None else with_told(status, outcome)
     if evolve(status, start_time=None) != evolve(job.status, start_time=None):
-        told: Response = yield view.update_status(evolve(job, status=status))
-        if not told.ok:
-            return again_after(told)
-        if of.failed > job.status.failed and over is None:
+        response: Response = yield view.update_status(evolve(job, status=status))
+        if not response.ok:
+            return again_after(response)
+        if pod_tally.failed > job.status.failed and outcome is None:
             return try_again(f'failed pod(s) detected for job key "{key_of(job)}"')
-    return again_after(refused) if refused else Reconciled()
+    return again_after(error) if error else Reconciled()
 
 
 def counted(job: Job, pods: tuple[Pod, ...]) -> Tally:
-    """The pods that there are, by phase."""
+    """Return a tally whose succeeded and failed counts come from the existing pods' phases."""
     phases = [pod.status.phase for pod in pods]
     succeeded, failed = phases.count("Succeeded"), phases.count("Failed")
     return evolve(tally(job, pods, ()), succeeded=succeeded, failed=failed)
 
 
 def failure(job: Job, of: Tally, now: int) -> Condition | None:
-    """Why the Job has failed, None while it goes on.
+    """Return the Failed condition if the Job has failed, otherwise None.
 
-    Failures that the status tells already do not end it, nor do any while all its pods run.
+    Pod failures count against backoffLimit only when there is a new one, not yet in the status, and
+    the number of active pods differs from the parallelism.
     """
     is_new = of.failed > job.status.failed and len(of.active) != job.spec.parallelism
     if (is_new and of.failed > job.spec.backoff_limit) or past_restarts(job, of.pods):
@@ -95,28 +96,30 @@ def failure(job: Job, of: Tally, now: int) -> Condition | None:
     return Condition("Failed", "True", now, *TOO_LATE) if is_too_late(job, now) else None
 
 
-def _resize(view: View, job: Job, of: Tally) -> Program[Ask, Any, tuple[int, Response | None]]:
-    """(active pods, the answer that has failed) after some were made or deleted."""
-    active = len(of.active)
-    if gone := ranked(of.active)[: max(0, active - parallelism_of(job))]:
+def _resize(
+    view: View, job: Job, pod_tally: Tally
+) -> Program[Ask, Any, tuple[int, Response | None]]:
+    """Create or delete pods, and return (active pod count, failed response or None)."""
+    active = len(pod_tally.active)
+    if gone := ranked(pod_tally.active)[: max(0, active - parallelism_of(job))]:
         return active - len(gone), (yield from delete_surplus(view, job, gone))
-    count = missing(job, of)
+    count = missing(job, pod_tally)
     if not count:
         return active, None
-    made = new_pod(job, None, None)
-    made = evolve(made, metadata=evolve(made.metadata, finalizers=()))
-    refused = yield from create_pods(job, [made] * count, view.now)
-    return active if refused else active + count, refused
+    pod = new_pod(job, None, None)
+    pod = evolve(pod, metadata=evolve(pod.metadata, finalizers=()))
+    error = yield from create_pods(job, [pod] * count, view.now)
+    return active if error else active + count, error
 
 
-def _complete(job: Job, of: Tally, active: int, now: int) -> Condition | None:
-    """That enough pods have succeeded, whatever still runs."""
+def _complete(job: Job, pod_tally: Tally, active: int, now: int) -> Condition | None:
+    """Return the Complete condition if enough pods have succeeded, even if others still run."""
     if job.spec.completions is None:
-        enough = of.succeeded > 0 and active == 0
+        enough = pod_tally.succeeded > 0 and active == 0
     else:
-        enough = of.succeeded >= job.spec.completions
+        enough = pod_tally.succeeded >= job.spec.completions
     return Condition("Complete", "True", now) if enough else None
 
 
 JOB_1_20 = evolve(JOB, reconcile=reconcile)
-"""As of Kubernetes 1.20."""
+"""The Job controller of Kubernetes 1.20."""

@@ -1,9 +1,9 @@
-"""One sync of a Job: make or delete pods, count those that have ended, say what it has come to.
+"""Job sync: creates and deletes pods, counts finished pods, and sets the Job's conditions.
 
 Models ``syncJob`` and ``trackJobStatusAndRemoveFinalizers`` (pkg/controller/job/job_controller.go).
-Rules of this file: a pod that has ended is first named in the status, then its finalizer is taken
-off, then it is a number in the status; so it is counted once, whatever ends in between
-(kubernetes/kubernetes#105200).
+A finished pod is counted in three steps: its UID is added to ``uncountedTerminatedPods``, its
+finalizer is removed, and the UID is replaced by a counter increment. It is therefore counted
+exactly once, even if the sync is interrupted between steps (kubernetes/kubernetes#105200).
 """
 
 from __future__ import annotations
@@ -80,19 +80,21 @@ from wavetank.model.program import Program, program
 from wavetank.model.sorts import ProcessName
 
 MANAGER = "kubernetes.io/job-controller"
-"""A Job whose ``managedBy`` says otherwise is left to that one, with its pods."""
+"""This controller's ``managedBy`` value. Jobs with another value, and their pods, are skipped."""
 
 MOST_UNCOUNTED = 500
-"""Pods that are named in the status at once."""
+"""Maximum number of pods added to ``uncountedTerminatedPods`` in one sync."""
 
 
 @frozen
 class Managed:
-    """What has come of making and deleting pods.
+    """Result of creating and deleting a Job's pods.
 
-    ``active``, ``ready``, ``terminating``: pods, as far as is known. ``over``: what the Job will
-    come to, None while it goes on. ``wait``: seconds until it may go on, None for no time.
-    ``failed``: an answer that was an error. ``decided``: whether pods were looked at at all.
+    - ``active``, ``ready``, ``terminating``: the best known pod counts.
+    - ``over``: the condition that decides the Job's outcome, or None while it continues.
+    - ``wait``: seconds of backoff remaining, or None.
+    - ``failed``: the error response, if a request failed.
+    - ``decided``: whether this sync evaluated which pods to create or delete.
     """
 
     active: int
@@ -106,15 +108,15 @@ class Managed:
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Bring one Job further."""
+    """Sync one Job."""
     return (yield from sync(view, key, bring_further))
 
 
 @program
 def reconcile_1_34(view: View, key: str) -> Reconciling:
-    """The same as Kubernetes 1.34.3 does it: a Job that backs off tells of no active pods.
+    """Sync one Job as Kubernetes 1.34.3 does: a Job in backoff reports no active pods.
 
-    That is kubernetes/kubernetes#139428, which later releases have mended.
+    This is kubernetes/kubernetes#139428, fixed in later releases.
     """
     return (yield from sync(view, key, partial(bring_further, as_of_1_34=True)))
 
@@ -122,14 +124,14 @@ def reconcile_1_34(view: View, key: str) -> Reconciling:
 def sync(
     view: View, key: str, work: Callable[[View, Job], Program[Ask, Any, Reconciled]]
 ) -> Program[Ask, Any, Reconciled]:
-    """Do the ``work`` of a release for a Job that goes on, and say when to look at it again."""
+    """Run the release-specific ``work`` on an unfinished Job, and compute the requeue delay."""
     job = view.get(Job, key)
     if job is not None and job.spec.rest.get("managedBy", MANAGER) != MANAGER:
         return Reconciled(note="another manages it")
     for pod in _uncounted_for_ever(view, key, job):
-        answer = yield from stop_tracking(view, pod)
-        if not answer.ok:
-            return again_after(answer)
+        response = yield from stop_tracking(view, pod)
+        if not response.ok:
+            return again_after(response)
     if job is None:
         return Reconciled(note="it is gone")
     uid = job.metadata.uid
@@ -138,38 +140,38 @@ def sync(
         return Reconciled(note="it has come to its end")
     if (yield from known_of(uid)).has_ended:
         return Reconciled(note="it has come to its end, which the cache does not show yet")
-    done = yield from work(view, job)
-    if done.requeue_after == 0:
-        return done
-    waits = done.requeue_after, seconds_left(job, view.now), (yield from patience(uid, view.now))
-    return evolve(done, requeue_after=min(filter(None, waits), default=None))
+    result = yield from work(view, job)
+    if result.requeue_after == 0:
+        return result
+    waits = result.requeue_after, seconds_left(job, view.now), (yield from patience(uid, view.now))
+    return evolve(result, requeue_after=min(filter(None, waits), default=None))
 
 
 def bring_further(
     view: View, job: Job, *, as_of_1_34: bool = False
 ) -> Program[Ask, Any, Reconciled]:
-    """Make or delete pods, and count those that have ended."""
+    """Create or delete pods, and count the finished ones."""
     pods = yield from claim(view, job, job.spec.selector, Pod, finalizers=(TRACKING,))
     if isinstance(pods, Response):
         return again_after(pods)
     known = yield from known_of(job.metadata.uid)
-    of = tally(job, tuple(pods), known.let_go)
-    known = with_ends(known, of)
-    managed = yield from _manage(view, job, of, known)
+    pod_tally = tally(job, tuple(pods), known.let_go)
+    known = with_ends(known, pod_tally)
+    managed = yield from _manage(view, job, pod_tally, known)
     if as_of_1_34 and managed.wait:
         managed = evolve(managed, active=0)
-    failed = yield from _track(view, job, of, managed, known)
+    failed = yield from _track(view, job, pod_tally, managed, known)
     failed = failed or managed.failed
     if failed is not None:
         return again_after(failed)
-    note = f"{managed.active} active, {of.succeeded} succeeded, {of.failed} failed"
+    note = f"{managed.active} active, {pod_tally.succeeded} succeeded, {pod_tally.failed} failed"
     return Reconciled(managed.wait, note)
 
 
 def _uncounted_for_ever(view: View, key: str, job: Job | None) -> Iterator[Pod]:
-    """Pods that nobody will count (``syncOrphanPod``): their Job of this name is over or gone.
+    """Yield the tracked pods whose Job of this name is finished or gone (``syncOrphanPod``).
 
-    A pod without an owner is looked at under its own key.
+    A pod without a controller is processed under its own key.
     """
     namespace, name = names_in_key(key)
     counting = None if job is None or is_finished(job) else job.metadata.uid
@@ -182,118 +184,122 @@ def _uncounted_for_ever(view: View, key: str, job: Job | None) -> Iterator[Pod]:
             yield pod
 
 
-def _manage(view: View, job: Job, of: Tally, known: Known) -> Program[Ask, Any, Managed]:
-    """Delete what is too much, or make what is missing."""
+def _manage(view: View, job: Job, pod_tally: Tally, known: Known) -> Program[Ask, Any, Managed]:
+    """Delete surplus pods or create missing ones, and determine the Job's outcome."""
     now = view.now
-    as_is = Managed(len(of.active), of.ready, of.terminating, decided=False)
-    settled = may_sync_pods(known, now)
-    over = verdict(job, of, now)
-    if over is not None:
-        failed = yield from delete_active(job, of, now)
+    result = Managed(len(pod_tally.active), pod_tally.ready, pod_tally.terminating, decided=False)
+    expectations_met = may_sync_pods(known, now)
+    outcome = verdict(job, pod_tally, now)
+    if outcome is not None:
+        failed = yield from delete_active(job, pod_tally, now)
         if failed is not None:
-            return evolve(as_is, failed=failed)
-        leaving = of.terminating + len(of.active)
-        return Managed(0, 0, leaving, over if settled else None, decided=False)
-    if settled and not is_deleting(job):
-        as_is = yield from _resize(view, job, of, known)
-    return evolve(as_is, over=completed(job, of, as_is.active, now))
+            return evolve(result, failed=failed)
+        terminating = pod_tally.terminating + len(pod_tally.active)
+        return Managed(0, 0, terminating, outcome if expectations_met else None, decided=False)
+    if expectations_met and not is_deleting(job):
+        result = yield from _resize(view, job, pod_tally, known)
+    return evolve(result, over=completed(job, pod_tally, result.active, now))
 
 
-def _resize(view: View, job: Job, of: Tally, known: Known) -> Program[Ask, Any, Managed]:
-    active, ready, now = len(of.active), of.ready, view.now
-    as_is = Managed(active, ready, of.terminating)
-    gone = surplus(job, of)
+def _resize(view: View, job: Job, pod_tally: Tally, known: Known) -> Program[Ask, Any, Managed]:
+    active, ready, now = len(pod_tally.active), pod_tally.ready, view.now
+    unchanged = Managed(active, ready, pod_tally.terminating)
+    gone = surplus(job, pod_tally)
     if gone:
         failed = yield from delete_surplus(view, job, gone)
         if failed is not None:
-            return evolve(as_is, failed=failed)
+            return evolve(unchanged, failed=failed)
         ready -= sum(pod.status.ready for pod in gone)
-        return Managed(active - len(gone), ready, of.terminating + len(gone))
-    count = missing(job, of)
+        return Managed(active - len(gone), ready, pod_tally.terminating + len(gone))
+    count = missing(job, pod_tally)
     if not count:
-        return as_is
+        return unchanged
     per_index = job.spec.backoff_limit_per_index is not None
     wait = 0 if per_index else back_off(known.failures, known.last_failure, now)
     if wait:
-        return evolve(as_is, wait=wait)
+        return evolve(unchanged, wait=wait)
     indexes: list[int | None] = [None] * count
     if job.spec.is_indexed:
-        waits = {i: _index_waits(of, i, now) for i in pending_indexes(job, of, count)}
+        waits = {i: _index_waits(pod_tally, i, now) for i in pending_indexes(job, pod_tally, count)}
         indexes = [index for index, seconds in waits.items() if not seconds]
         if not indexes:
-            return evolve(as_is, wait=min(waits.values(), default=None))
-    pods = [new_pod(job, i, None if i is None else of.replaced.get(i)) for i in indexes]
+            return evolve(unchanged, wait=min(waits.values(), default=None))
+    pods = [new_pod(job, i, None if i is None else pod_tally.replaced.get(i)) for i in indexes]
     failed = yield from create_pods(job, pods, now)
-    return evolve(as_is, active=active + (len(pods) if failed is None else 0), failed=failed)
+    return evolve(unchanged, active=active + (len(pods) if failed is None else 0), failed=failed)
 
 
-def _index_waits(of: Tally, index: int, now: int) -> int:
-    """Seconds until a pod of this index may be made again."""
-    before = of.replaced.get(index)
+def _index_waits(pod_tally: Tally, index: int, now: int) -> int:
+    """Return the seconds of backoff left before a pod of this index can be recreated."""
+    failed_pod = pod_tally.replaced.get(index)
     return (
-        0 if before is None else back_off(sum(index_failures(before)) + 1, finished_at(before), now)
+        0
+        if failed_pod is None
+        else back_off(sum(index_failures(failed_pod)) + 1, finished_at(failed_pod), now)
     )
 
 
 def _track(
-    view: View, job: Job, of: Tally, managed: Managed, known: Known
+    view: View, job: Job, pod_tally: Tally, managed: Managed, known: Known
 ) -> Program[Ask, Any, Response | None]:
-    """Count the pods that have ended, each once. Gives the answer that has failed, if any."""
-    uid, now, over = job.metadata.uid, view.now, managed.over
-    leaving = [pod for pod in of.pods if _may_leave(job, of, pod, over)][:MOST_UNCOUNTED]
+    """Count each finished pod exactly once. Return the failed response, if any."""
+    uid, now, outcome = job.metadata.uid, view.now, managed.over
+    leaving = [pod for pod in pod_tally.pods if _may_leave(job, pod_tally, pod, outcome)][
+        :MOST_UNCOUNTED
+    ]
     status = _with_counts(job, managed, now)
-    status = _named(job, _counted(status, of.tracked), of, leaving, over)
-    if over is not None:
-        status = with_told(status, over)
+    status = _named(job, _counted(status, pod_tally.tracked), pod_tally, leaving, outcome)
+    if outcome is not None:
+        status = with_told(status, outcome)
     version = view.resource_version(job)
     if status != job.status:
-        told: Response = yield UpdateStatus(evolve(job, status=status), version)
-        if not told.ok:
-            return told
-        version = told.resource_version
+        written: Response = yield UpdateStatus(evolve(job, status=status), version)
+        if not written.ok:
+            return written
+        version = written.resource_version
         yield from remember(uid, failures=known.failures, last_failure=known.last_failure)
-    kept = set(of.tracked)
+    still_tracked = set(pod_tally.tracked)
     failed: Response | None = None
     if leaving:
         let_go = (yield from known_of(uid)).let_go
         uids = tuple(pod.metadata.uid for pod in leaving)
         yield from remember(uid, let_go=still_shown(let_go, uids))
     for pod in leaving:
-        answer = yield from stop_tracking(view, pod)
-        if answer.ok:
-            kept.discard(pod.metadata.uid)
+        response = yield from stop_tracking(view, pod)
+        if response.ok:
+            still_tracked.discard(pod.metadata.uid)
             continue
-        failed = answer
+        failed = response
         yield Remember(without_let_go((yield Recall()), pod))
-    last = _counted(status, kept)
-    is_counted = failed is None and uncounted_in(last) == UncountedTerminatedPods()
-    if over is not None and is_counted and not managed.terminating:
-        last = with_end(last, over, now)
-    if last != status:
-        ended: Response = yield UpdateStatus(evolve(job, status=last), version)
-        if not ended.ok:
-            return ended
-        if is_finished(ended.obj):
+    final_status = _counted(status, still_tracked)
+    is_counted = failed is None and uncounted_in(final_status) == UncountedTerminatedPods()
+    if outcome is not None and is_counted and not managed.terminating:
+        final_status = with_end(final_status, outcome, now)
+    if final_status != status:
+        final_write: Response = yield UpdateStatus(evolve(job, status=final_status), version)
+        if not final_write.ok:
+            return final_write
+        if is_finished(final_write.obj):
             yield from remember(uid, has_ended=True)
     return failed
 
 
 def still_shown(let_go: tuple[str, ...], leaving: tuple[str, ...]) -> tuple[str, ...]:
-    """Uids of the pods that the cache shows with a finalizer which they have no longer."""
+    """Return the UIDs of pods whose finalizer is removed, although the cache still shows it."""
     return (*let_go, *leaving)
 
 
-def _may_leave(job: Job, of: Tally, pod: Pod, over: Condition | None) -> bool:
-    """Whether the pod's finalizer may be taken off (``canRemoveFinalizer``)."""
-    if pod.metadata.uid not in of.tracked:
+def _may_leave(job: Job, pod_tally: Tally, pod: Pod, over: Condition | None) -> bool:
+    """Return whether the pod's tracking finalizer can be removed (``canRemoveFinalizer``)."""
+    if pod.metadata.uid not in pod_tally.tracked:
         return False
     if is_deleting(job) or over is not None or pod.status.phase == "Succeeded":
         return True
-    return has_failed(job, pod) and pod not in of.replaced.values()
+    return has_failed(job, pod) and pod not in pod_tally.replaced.values()
 
 
 def _with_counts(job: Job, managed: Managed, now: int) -> JobStatus:
-    """The status with what runs, and whether it is suspended."""
+    """Return the status with updated pod counts, start time and Suspended condition."""
     status = evolve(
         job.status,
         active=managed.active,
@@ -306,53 +312,54 @@ def _with_counts(job: Job, managed: Managed, now: int) -> JobStatus:
         return status
     before = condition(status.conditions, "Suspended")
     if job.spec.suspend:
-        told = Condition("Suspended", "True", now, "JobSuspended", "Job suspended")
-        return with_told(status, told)
+        suspended = Condition("Suspended", "True", now, "JobSuspended", "Job suspended")
+        return with_told(status, suspended)
     if before is not None and before.status == "True":
-        told = Condition("Suspended", "False", now, "JobResumed", "Job resumed")
-        return evolve(with_told(status, told), start_time=now)
+        suspended = Condition("Suspended", "False", now, "JobResumed", "Job resumed")
+        return evolve(with_told(status, suspended), start_time=now)
     return status
 
 
 def _named(
-    job: Job, status: JobStatus, of: Tally, leaving: list[Pod], over: Condition | None
+    job: Job, status: JobStatus, pod_tally: Tally, leaving: list[Pod], over: Condition | None
 ) -> JobStatus:
-    """The status that names the pods which are about to be counted."""
-    named = uncounted_in(status)
-    succeeded, failed = list(named.succeeded), list(named.failed)
-    indexed, has_lost = job.spec.is_indexed, over is not None and COMES_TO[over.type] == "Failed"
+    """Return the status with the ``leaving`` pods added to ``uncountedTerminatedPods``."""
+    uncounted = uncounted_in(status)
+    succeeded, failed = list(uncounted.succeeded), list(uncounted.failed)
+    indexed, job_failed = job.spec.is_indexed, over is not None and COMES_TO[over.type] == "Failed"
     for pod in leaving:
         uid = pod.metadata.uid
         if uid in (*succeeded, *failed) or (indexed and index_of(job, pod) is None):
             continue
         if pod.status.phase == "Succeeded":
             succeeded += [] if indexed else [uid]
-        elif (has_failed(job, pod) or has_lost) and counts(job, pod):
+        elif (has_failed(job, pod) or job_failed) and counts(job, pod):
             failed.append(uid)
-    named = evolve(named, succeeded=tuple(succeeded), failed=tuple(failed))
-    status = evolve(status, uncounted_terminated_pods=named)
+    uncounted = evolve(uncounted, succeeded=tuple(succeeded), failed=tuple(failed))
+    status = evolve(status, uncounted_terminated_pods=uncounted)
     if not indexed:
         return status
-    of_index = of.failed_indexes
+    failed_indexes = pod_tally.failed_indexes
     return evolve(
         status,
-        succeeded=of.succeeded,
-        completed_indexes=format_indexes(of.succeeded_indexes),
-        failed_indexes=None if of_index is None else format_indexes(of_index),
+        succeeded=pod_tally.succeeded,
+        completed_indexes=format_indexes(pod_tally.succeeded_indexes),
+        failed_indexes=None if failed_indexes is None else format_indexes(failed_indexes),
     )
 
 
 def _counted(status: JobStatus, tracked: tuple[str, ...] | set[str]) -> JobStatus:
-    """The status with the pods that it names and whose finalizer is gone as numbers."""
-    named = uncounted_in(status)
+    """Return the status with uncounted pods moved to the counters once their finalizer is gone."""
+    uncounted = uncounted_in(status)
     succeeded, failed = (
-        tuple(uid for uid in uids if uid in tracked) for uids in (named.succeeded, named.failed)
+        tuple(uid for uid in uids if uid in tracked)
+        for uids in (uncounted.succeeded, uncounted.failed)
     )
     return evolve(
         status,
-        succeeded=status.succeeded + len(named.succeeded) - len(succeeded),
-        failed=status.failed + len(named.failed) - len(failed),
-        uncounted_terminated_pods=evolve(named, succeeded=succeeded, failed=failed),
+        succeeded=status.succeeded + len(uncounted.succeeded) - len(succeeded),
+        failed=status.failed + len(uncounted.failed) - len(failed),
+        uncounted_terminated_pods=evolve(uncounted, succeeded=succeeded, failed=failed),
     )
 
 
@@ -376,4 +383,4 @@ JOB = Controller(
 )
 
 JOB_1_34 = evolve(JOB, reconcile=reconcile_1_34)
-"""As of Kubernetes 1.34."""
+"""The Job controller of Kubernetes 1.34."""

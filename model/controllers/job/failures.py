@@ -1,8 +1,8 @@
-"""Which pods of a Job have failed, and what follows from it.
+"""Job pod failures: detection, pod failure policy and backoff.
 
 Models ``isPodFailed``, ``matchPodFailurePolicy`` (pod_failure_policy.go) and ``backoff_utils.go``
-(pkg/controller/job). Rules of this file: the first rule that fits a pod decides; without one the
-failure counts. Times are seconds on the controller's clock.
+(pkg/controller/job). The first policy rule that matches a pod applies; if none does, the failure
+counts. Times are in seconds on the controller's clock.
 """
 
 from __future__ import annotations
@@ -19,16 +19,20 @@ LONGEST_BACK_OFF = 600
 
 INDEX_FAILURES = "batch.kubernetes.io/job-index-failure-count"
 INDEX_IGNORED = "batch.kubernetes.io/job-index-ignored-failure-count"
-"""Annotations of a pod: how often its index had failed before it was made."""
+"""Pod annotations with the counted and ignored failures of its index before its creation."""
 
 
 def replaces_only_failed(job: Job) -> bool:
-    """Whether a pod is replaced only once nothing of it runs any more."""
+    """Return whether a pod is replaced only after it has fully terminated."""
     return job.spec.pod_replacement_policy == "Failed" or job.spec.pod_failure_policy is not None
 
 
 def has_failed(job: Job, pod: Pod) -> bool:
-    """A pod that is deleted has failed too: it may never come to say so itself."""
+    """Return whether the pod counts as failed.
+
+    Unless the Job replaces only failed pods, a terminating pod counts too, because it may never
+    reach the Failed phase.
+    """
     if pod.status.phase == "Failed":
         return True
     if replaces_only_failed(job):
@@ -38,19 +42,21 @@ def has_failed(job: Job, pod: Pod) -> bool:
 
 @frozen
 class Matched:
-    """A rule fits a failed pod: its ``action``, and ``message``, why, in words."""
+    """A matching pod failure policy rule: its ``action``, and a ``message`` explaining the
+    match.
+    """
 
     action: str
     message: str
 
 
 def matched(job: Job, pod: Pod) -> Matched | None:
-    """The rule of the Job's failure policy that decides about a failed pod, None for none."""
+    """Return the first pod failure policy rule that matches a failed pod, or None."""
     policy = job.spec.pod_failure_policy
     for number, rule in enumerate(() if policy is None else policy.rules):
-        why = _fits(rule, pod)
-        if why is not None:
-            return Matched(rule.action, f"{why} matching {rule.action} rule at index {number}")
+        message = _fits(rule, pod)
+        if message is not None:
+            return Matched(rule.action, f"{message} matching {rule.action} rule at index {number}")
     return None
 
 
@@ -68,46 +74,48 @@ def _fits(rule: PodFailurePolicyRule, pod: Pod) -> str | None:
     return None
 
 
-def _exit_code(wanted: OnExitCodes, status: ContainerStatus) -> int | None:
-    """The exit code of a failed container that is as wanted; None for any other."""
+def _exit_code(requirement: OnExitCodes, status: ContainerStatus) -> int | None:
+    """Return a failed container's exit code if it matches the requirement, otherwise None."""
     ended = status.state.terminated
     if ended is None or ended.exit_code == 0:
         return None
-    if wanted.container_name not in (None, status.name):
+    if requirement.container_name not in (None, status.name):
         return None
-    is_in = ended.exit_code in wanted.values
-    return ended.exit_code if is_in == (wanted.operator == "In") else None
+    is_in = ended.exit_code in requirement.values
+    return ended.exit_code if is_in == (requirement.operator == "In") else None
 
 
 def counts(job: Job, pod: Pod) -> bool:
-    """Whether the failure of this pod counts."""
+    """Return whether the pod's failure counts, that is, no Ignore rule applies to it."""
     rule = matched(job, pod)
     return rule is None or rule.action != "Ignore"
 
 
 def index_failures(pod: Pod) -> tuple[int, int]:
-    """How often the pod's index had failed before it was made: (counted, ignored)."""
-    said = (pod.metadata.annotations.get(key, "") for key in (INDEX_FAILURES, INDEX_IGNORED))
-    counted, ignored = (int(each) if each.isdecimal() else 0 for each in said)
+    """Return the (counted, ignored) failures of the pod's index before the pod was created."""
+    annotations = (pod.metadata.annotations.get(key, "") for key in (INDEX_FAILURES, INDEX_IGNORED))
+    counted, ignored = (int(each) if each.isdecimal() else 0 for each in annotations)
     return counted, ignored
 
 
 def finished_at(pod: Pod) -> int:
-    """When the pod has ended, as far as anything tells (``getFinishedTime``)."""
-    status, about = pod.status, pod.metadata
+    """Return the best estimate of when the pod finished (``getFinishedTime``)."""
+    status, metadata = pod.status, pod.metadata
     ends = [each.state.terminated for each in status.container_statuses]
     times = [each.finished_at for each in ends if each is not None and each.finished_at is not None]
     if times and len(times) == len(ends):
         return max(times)
     if status.ready_since is not None and not status.ready:
         return status.ready_since
-    if about.deletion_timestamp is not None:
-        return about.deletion_timestamp - (about.deletion_grace_period_seconds or 0)
-    return about.creation_timestamp
+    if metadata.deletion_timestamp is not None:
+        return metadata.deletion_timestamp - (metadata.deletion_grace_period_seconds or 0)
+    return metadata.creation_timestamp
 
 
 def back_off(failures: int, last: int | None, now: int) -> int:
-    """Seconds until a pod is made again after so many failures, the ``last`` of them then."""
+    """Return the seconds of backoff left after ``failures`` failures, the latest at time
+    ``last``.
+    """
     if last is None:
         return 0
     doublings = min(failures - 1, LONGEST_BACK_OFF.bit_length())
@@ -115,7 +123,7 @@ def back_off(failures: int, last: int | None, now: int) -> int:
 
 
 def past_restarts(job: Job, pods: tuple[Pod, ...]) -> bool:
-    """Whether containers that are started again within their pods have been so too often."""
+    """Return whether container restarts under restartPolicy OnFailure have reached backoffLimit."""
     if job.spec.template.spec.restart_policy != "OnFailure":
         return False
     restarts = sum(

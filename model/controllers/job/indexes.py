@@ -1,7 +1,7 @@
-"""Sets of completion indexes, as Jobs write them: ``0,2-4``.
+"""Completion index sets of indexed Jobs, and their text format (``0,2-4``).
 
-Models ``orderedIntervals`` (pkg/controller/job/indexed_job_utils.go). Rules of this file: a set is
-a tuple in ascending order; what is no set of indexes is an empty one.
+Models ``orderedIntervals`` (pkg/controller/job/indexed_job_utils.go). A set is a tuple in ascending
+order. Malformed intervals are ignored.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from wavetank.model.api.batch import Job
 from wavetank.model.api.pod import Pod
 
 INDEX = "batch.kubernetes.io/job-completion-index"
-"""The annotation, and the label, that say which index a pod has."""
+"""Annotation and label that hold a pod's completion index."""
 
 Indexes = tuple[int, ...]
 
@@ -21,15 +21,15 @@ _INTERVAL = re.compile(r"(\d+)(?:-(\d+))?")
 
 
 def parse_indexes(text: str, completions: int) -> Indexes:
-    """``0,2-4`` as (0, 2, 3, 4), without those that are no index of so many completions."""
-    found: set[int] = set()
+    """Parse ``0,2-4`` into (0, 2, 3, 4), dropping indexes that are not below ``completions``."""
+    indexes: set[int] = set()
     for part in filter(None, map(_INTERVAL.fullmatch, text.split(","))):
-        found.update(range(completions)[int(part[1]) : int(part[2] or part[1]) + 1])
-    return tuple(sorted(found))
+        indexes.update(range(completions)[int(part[1]) : int(part[2] or part[1]) + 1])
+    return tuple(sorted(indexes))
 
 
 def format_indexes(indexes: Iterable[int]) -> str:
-    """(0, 2, 3, 4) as ``0,2-4``; two in a row are written one by one."""
+    """Format (0, 2, 3, 4) as ``0,2-4``. A run of only two indexes is not written as a range."""
     runs: list[list[int]] = []
     for index in sorted(set(indexes)):
         if runs and runs[-1][-1] == index - 1:
@@ -42,11 +42,13 @@ def format_indexes(indexes: Iterable[int]) -> str:
 
 
 def indexes_of(job: Job) -> range:
-    """All that an indexed Job has."""
+    """Return all completion indexes of an indexed Job."""
     return range(job.spec.completions or 0)
 
 
 def index_of(job: Job, pod: Pod) -> int | None:
-    """Which index the pod has, None for none of the Job's."""
-    said = pod.metadata.annotations.get(INDEX, "")
-    return int(said) if said.isdecimal() and int(said) in indexes_of(job) else None
+    """Return the pod's completion index, or None if it has no valid index for this Job."""
+    annotation = pod.metadata.annotations.get(INDEX, "")
+    return (
+        int(annotation) if annotation.isdecimal() and int(annotation) in indexes_of(job) else None
+    )

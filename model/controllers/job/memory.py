@@ -1,7 +1,7 @@
-"""What the Job controller remembers of each Job, by uid: what its cache does not show yet.
+"""In-memory state of the Job controller: what its cache does not reflect yet, per Job.
 
 Models ``ControllerExpectations``, ``uidTrackingExpectations`` and ``backoffStore`` (pkg/controller,
-pkg/controller/job). Rules of this file: it is lost with the process, and forgotten with the Job.
+pkg/controller/job). The state is lost on restart and dropped when the Job is deleted.
 """
 
 from __future__ import annotations
@@ -31,11 +31,14 @@ from wavetank.model.sorts import Moment
 
 @frozen
 class Known(Expectations):
-    """What is remembered of one Job, beside the pods that are to appear or to go.
+    """In-memory state for one Job, in addition to its pod expectations.
 
-    ``let_go``: uids of pods whose tracking finalizer it has taken off, though its cache shows it.
-    ``failures``: since a pod has last succeeded; ``last_failure``: the latest, on its clock.
-    ``has_ended``: it has told so, whatever its cache shows (``finishedJobExpectations``).
+    - ``let_go``: UIDs of pods whose tracking finalizer is removed, although the cache still shows
+      it.
+    - ``failures``: the number of pod failures since the last success.
+    - ``last_failure``: the time of the latest failure, on the controller's clock.
+    - ``has_ended``: the controller has marked the Job finished, whatever the cache shows
+      (``finishedJobExpectations``).
     """
 
     let_go: tuple[str, ...] = ()
@@ -45,37 +48,37 @@ class Known(Expectations):
 
 
 Memory = FrozenMap[str, Known]
-"""By uid of the Job."""
+"""In-memory state by Job UID."""
 
 NOTHING_KNOWN = Known()
 
 
 def known_of(uid: str) -> Program[Ask, Any, Known]:
-    """What the process remembers of a Job now."""
+    """Return the current in-memory state for a Job."""
     memory: Memory = yield Recall()
     return memory.get(uid, NOTHING_KNOWN)
 
 
 def remember(uid: str, **changes: Any) -> Program[Ask, Any, None]:
-    """It remembers some of it otherwise from now on."""
+    """Update fields of a Job's in-memory state."""
     memory: Memory = yield Recall()
     yield Remember(memory.set(uid, evolve(memory.get(uid, NOTHING_KNOWN), **changes)))
 
 
 def forget(uid: str) -> Program[Ask, Any, None]:
-    """The Job is over: nothing of it is remembered."""
+    """Drop the in-memory state of a finished Job."""
     memory: Memory = yield Recall()
     yield Remember(memory.discard(uid))
 
 
 def patience(uid: str, now: int) -> Program[Ask, Any, int | None]:
-    """Seconds until what is expected of the Job is given up, None where nothing is."""
+    """Return the seconds until the Job's expectations expire, or None if none are pending."""
     known = yield from known_of(uid)
     return None if may_sync_pods(known, now) else known.since + EXPECTATIONS_TTL + 1 - now
 
 
 def with_ends(known: Known, of: Tally) -> Known:
-    """The failures in a row, after the pods that no status tells of yet have ended."""
+    """Return the state with consecutive failures updated from the newly finished pods."""
     failures = list(map(finished_at, of.new_failures))
     if of.new_successes:
         since = max(map(finished_at, of.new_successes))
@@ -86,7 +89,7 @@ def with_ends(known: Known, of: Tally) -> Known:
 
 
 def without_let_go(memory: Memory, pod: Pod) -> Memory:
-    """The cache is right about the finalizer of this pod."""
+    """Stop overriding the cache's view of this pod's tracking finalizer."""
     known = memory.get(owner_uid(pod))
     if known is None:
         return memory
@@ -95,7 +98,7 @@ def without_let_go(memory: Memory, pod: Pod) -> Memory:
 
 
 def observe(memory: Any, event: WatchEvent) -> Any:
-    """What was expected has happened: a pod is there, is going, or has no finalizer any more."""
+    """Update the expectations when a pod is added, is deleted or loses its tracking finalizer."""
     if pod := gone_by(event) or (None if is_tracked(event.obj) else event.obj):
         memory = without_let_go(memory, pod)
     return expectations.observe(memory, event)
