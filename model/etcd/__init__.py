@@ -1,1 +1,1 @@
-"""etcd: the multi-version store, and the servers that replicate it through Raft."""
+"""etcd: the MVCC key-value store, and the servers that replicate it through Raft."""

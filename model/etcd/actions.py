@@ -1,4 +1,4 @@
-"""What etcd adds to the rules of its Raft group: clients, watches, and servers' disks."""
+"""Rules that etcd adds to those of its Raft group: clients, watches and server backends."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ from wavetank.model.world import Action, Row, Rule, Transition
 
 @frozen
 class CommitBackend(Action):
-    """A server's backend commits: what it has applied survives a crash from now on.
+    """A server commits its backend, making everything it has applied durable.
 
-    ``server``: its member's id.
+    ``server``: the server's member id.
     """
 
     server: MemberId
@@ -44,7 +44,7 @@ def _commit(world: EtcdWorld, action: CommitBackend) -> Transition[EtcdWorld]:
 
 @frozen
 class RunCompaction(Action):
-    """The compaction that runs behind on ``server`` does its next batch, and commits it."""
+    """The background compaction on ``server`` runs and commits its next batch."""
 
     server: MemberId
 
@@ -66,16 +66,16 @@ def _run(world: EtcdWorld, action: RunCompaction) -> Transition[EtcdWorld]:
 
 
 def chores(world: EtcdWorld) -> Iterator[Action]:
-    """What servers do by themselves in a fair round; seconds pass while clients have leases.
+    """Yield the servers' background actions for a fair round. Time passes while leases exist.
 
-    Not for those of a server that was removed, which never hears of their end.
+    Leases on a removed server are ignored, because that server never learns of their expiry.
     """
     ids = world.group.ids
     if works_behind(world):
         yield from (kind(each) for kind in (OpenSnapshot, RunCompaction) for each in ids)
     if counts_leases(world):
         members = newest_configuration(world.group).members()
-        stores = [there.store for each, there in world.servers() if each in members]
+        stores = [server.store for each, server in world.servers() if each in members]
         ttls = {n: lease.ttl for store in stores for n, lease in store.leases.items()}
         yield from (RunLessor(each) for each in ids for _ in ttls)
         if any(ttl <= world.config.lease_ttl for ttl in ttls.values()):
@@ -95,7 +95,7 @@ SERVER_RULES: tuple[Rule[EtcdWorld], ...] = (
     OPEN_SNAPSHOT,
     OPERATE,
 )
-"""What servers do by themselves, and for an operator."""
+"""Rules for the servers' background work and for operator requests."""
 
 RULES: tuple[Row[EtcdWorld], ...] = (
     *CLIENT_RULES,
@@ -107,4 +107,4 @@ RULES: tuple[Row[EtcdWorld], ...] = (
     REPLICATE_AROUND,
     ASK_FOR_ALL,
 )
-"""What etcd adds to the rules of its Raft group."""
+"""All rules that etcd adds to those of its Raft group."""

@@ -1,4 +1,4 @@
-"""Alarms, and what a store refuses while one is raised (etcd ``api/v3alarm``, ``quota.go``)."""
+"""Alarms, and the requests rejected while one is active (etcd ``api/v3alarm``, ``quota.go``)."""
 
 from __future__ import annotations
 
@@ -9,26 +9,28 @@ from wavetank.model.etcd.requests import Compact, DeleteRange, Operation, Put, R
 from wavetank.model.sorts import Revision
 
 KEY_OVERHEAD, LEASE_OVERHEAD = 256, 64
-"""Bytes that a key is taken to need beside its name and value, and that a lease is."""
+"""Estimated storage overhead in bytes of a key (beyond its name and value) and of a lease."""
 
 
 def after_alarm(raised: Alarms, request: Alarm) -> tuple[Alarms, Alarms]:
-    """The alarms after the request, and those that its answer tells."""
+    """Return the active alarms after the request, and the alarms to list in the response."""
     if request.action == "get":
         return raised, tuple([each for each in raised if request.kind in ("", each[1])])
-    one = (request.member, request.kind)
+    alarm = (request.member, request.kind)
     if request.action == "activate":
-        return (tuple(sorted({*raised, one})), (one,)) if request.kind else (raised, ())
-    return tuple([each for each in raised if each != one]), (one,) if one in raised else ()
+        return (tuple(sorted({*raised, alarm})), (alarm,)) if request.kind else (raised, ())
+    return tuple([each for each in raised if each != alarm]), (alarm,) if alarm in raised else ()
 
 
 def alarm_reply(revision: Revision, told: Alarms) -> AlarmReply:
-    """The answer of a store at this revision."""
+    """Build the response to an alarm request at the given store revision."""
     return AlarmReply(revision, told)
 
 
 def cost(request: Request) -> int:
-    """Bytes that a request is charged against the quota; a transaction for its dearer branch."""
+    """Return the bytes charged against the quota. A transaction is charged for its larger
+    branch.
+    """
     match request:
         case Put():
             return KEY_OVERHEAD + len(request.key.encode()) + len(str(request.value).encode())
@@ -40,12 +42,12 @@ def cost(request: Request) -> int:
 
 
 def cost_of_branch(operations: tuple[Operation, ...]) -> int:
-    """That of all its operations, nested transactions too."""
+    """Return the total cost of a transaction branch, including nested transactions."""
     return sum(map(cost, operations))
 
 
 def why_alarmed(raised: Alarms, request: Request) -> str:
-    """Why the request is refused under these alarms, whosever they are; "" when it is not."""
+    """Return the error with which an active alarm of any member rejects the request, or ""."""
     kinds = [kind for _, kind in raised]
     if CORRUPT in kinds and _may_write(request):
         return CORRUPT_CLUSTER

@@ -1,8 +1,8 @@
-"""An etcd that is one store: what is asked is done at once, and its answer has arrived.
+"""Single-store etcd: every request executes atomically and its response arrives immediately.
 
-What the ``kube`` layer keeps its objects in. Rules of this file: it keeps the contract of
-:class:`wavetank.model.etcd.client.Etcd`, by the store's own words (``mvcc.py``, ``watch.py``).
-Nothing fails here and nobody waits; a watch lags only as far as its client has not received.
+The ``kube`` model stores its objects here. It implements :class:`wavetank.model.etcd.client.Etcd`
+directly on the store (``mvcc.py``, ``watch.py``). There are no faults and no waiting; a watch lags
+only by the responses that its client has not yet received.
 """
 
 from __future__ import annotations
@@ -22,29 +22,28 @@ from wavetank.model.sorts import MemberId, Revision
 from wavetank.model.world import Transition
 
 FIRST = MemberId(1)
-"""The server that a client means who does not say which: here it is always the same one."""
+"""The default server for client requests. This implementation has only one server."""
 
 
 @frozen
 class AtomicEtcd:
-    """The store, and what each client holds.
+    """A single store and the state of its clients.
 
-    ``store``: the keys and their history.
-    ``clients``: by name.
+    ``store``: the keys and their history. ``clients``: the clients by name.
     """
 
     store: Store = Store()
     clients: FrozenMap[str, Client] = FrozenMap()
 
     def client(self, name: str) -> Client:
-        """What the client holds now; an empty one for a name that is not known."""
+        """Return the client's current state, or an empty one if the name is unknown."""
         found: Client = self.clients.get(name, _NOBODY)
         return found
 
     def call(
         self, name: str, call_id: str, request: Request, server: MemberId = FIRST
     ) -> Transition[AtomicEtcd]:
-        """The request is done, and its answer has arrived."""
+        """Execute the request and deliver its response to the client immediately."""
         why = why_ill_formed(request)
         store, reply = (self.store, Refused(0, why)) if why else self.store.do(request)
         client = self.client(name)
@@ -52,30 +51,30 @@ class AtomicEtcd:
         return Transition(evolve(self, store=store)._with(name, answered(client, call_id, reply)))
 
     def give_up(self, name: str, call_id: str) -> Transition[AtomicEtcd]:
-        """Nobody has to wait here: the answer, if it is there, is lost."""
+        """Discard the call's response, if there is one. Calls are never pending here."""
         client = self.client(name)
         return Transition(self._with(name, evolve(client, answers=client.answers.discard(call_id))))
 
     def take_answer(self, name: str, call_id: str) -> tuple[AtomicEtcd, Reply]:
-        """The client takes an answer that has arrived."""
+        """Remove and return a response that has arrived."""
         client, reply = taken(self.client(name), call_id)
         return self._with(name, client), reply
 
     def open_watch(
         self, name: str, watch_id: str, prefix: str, after: Revision, server: MemberId = FIRST
     ) -> Transition[AtomicEtcd]:
-        """The client watches ``prefix`` for changes after the revision ``after``."""
+        """Open a watch on ``prefix`` for changes after the revision ``after``."""
         client = self.client(name)
         watches = client.watches.set(watch_id, Subscription(prefix, server, after))
         return Transition(self._with(name, evolve(client, watches=watches)))
 
     def close_watch(self, name: str, watch_id: str) -> AtomicEtcd:
-        """The client closes a watch."""
+        """Close one of the client's watches."""
         client = self.client(name)
         return self._with(name, evolve(client, watches=client.watches.discard(watch_id)))
 
     def next_response(self, name: str, watch_id: str) -> Response | None:
-        """The events of the next revision that the watch has not shown; None when it has all."""
+        """Return the watch's events for the next undelivered revision, or None if caught up."""
         watch = self.client(name).watches.get(watch_id)
         if watch is None or not watch.server or watch.seen >= self.store.revision:
             return None
@@ -83,7 +82,7 @@ class AtomicEtcd:
         return stream[0] if stream else None
 
     def receive(self, name: str, watch_id: str) -> Transition[AtomicEtcd]:
-        """The client receives the next response on a watch, which must be there."""
+        """Deliver the next watch response to the client. A response must be available."""
         response = self.next_response(name, watch_id)
         assert isinstance(response, Cancelled | tuple)
         client = self.client(name)
@@ -96,12 +95,12 @@ class AtomicEtcd:
         return Transition(self._with(name, client))
 
     def is_open(self, name: str, watch_id: str) -> bool:
-        """Whether the client has the watch, and it is not cancelled."""
+        """Return whether the client has this watch and it has not been cancelled."""
         watch = self.client(name).watches.get(watch_id)
         return watch is not None and watch.server > 0
 
     def compacted(self, revision: int) -> AtomicEtcd:
-        """The store without its history before ``revision``."""
+        """Return this etcd with the history before ``revision`` compacted."""
         return evolve(self, store=self.store.compact(revision))
 
     def _with(self, name: str, client: Client) -> AtomicEtcd:

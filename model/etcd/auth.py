@@ -1,6 +1,6 @@
-"""Users, their roles, and what these may do (etcd ``server/auth/store.go``).
+"""Auth store: users, roles and permissions (etcd ``server/auth/store.go``).
 
-Rules of this file: who may do what is written down here. It is asked for in ``permissions.py``.
+This module records the permissions; ``permissions.py`` enforces them.
 """
 
 from __future__ import annotations
@@ -54,22 +54,26 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Ascending
 
 ROOT = "root"
-"""The role that may do everything; users can have it before it is added."""
+"""The role with all permissions. It can be granted to users before it is added."""
 
 EVERYTHING = Permission("readwrite", "", "\0")
 
 CLIENTS = "clients"
-"""The role of the users of :func:`secured`."""
+"""The role of the users created by :func:`secured`."""
 
 _AGAINST_ROOT = (UserDelete(ROOT), RoleDelete(ROOT), UserRevokeRole(ROOT, ROOT))
 
 
 @frozen
 class Auth:
-    """``users`` with their roles, ``roles`` with their permissions; both ascending, by name.
+    """The state of the auth store.
 
-    ``passwords``: by user. ``enabled``: whether it matters who asks. ``sessions``: the users whose
-    token counts. ``revision``: one more with every change.
+    - ``users``: each user's roles, sorted, by user name.
+    - ``roles``: each role's permissions, sorted, by role name.
+    - ``passwords``: the passwords by user name.
+    - ``enabled``: whether authentication is enabled.
+    - ``sessions``: the users with a valid token.
+    - ``revision``: the auth revision, incremented by every change.
     """
 
     users: FrozenMap[str, tuple[str, ...]] = FrozenMap()
@@ -80,7 +84,7 @@ class Auth:
     revision: int = 1
 
     def why_not(self, request: AuthRequest) -> str:
-        """Why the request is refused; "" when it is not."""
+        """Return the error with which the request is rejected, or "" if it is accepted."""
         if self.enabled and request in _AGAINST_ROOT:
             return ROOT_IS_NEEDED
         match request:
@@ -118,7 +122,7 @@ class Auth:
         return ""
 
     def after(self, request: AuthRequest) -> Auth:
-        """The same after a request that is not refused."""
+        """Return the auth store after an accepted request."""
         if isinstance(request, AuthEnable):
             return evolve(self, enabled=True)
         if isinstance(request, Authenticate):
@@ -165,7 +169,7 @@ class Auth:
         return self
 
     def reply(self, request: AuthRequest, revision: int) -> AuthReply:
-        """The answer to a request that is not refused, at a revision of the store."""
+        """Return the response to an accepted request, at the given store revision."""
         match request:
             case UserGet(name):
                 return AuthReply(revision, self.users[name])
@@ -181,23 +185,27 @@ class Auth:
 
 
 def told_of_role(name: str, held: tuple[Permission, ...]) -> tuple[Permission, ...]:
-    """The permissions that are told of a role; ``held`` are those that it was given."""
+    """Return the permissions reported for a role that was granted ``held``."""
     return (EVERYTHING,) if name == ROOT else held
 
 
 def secured(users: Iterable[str]) -> Auth:
-    """Authentication is enabled; root and these users have tokens, and leave for every key."""
+    """Return an enabled auth store in which root and ``users`` have tokens and access to all
+    keys.
+    """
     roles = {ROOT: ROOT, **dict.fromkeys(users, CLIENTS)}
-    asked: list[AuthRequest] = [RoleAdd(CLIENTS)]
-    asked.append(RoleGrantPermission(CLIENTS, Permission("readwrite", "\0", "\0")))
+    requests: list[AuthRequest] = [RoleAdd(CLIENTS)]
+    requests.append(RoleGrantPermission(CLIENTS, Permission("readwrite", "\0", "\0")))
     for user, role in roles.items():
-        asked += (UserAdd(user), UserGrantRole(user, role))
-    asked += (AuthEnable(), *map(Authenticate, roles))
-    return reduce(Auth.after, asked, Auth())
+        requests += (UserAdd(user), UserGrantRole(user, role))
+    requests += (AuthEnable(), *map(Authenticate, roles))
+    return reduce(Auth.after, requests, Auth())
 
 
 def _granted(held: tuple[Permission, ...], new: Permission) -> tuple[Permission, ...]:
-    """Etcd looks only at the first permission of that key for one to replace."""
+    """Add a permission. Like etcd, consider only the first one with the same key for
+    replacement.
+    """
     first = bisect_left(held, new.key, key=attrgetter("key"))
     if first < len(held) and _is_about(held[first], new):
         return (*held[:first], new, *held[first + 1 :])

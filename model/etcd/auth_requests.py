@@ -1,6 +1,6 @@
-"""What etcd is asked about users and roles, and what it answers (``api/etcdserverpb/rpc.proto``).
+"""Requests and responses of etcd's Auth API (``api/etcdserverpb/rpc.proto``).
 
-Rules of this file: a token is the name of its user; passwords are kept as they are given.
+Simplifications: a token is its user's name, and passwords are stored in plain text.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from wavetank.model.sorts import Revision
 
 @frozen
 class Permission:
-    """What a role may do with the keys from ``key`` up to ``range_end``, as in a range.
+    """A role's access to the key range from ``key`` to ``range_end``, as in a range request.
 
     ``kind``: ``read``, ``write`` or ``readwrite``.
     """
@@ -29,39 +29,39 @@ class OfUser:
     name: str
 
     def sentence(self) -> str:
-        """``UserAdd alice``."""
+        """Describe the request, for example ``UserAdd alice``."""
         return f"{type(self).__name__} {self.name}"
 
 
 @frozen(cache_hash=True)
 class WithPassword(OfUser):
-    """A request about a user that brings a ``password``."""
+    """A request about a user that includes a ``password``."""
 
     password: str = "secret"
 
     def sentence(self) -> str:
-        """``UserAdd alice 'secret'``."""
+        """Describe the request, for example ``UserAdd alice 'secret'``."""
         return f"{type(self).__name__} {self.name} {self.password!r}"
 
 
 class UserAdd(WithPassword):
-    """Add a user, who has no role."""
+    """Request to add a user with no roles."""
 
 
 class UserChangePassword(WithPassword):
-    """Give a user another password; his token no longer counts."""
+    """Request to change a user's password, which invalidates the user's token."""
 
 
 class Authenticate(WithPassword):
-    """Get a token: from now on calls can be made as this user."""
+    """Request for a token, which allows calls as this user."""
 
 
 class UserDelete(OfUser):
-    """Delete a user."""
+    """Request to delete a user."""
 
 
 class UserGet(OfUser):
-    """Which roles a user has."""
+    """Request for a user's roles."""
 
 
 @frozen(cache_hash=True)
@@ -71,20 +71,20 @@ class OfRole:
     name: str
 
     def sentence(self) -> str:
-        """``RoleAdd reader``."""
+        """Describe the request, for example ``RoleAdd reader``."""
         return f"{type(self).__name__} {self.name}"
 
 
 class RoleAdd(OfRole):
-    """Add a role, which may do nothing."""
+    """Request to add a role with no permissions."""
 
 
 class RoleDelete(OfRole):
-    """Delete a role, and take it from all users."""
+    """Request to delete a role and revoke it from all users."""
 
 
 class RoleGet(OfRole):
-    """What a role may do."""
+    """Request for a role's permissions."""
 
 
 @frozen(cache_hash=True)
@@ -95,58 +95,58 @@ class OfUserAndRole:
     role: str
 
     def sentence(self) -> str:
-        """``UserGrantRole alice reader``."""
+        """Describe the request, for example ``UserGrantRole alice reader``."""
         return f"{type(self).__name__} {self.name} {self.role}"
 
 
 class UserGrantRole(OfUserAndRole):
-    """Give a user a role."""
+    """Request to grant a role to a user."""
 
 
 class UserRevokeRole(OfUserAndRole):
-    """Take a role from a user."""
+    """Request to revoke a role from a user."""
 
 
 @frozen(cache_hash=True)
 class RoleGrantPermission:
-    """The role ``name`` may do what ``permission`` says, also where it could do less."""
+    """Request to grant ``permission`` to the role ``name``, replacing one on the same range."""
 
     name: str
     permission: Permission
 
     def sentence(self) -> str:
-        """``let reader read a``."""
+        """Describe the request, for example ``let reader read a``."""
         return f"let {self.name} {self.permission.kind} {self.permission.key}"
 
 
 @frozen(cache_hash=True)
 class RoleRevokePermission:
-    """The role ``name`` may no longer do anything with the range ``key``, ``range_end``."""
+    """Request to revoke the permission of the role ``name`` on ``key`` to ``range_end``."""
 
     name: str
     key: str
     range_end: str = ""
 
     def sentence(self) -> str:
-        """``keep reader from a``."""
+        """Describe the request, for example ``keep reader from a``."""
         return f"keep {self.name} from {self.key}"
 
 
 @frozen(cache_hash=True)
 class UserList:
-    """Which users there are."""
+    """Request to list all users."""
 
     def sentence(self) -> str:
-        """``list the users``."""
+        """Describe the request: ``list the users``."""
         return "list the users"
 
 
 @frozen(cache_hash=True)
 class RoleList:
-    """Which roles there are."""
+    """Request to list all roles."""
 
     def sentence(self) -> str:
-        """``list the roles``."""
+        """Describe the request: ``list the roles``."""
         return "list the roles"
 
 
@@ -155,20 +155,20 @@ class OfAuth:
     """A request about authentication as a whole."""
 
     def sentence(self) -> str:
-        """``AuthEnable``."""
+        """Describe the request, for example ``AuthEnable``."""
         return type(self).__name__
 
 
 class AuthEnable(OfAuth):
-    """From now on it matters who asks. There must be a user root with the role root."""
+    """Request to enable authentication. The user root must exist and have the role root."""
 
 
 class AuthDisable(OfAuth):
-    """From now on everybody may do everything, and no token counts."""
+    """Request to disable authentication, which allows all requests and invalidates all tokens."""
 
 
 class AuthStatus(OfAuth):
-    """Whether authentication is enabled."""
+    """Request for whether authentication is enabled."""
 
 
 AuthRequest = (
@@ -181,15 +181,17 @@ AuthRequest = (
     | UserList
     | RoleList
 )
-"""Everything that a client can ask about users and roles."""
+"""Any request of the Auth API."""
 
 
 @frozen
 class AuthReply:
-    """It is done, or this is how it stands.
+    """The response to a successful Auth API request.
 
-    ``revision``: the store's. ``names``: of users or roles, ascending. ``permissions``: of a role,
-    ascending by key. ``enabled``, ``auth_revision``: what :class:`AuthStatus` tells.
+    - ``revision``: the store's revision.
+    - ``names``: user or role names, sorted.
+    - ``permissions``: a role's permissions, sorted by key.
+    - ``enabled``, ``auth_revision``: the result of :class:`AuthStatus`.
     """
 
     revision: Revision

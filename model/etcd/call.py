@@ -1,4 +1,4 @@
-"""A request on its way: what a log entry of etcd carries (etcd ``InternalRaftRequest``)."""
+"""A client request in flight, as carried by a log entry (etcd ``InternalRaftRequest``)."""
 
 from __future__ import annotations
 
@@ -18,19 +18,18 @@ from wavetank.model.etcd.requests import (
 from wavetank.model.same import Same
 
 ITSELF = "etcd"
-"""As a client: a server, of its own accord. It needs no leave, and waits for no answer."""
+"""Client name for a server's internal requests, which need no permission and await no response."""
 
 
 @frozen(cache_hash=True)
 class Call:
-    """A request on its way.
+    """A request in flight.
 
-    ``id``: unique in a run; its client knows the answer by it.
-    ``client``: who asks.
-    ``request``: what is asked.
-    ``retry_of``: the id of the first of those calls that this one repeats, because their answers
-    never came; "" for none.
-    ``user``: whose token it shows; "" for none.
+    - ``id``: the call's id, unique within a run. The client matches the response by it.
+    - ``client``: the name of the client.
+    - ``request``: the request itself.
+    - ``retry_of``: if this call retries calls that got no response, the id of the first; else "".
+    - ``user``: the user whose token the call carries, or "".
     """
 
     id: str
@@ -41,16 +40,16 @@ class Call:
 
     @property
     def is_read(self) -> bool:
-        """Whether it writes nothing, whatever its compares say."""
+        """Whether the request writes nothing, regardless of how its compares evaluate."""
         return is_read(self.request)
 
     @property
     def is_serializable(self) -> bool:
-        """Whether it may be answered from the local store."""
+        """Whether the request may be served from the local store."""
         return is_serializable(self.request)
 
     def size(self) -> int:
-        """Bytes that it counts for in the log: its keys, and values that are text."""
+        """Return the call's size in the log in bytes: its keys, and its values as text."""
         return _size_of(Same(self))
 
     def __str__(self) -> str:
@@ -59,7 +58,7 @@ class Call:
 
 @lru_cache(maxsize=256)
 def _size_of(call: Same[Call]) -> int:
-    """A log counts an entry several times; values are large, and the same object throughout."""
+    """Return a call's size, cached by identity: values are large and are measured repeatedly."""
     return _size(call.it.request)
 
 

@@ -1,6 +1,6 @@
-"""What a server refuses before anybody else hears of it (etcd ``server/etcdserver/api/v3rpc``).
+"""Request validation at a server's gRPC layer (etcd ``server/etcdserver/api/v3rpc``).
 
-Rules of this file: a request alone is looked at, never a store.
+These checks run before a request is proposed. They inspect only the request, never the store.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from wavetank.model.etcd.member_requests import MemberAdd, Peer
 from wavetank.model.etcd.requests import DeleteRange, Operation, Put, Range, Request, Txn
 
 OPERATIONS_MOST = 128
-"""Operations and compares of a transaction, with those around it (``--max-txn-ops``)."""
+"""Maximum operations or compares in a transaction, including enclosing ones (``--max-txn-ops``)."""
 
 _PEER_URL = re.compile(r"(http|unix)s?://[^/]*:\d*")
 
 
 def why_ill_formed(request: Request, operations_most: int = OPERATIONS_MOST) -> str:
-    """Why a server refuses to take the request; "" when it takes it."""
+    """Return the validation error for a request, or "" if it is valid."""
     match request:
         case Txn():
             return _why_not_txn(request, operations_most) or (
@@ -53,19 +53,19 @@ def _why_not_operation(request: Operation, operations_most: int) -> str:
 
 
 def _why_not_txn(txn: Txn, operations_most: int) -> str:
-    """Each of the three lists counts for itself, and what is nested has what is left."""
-    most = max(len(txn.compares), len(txn.success), len(txn.failure))
-    if most > operations_most:
+    """Validate a transaction. Each list is limited separately; nested ones get the remainder."""
+    longest = max(len(txn.compares), len(txn.success), len(txn.failure))
+    if longest > operations_most:
         return TOO_MANY_OPERATIONS
     if not all(compare.key for compare in txn.compares):
         return EMPTY_KEY
-    left = operations_most - most
-    inside = (_why_not_operation(each, left) for each in (*txn.success, *txn.failure))
+    remaining = operations_most - longest
+    inside = (_why_not_operation(each, remaining) for each in (*txn.success, *txn.failure))
     return next(filter(None, inside), "")
 
 
 def writes_twice(txn: Txn) -> bool:
-    """Whether a transaction may put one key twice, or put one that it deletes."""
+    """Return whether a transaction can put the same key twice, or put a key that it deletes."""
     return _written(txn.success) is None or _written(txn.failure) is None
 
 
@@ -73,9 +73,10 @@ _Written = tuple[frozenset[str], tuple[tuple[str, str], ...]]
 
 
 def _written(operations: tuple[Operation, ...]) -> _Written | None:
-    """The keys that are put and the ranges that are deleted; None where they overlap.
+    """Return the keys put and the ranges deleted by ``operations``, or None if they overlap.
 
-    What nested transactions delete counts for those after them, and not for those before.
+    A nested transaction's deletes conflict with later nested transactions, but not with earlier
+    ones.
     """
     if len(operations) == 1 and isinstance(operations[0], Put):
         return frozenset((operations[0].key,)), ()
@@ -87,7 +88,7 @@ def _written(operations: tuple[Operation, ...]) -> _Written | None:
         then, otherwise = _written(nested.success), _written(nested.failure)
         if then is None or otherwise is None:
             return None
-        either = then[0] | otherwise[0]  # only one of the two is done
+        either = then[0] | otherwise[0]  # only one branch executes
         if either & put or _is_any_in(either, deleted):
             return None
         put |= either
@@ -101,7 +102,9 @@ def _written(operations: tuple[Operation, ...]) -> _Written | None:
 
 
 def _is_any_in(keys: Iterable[str], deleted: Iterable[tuple[str, str]]) -> bool:
-    """A range to the end is taken at its word here: it ends at "\\0", and has no key in it."""
+    r"""Return whether any key is in a deleted range. An end of "\\0" is literal and matches
+    none.
+    """
     return any(
         key == first if not end else first <= key < end for key in keys for first, end in deleted
     )

@@ -1,10 +1,10 @@
-"""A client of etcd: its calls and their answers, its watches and where it stands in each.
+"""etcd client state: pending calls, received responses and watch positions.
 
-Rules of this file: a client has as many calls and watches at once as it likes, known by ids that it
-chooses, so that a whole API server can be one client. Answers and events *arrive*: an answer stays
-in ``answers`` until its client takes it (:func:`taken`), a watch response on the server's stream
-until it is received. :class:`Etcd` is all that a client needs of whatever keeps the keys: a group
-of replicated servers (``cluster.py``) or one store (``atomic.py``); it cannot tell which.
+A client can have any number of concurrent calls and watches, identified by ids of its choice, so a
+whole API server can be one client. Delivery is explicit: a response stays in ``answers`` until the
+client takes it (:func:`taken`), and a watch response stays on the server's stream until it is
+received. :class:`Etcd` is the client's whole interface to the storage, and hides whether that is a
+replicated cluster (``cluster.py``) or a single store (``atomic.py``).
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ from wavetank.model.world import Transition
 
 @frozen
 class Subscription:
-    """One watch, as its client knows it.
+    """The client's side of one watch.
 
-    ``prefix``: it is about all keys that begin with this; "" for all.
-    ``server``: the member that it is open on; 0 once it is cancelled.
-    ``seen``: the revision up to which its client has seen all changes of that prefix; a watch that
-    is opened again goes on from there.
+    - ``prefix``: the watched key prefix; "" for all keys.
+    - ``server``: the member that serves the watch, or 0 once it is cancelled.
+    - ``seen``: the revision up to which the client has seen all changes under the prefix. A
+      reopened watch resumes from there.
     """
 
     prefix: str
@@ -39,12 +39,12 @@ class Subscription:
 
 @frozen(slots=False)
 class Client:
-    """What one client holds.
+    """The state of one client.
 
-    ``calls``: those whose answer it waits for, by id.
-    ``answers``: those that have arrived and that it has not taken yet, by the id of the call.
-    ``watches``: by an id that it has chosen.
-    ``gave_up``: the last write whose answer it has stopped to wait for; its outcome is unknown.
+    - ``calls``: the calls waiting for a response, by id.
+    - ``answers``: the responses that have arrived and were not taken yet, by call id.
+    - ``watches``: the watches, by client-chosen id.
+    - ``gave_up``: the last write that the client stopped waiting for. Its outcome is unknown.
     """
 
     calls: FrozenMap[str, Call] = FrozenMap()
@@ -54,7 +54,7 @@ class Client:
 
 
 def answered(client: Client, call_id: str, reply: Reply) -> Client:
-    """The client with an answer; the same where it no longer waits for it."""
+    """Deliver a response to the client. It is dropped if the client is no longer waiting for it."""
     if call_id not in client.calls:
         return client
     return evolve(
@@ -63,61 +63,61 @@ def answered(client: Client, call_id: str, reply: Reply) -> Client:
 
 
 def taken(client: Client, call_id: str) -> tuple[Client, Reply]:
-    """The client without an answer that it has, and that answer."""
+    """Remove a received response from the client, and return the client and the response."""
     return evolve(client, answers=client.answers.discard(call_id)), client.answers[call_id]
 
 
 class Etcd(Protocol):
-    """What a client can do with etcd; every method gives the world afterwards.
+    """The client interface of etcd. Methods that change state return the new state.
 
-    ``name`` is the client's; one that is not known yet becomes known with its first call or watch.
-    ``server`` is the member that it asks; where there is only one, it is of no account.
+    ``name`` identifies the client, which is created by its first call or watch. ``server`` is the
+    member that the client contacts; it is ignored if there is only one.
     """
 
     def client(self, name: str) -> Client:
-        """What the client holds now; an empty one for a name that is not known."""
+        """Return the client's current state, or an empty one if the name is unknown."""
         ...
 
     def call(self, name: str, call_id: str, request: Request, server: MemberId) -> Transition[Self]:
-        """The client sends a request. The answer arrives later, or never; or it is there at once.
+        """Send a request. The response may arrive immediately, later or never.
 
-        ``call_id`` is used once in a run.
+        ``call_id`` must be unique within a run.
         """
         ...
 
     def give_up(self, name: str, call_id: str) -> Transition[Self]:
-        """The client waits no longer: the request may have taken effect, may yet, or never will."""
+        """Stop waiting for a call. The request may take effect, now or later, or never."""
         ...
 
     def take_answer(self, name: str, call_id: str) -> tuple[Self, Reply]:
-        """The client takes an answer that has arrived (it is in ``client(name).answers``)."""
+        """Remove and return a response that has arrived in ``client(name).answers``."""
         ...
 
     def open_watch(
         self, name: str, watch_id: str, prefix: str, after: Revision, server: MemberId
     ) -> Transition[Self]:
-        """The client watches ``prefix`` for changes after the revision ``after``.
+        """Open a watch on ``prefix`` for changes after the revision ``after``.
 
-        A watch of the same id is closed first. Where those changes were compacted away, the watch
-        ends with :class:`Cancelled`.
+        An existing watch with the same id is closed first. If those changes have been compacted,
+        the watch ends with :class:`Cancelled`.
         """
         ...
 
     def close_watch(self, name: str, watch_id: str) -> Self:
-        """The client closes a watch; what is on its stream is lost."""
+        """Close a watch, discarding any responses on its stream."""
         ...
 
     def next_response(self, name: str, watch_id: str) -> Response | None:
-        """What the client would receive next on a watch; None when nothing is there.
+        """Return the next response on a watch without receiving it, or None if there is none.
 
-        None too when the watch has died with its server: ``is_open`` tells.
+        The result is also None if the watch was lost with its server; use ``is_open`` to check.
         """
         ...
 
     def receive(self, name: str, watch_id: str) -> Transition[Self]:
-        """The client receives the next response on a watch, which must be there."""
+        """Deliver the next watch response to the client. A response must be available."""
         ...
 
     def is_open(self, name: str, watch_id: str) -> bool:
-        """Whether a server still has the watch: it is not cancelled, and its server is up."""
+        """Return whether the watch is still active: it is not cancelled and its server is up."""
         ...

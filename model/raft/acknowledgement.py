@@ -1,4 +1,4 @@
-"""What a leader learns from its followers' answers (Raft paper, section 5.3; etcd-io/raft)."""
+"""The leader's handling of follower responses (Raft paper, section 5.3; etcd-io/raft)."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from wavetank.model.sorts import Index, MemberId
 
 
 def of_a_member(handler: Callable[[Node, Message], Node]) -> Callable[[Node, Message], Node]:
-    """A message that means something only from a member of the leader's configuration."""
+    """Wrap ``handler`` so that it ignores senders outside the leader's configuration."""
 
     def handle(node: Node, message: Message) -> Node:
         if message.source not in node.progress:
@@ -41,14 +41,14 @@ def _set(node: Node, peer: MemberId, progress: Progress) -> Node:
 
 
 def note_progress(node: Node, words: str, peer: MemberId, progress: Progress) -> Node:
-    """A note on a follower, with what is known of it."""
+    """Write a debug log line that includes a follower's progress."""
     if not node.config.logs:
         return node
     return note(node, DEBUG, words, node.id, peer, progress.sentence(*node.config.inflight_limits))
 
 
 def receive_append_response(node: Node, message: Message) -> Node:
-    """Learn what a follower has, or where its log parts from ours; commit and send on."""
+    """Handle a MsgAppResp: update the follower's progress, commit, and send more entries."""
     peer = message.source
     progress = node.progress[peer]
     if not progress.active:
@@ -89,14 +89,14 @@ def receive_append_response(node: Node, message: Message) -> Node:
 
 
 def next_probe(node: Node, message: Message) -> Index:
-    """Where to try next after a refusal: the last index that may match, by the follower's hint."""
+    """Return the highest index that may match, according to the hint in a rejection."""
     if message.log_term == 0:
         return message.reject_hint
     return find_conflict_by_term(node.log, message.reject_hint, message.log_term)[0]
 
 
 def _refused(node: Node, message: Message, progress: Progress) -> Node:
-    """A follower refused: try again further back, unless the answer is stale."""
+    """Handle a rejected MsgApp: retry from an earlier index, unless the rejection is stale."""
     peer = message.source
     node = note(
         node,
@@ -114,7 +114,7 @@ def _refused(node: Node, message: Message, progress: Progress) -> Node:
 
 
 def receive_heartbeat_response(node: Node, message: Message) -> Node:
-    """The follower is alive: resume a paused flow, send what it lacks, count it for the reads."""
+    """Handle a MsgHeartbeatResp: unpause the follower, send missing entries, confirm reads."""
     peer = message.source
     progress: Progress = node.progress[peer]
     if progress.paused or not progress.active:
@@ -126,7 +126,7 @@ def receive_heartbeat_response(node: Node, message: Message) -> Node:
 
 
 def receive_unreachable(node: Node, message: Message) -> Node:
-    """The network says that a message was lost: do not run ahead any longer."""
+    """Handle a MsgUnreachable: a message was lost, so stop replicating optimistically."""
     peer = message.source
     progress: Progress = node.progress[peer]
     if progress.state is ProgressState.REPLICATE:

@@ -1,4 +1,4 @@
-"""Handing committed entries to the application, and hearing that they are applied.
+"""Delivery of committed entries to the application, and tracking of the applied index.
 
 Source: etcd-io/raft ``log.go`` (nextCommittedEnts, acceptApplying, appliedTo), ``raft.go``.
 """
@@ -13,12 +13,15 @@ from wavetank.model.sorts import Index
 
 
 def last_appliable(node: Node, *, unstable_too: bool) -> Index:
-    """The last committed index that may be applied; of what is not on disk only when allowed."""
+    """Return the highest committed index that may be applied.
+
+    Entries that are not yet on disk count only if ``unstable_too`` is set.
+    """
     return node.commit if unstable_too else min(node.commit, node.unstable.offset - 1)
 
 
 def committed_to_apply(node: Node, *, unstable_too: bool) -> tuple[Entry, ...]:
-    """The committed entries to be handed out next, as far as the limit on their size allows."""
+    """Return the next committed entries to apply, up to the size limit."""
     applying = node.applying
     if applying.paused or node.unstable.snapshot is not None:
         return ()
@@ -31,7 +34,7 @@ def committed_to_apply(node: Node, *, unstable_too: bool) -> tuple[Entry, ...]:
 
 
 def accept_applying(node: Node, entries: tuple[Entry, ...], *, unstable_too: bool) -> Node:
-    """The application has been handed ``entries``."""
+    """Record that ``entries`` have been handed to the application."""
     index = entries[-1].index
     limit = node.config.max_committed_size_per_ready
     size = 0 if limit is None else node.applying.size + sum(map(entry_size, entries))
@@ -42,7 +45,7 @@ def accept_applying(node: Node, entries: tuple[Entry, ...], *, unstable_too: boo
 
 
 def applied_to(node: Node, index: Index, size: int) -> Node:
-    """The application has applied all up to ``index``, the last ``size`` bytes of it just now."""
+    """Advance the applied index to ``index``; ``size`` is the bytes newly applied."""
     limit = node.config.max_committed_size_per_ready
     left = max(0, node.applying.size - size)
     applied = max(index, node.applied)
@@ -57,7 +60,7 @@ def applied_to(node: Node, index: Index, size: int) -> Node:
 
 
 def applied_entries(node: Node, entries: tuple[Entry, ...]) -> Node:
-    """The application has applied ``entries``; they no longer count as uncommitted."""
+    """Record ``entries`` as applied and subtract them from the uncommitted size."""
     limit = node.config.max_committed_size_per_ready
     size = 0 if limit is None else sum(map(entry_size, entries))
     node = applied_to(node, entries[-1].index, size)

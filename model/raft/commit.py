@@ -1,4 +1,4 @@
-"""When an entry is committed (Raft paper, sections 5.3 and 5.4.2)."""
+"""Commit rules: how the commit index advances (Raft paper, sections 5.3 and 5.4.2)."""
 
 from __future__ import annotations
 
@@ -14,16 +14,17 @@ from wavetank.model.sorts import Index, MemberId, Term
 
 
 def may_commit_by_counting(log: Log, index: Index, term: Term) -> bool:
-    """Whether a leader of ``term`` may commit ``index`` because a quorum has it.
+    """Return whether the leader of ``term`` may commit ``index`` by counting replicas.
 
-    Only entries of its own term: an older one can be on a majority and still be overwritten
-    (figure 8). It is committed with the first entry of the leader's term above it.
+    This holds only for entries of the leader's own term: an older entry can be stored on a majority
+    and still be overwritten (figure 8). It is committed together with the first later entry of the
+    leader's term.
     """
     return log.term_at(index) == term
 
 
 def acknowledged(progress: Mapping[MemberId, Progress]) -> dict[MemberId, Index]:
-    """By member, the last index that is known to be on its disk."""
+    """Return each member's match index: the last index known to be on its disk."""
     return {peer: each.match for peer, each in progress.items()}
 
 
@@ -34,13 +35,13 @@ def commit_after_acknowledgement(
     commit: Index,
     term: Term,
 ) -> Index:
-    """The commit index of a leader of ``term`` when the members have acknowledged ``match``."""
+    """Return the commit index of the leader of ``term``, given the members' match indexes."""
     index = joint_committed_index(configuration, match)
     return index if index > commit and may_commit_by_counting(log, index, term) else commit
 
 
 def maybe_commit(node: Node) -> Node:
-    """The leader with its commit index advanced as far as the acknowledgements allow."""
+    """Advance the leader's commit index as far as the acknowledgements allow."""
     index = commit_after_acknowledgement(
         node.log, node.configuration, acknowledged(node.progress), node.commit, node.term
     )
@@ -48,7 +49,7 @@ def maybe_commit(node: Node) -> Node:
 
 
 def commit_to(node: Node, index: Index) -> Node:
-    """The node knows that all up to ``index`` is committed; beyond its log, it panics."""
+    """Raise the commit index to ``index``. The node panics if ``index`` is beyond its log."""
     last = node.log.last_index
     if index > last:
         return evolve(node, panic=f"tocommit({index}) is out of range [lastIndex({last})]")

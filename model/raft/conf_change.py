@@ -1,7 +1,7 @@
-"""Configuration changes and configurations as values (etcd-io/raft ``raftpb/confchange.go``).
+"""Configuration and configuration change types (etcd-io/raft ``raftpb/confchange.go``).
 
-Rules of this file: values and their words only; what a change does to a configuration is in
-``model/raft/membership.py``.
+This module holds only the values and their text forms. ``model/raft/membership.py`` applies a
+change to a configuration.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from wavetank.model.sorts import Ascending, MemberId
 
 
 class ChangeType(Enum):
-    """What is done with one member; the value is the letter that etcd's scripts use."""
+    """The kind of change to one member. The value is the letter used in etcd's test scripts."""
 
     ADD_NODE = "v"
     REMOVE_NODE = "r"
@@ -25,10 +25,11 @@ class ChangeType(Enum):
 
 
 class Transition(Enum):
-    """How a joint configuration is left; the value is etcd's name after ``ConfChangeTransition``.
+    """The way a change uses joint consensus. The value is etcd's ``ConfChangeTransition`` suffix.
 
-    ``AUTO``: joint only when it must be, and left as soon as possible. ``IMPLICIT``: always joint,
-    left as soon as possible. ``EXPLICIT``: always joint, left when an empty change says so.
+    - ``AUTO``: use a joint configuration only if necessary, and leave it as soon as possible.
+    - ``IMPLICIT``: always use one, and leave it as soon as possible.
+    - ``EXPLICIT``: always use one, and leave it when an empty change is proposed.
     """
 
     AUTO = "Auto"
@@ -40,26 +41,27 @@ class Transition(Enum):
 
 @frozen
 class ConfChangeSingle:
-    """One change of one member.
+    """A change to one member.
 
-    ``type``: what is done. ``node``: with whom.
+    ``type``: the kind of change. ``node``: the member's id.
     """
 
     type: ChangeType
     node: MemberId
 
     def sentence(self) -> str:
-        """``v4``: as in etcd's scripts."""
+        """Format the change as in etcd's test scripts, for example ``v4``."""
         return f"{self.type.value}{self.node}"
 
 
 @frozen(cache_hash=True)
 class ConfChange:
-    """What an entry changes; without any change it leaves the joint configuration.
+    """The configuration change in a log entry. An empty change leaves the joint configuration.
 
-    ``v1``: in the older form, which holds exactly one change and never goes through a joint
-    configuration. ``changes``: of one member each, made in this order. ``transition``: how the
-    joint configuration is left, should there be one.
+    - ``changes``: the single-member changes, applied in order.
+    - ``transition``: how the joint configuration, if any, is left.
+    - ``v1``: whether this is the legacy format, which holds exactly one change and never uses a
+      joint configuration.
     """
 
     changes: tuple[ConfChangeSingle, ...] = ()
@@ -68,38 +70,41 @@ class ConfChange:
 
     @property
     def leaves_joint(self) -> bool:
-        """Whether this is the change that leaves a joint configuration."""
+        """Whether this change leaves a joint configuration."""
         return not self.changes and self.transition is Transition.AUTO
 
     @property
     def enters_joint(self) -> bool:
-        """Whether it must, or is asked to, go through a joint configuration."""
+        """Whether this change requires or requests a joint configuration."""
         return self.transition is not Transition.AUTO or len(self.changes) > 1
 
     @property
     def auto_leave(self) -> bool:
-        """Whether the joint configuration is to be left without being told."""
+        """Whether the joint configuration is left automatically."""
         return self.transition is not Transition.EXPLICIT
 
     def sentence(self) -> str:
-        """``v4 r1``; empty for the change that leaves a joint configuration."""
+        """Format the change, for example ``v4 r1``; empty if it leaves a joint configuration."""
         return " ".join(change.sentence() for change in self.changes)
 
 
 def ids_in_words(ids: tuple[MemberId, ...]) -> str:
-    """``(1 2 3)``."""
+    """Format member ids, for example ``(1 2 3)``."""
     return f"({' '.join(str(i) for i in ids)})"
 
 
 @frozen(cache_hash=True)
 class Configuration:
-    """Who votes and who learns (etcd-io/raft ``tracker.Config``, ``raftpb.ConfState``).
+    """The voters and learners of a group (etcd-io/raft ``tracker.Config``, ``raftpb.ConfState``).
 
-    ``voters``: the (incoming) majority. ``outgoing``: the majority that must also agree while the
-    configuration is joint, else empty. ``learners``: they receive the log and never count.
-    ``learners_next``: voters of the outgoing half that become learners once it is left. All
-    ascending. ``auto_leave``: the joint configuration is left without being told, as soon as it is
-    applied.
+    All id tuples are in ascending order.
+
+    - ``voters``: the (incoming) voters.
+    - ``outgoing``: the old voters, whose majority is also required while the configuration is
+      joint; otherwise empty.
+    - ``learners``: members that receive the log but never count towards a quorum.
+    - ``learners_next``: outgoing voters that become learners when the joint configuration is left.
+    - ``auto_leave``: whether the joint configuration is left automatically once it is applied.
     """
 
     voters: Ascending[MemberId] = ()
@@ -110,21 +115,21 @@ class Configuration:
 
     @property
     def is_joint(self) -> bool:
-        """Whether two majorities must agree."""
+        """Whether decisions need both the incoming and the outgoing majority."""
         return bool(self.outgoing)
 
     def all_voters(self) -> tuple[MemberId, ...]:
-        """Everybody who votes in either half, ascending."""
+        """Return the incoming and outgoing voters, in ascending order."""
         if not self.outgoing:
             return self.voters
         return tuple(sorted({*self.voters, *self.outgoing}))
 
     def members(self) -> tuple[MemberId, ...]:
-        """Everybody the leader replicates to, ascending."""
+        """Return all members that the leader replicates to, in ascending order."""
         return tuple(sorted({*self.voters, *self.outgoing, *self.learners}))
 
     def sentence(self) -> str:
-        """``voters=(1 2 3)&&(1 2) learners=(4)``: as etcd logs it."""
+        """Format the configuration as etcd logs it: ``voters=(1 2 3)&&(1 2) learners=(4)``."""
         words = f"voters={ids_in_words(self.voters)}"
         if self.outgoing:
             words += f"&&{ids_in_words(self.outgoing)}"
@@ -135,7 +140,7 @@ class Configuration:
         return words + " autoleave" if self.auto_leave else words
 
     def protobuf_sentence(self) -> str:
-        """``voters:1 voters:2 learners:3 auto_leave:false``: protobuf's text of a ConfState."""
+        """Format as a ConfState in protobuf text: ``voters:1 learners:3 auto_leave:false``."""
         fields = (
             ("voters", self.voters),
             ("learners", self.learners),

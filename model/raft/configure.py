@@ -1,4 +1,4 @@
-"""Acting on a configuration change once it is applied (etcd-io/raft ``applyConfChange``)."""
+"""Application of a committed configuration change to a node (etcd-io/raft ``applyConfChange``)."""
 
 from __future__ import annotations
 
@@ -15,17 +15,20 @@ from wavetank.model.raft.transfer import abort_transfer
 
 
 def apply_conf_change(node: Node, asked: ConfChange) -> Node:
-    """The node in the configuration that a committed change leads to.
+    """Switch the node to the configuration that results from a committed change.
 
-    A change that has no meaning where it is applied (it was accepted without validation) leaves
-    the configuration as it is.
+    An invalid change, which can only have been accepted without validation, leaves the
+    configuration unchanged.
     """
     changed = change(Roster(node.configuration, node.progress), asked, node.log.last_index)
     return node if isinstance(changed, Refused) else switch_to_configuration(node, changed)
 
 
 def switch_to_configuration(node: Node, roster: Roster) -> Node:
-    """Who joins is sent to at once; a leader that is no longer a voter may step down."""
+    """Install a new configuration.
+
+    A leader sends to new members immediately, and may step down if it is no longer a voter.
+    """
     node = evolve(node, configuration=roster.configuration, progress=roster.progress)
     if node.config.logs:
         words = "%x switched to configuration %s"
@@ -49,10 +52,10 @@ def switch_to_configuration(node: Node, roster: Roster) -> Node:
 
 
 def is_exit_due(node: Node) -> bool:
-    """Whether this leader is to propose the way out of a joint configuration.
+    """Return whether this leader should propose leaving the joint configuration.
 
-    Also one that was elected while the configuration was joint: its ``pending_conf_index`` is the
-    end of its log then, which it has applied by the time it looks.
+    This includes a leader elected while the configuration was joint: its ``pending_conf_index`` is
+    the end of its log at the election, which it has applied by the time of this check.
     """
     return (
         node.configuration.auto_leave
@@ -62,7 +65,7 @@ def is_exit_due(node: Node) -> bool:
 
 
 def leave_joint_if_due(node: Node) -> Node:
-    """A leader that has applied a joint configuration proposes the way out of it."""
+    """Propose leaving an auto-leave joint configuration once the leader has applied it."""
     if not is_exit_due(node):
         return node
     node, accepted = propose_conf_change(node, ConfChange())

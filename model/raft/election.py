@@ -1,4 +1,4 @@
-"""Elections (Raft paper, sections 5.2 and 5.4; dissertation, section 9.6 for PreVote)."""
+"""Leader election (Raft paper, sections 5.2 and 5.4; dissertation, section 9.6 for PreVote)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from wavetank.model.sorts import Index, MemberId, Term
 
 
 class Campaign(Enum):
-    """Why and how a node stands for election."""
+    """The type of an election campaign."""
 
     PRE_ELECTION = "pre-election"
     ELECTION = "election"
@@ -27,7 +27,7 @@ class Campaign(Enum):
 
 
 def is_promotable(node: Node) -> bool:
-    """Whether it may stand: it votes itself, and no snapshot waits to become its log."""
+    """Return whether the node may campaign: it is a voter and has no pending snapshot."""
     return (
         node.id in node.progress
         and node.id in node.configuration.all_voters()
@@ -36,12 +36,12 @@ def is_promotable(node: Node) -> bool:
 
 
 def has_unapplied_conf_changes(node: Node) -> bool:
-    """Whether a change is committed that this node does not act on yet."""
+    """Return whether the node has a committed configuration change that it has not applied."""
     return any(entry.change is not None for entry in node.log.between(node.applied, node.commit))
 
 
 def hup(node: Node, campaign: Campaign) -> Node:
-    """Stand for election, where that makes sense (etcd-io/raft ``hup``)."""
+    """Start a campaign if the node is eligible (etcd-io/raft ``hup``)."""
     if node.role is Role.LEADER:
         return note(node, DEBUG, "%x ignoring MsgHup because already leader", node.id)
     if not is_promotable(node):
@@ -59,31 +59,31 @@ def hup(node: Node, campaign: Campaign) -> Node:
 
 
 def candidate_term(node: Node, campaign: Campaign) -> Term:
-    """The term that a candidate asks for: a pre-candidate only speaks of the next one."""
+    """Return the term to put in vote requests. A pre-candidate uses its next term."""
     return node.term + 1 if campaign is Campaign.PRE_ELECTION else node.term
 
 
 def stand(node: Node, campaign: Campaign) -> Node:
-    """Ask everybody for a vote, ourselves too: our own counts once it is on disk.
+    """Request votes from all voters. The node's own vote counts once it is persisted.
 
-    A pre-candidate may win when it is no longer a voter itself, and then stands all the same.
+    A pre-candidate can win after it has ceased to be a voter, and then still campaigns.
     """
     if not is_promotable(node):
         words = "%x is unpromotable; campaign() should have been called"
         node = note(node, WARN, words, node.id)
     if campaign is Campaign.PRE_ELECTION:
         node = become_pre_candidate(node)
-        kind, answer = MessageType.PRE_VOTE, MessageType.PRE_VOTE_RESP
+        kind, response_kind = MessageType.PRE_VOTE, MessageType.PRE_VOTE_RESP
     else:
         node = become_candidate(node)
-        kind, answer = MessageType.VOTE, MessageType.VOTE_RESP
+        kind, response_kind = MessageType.VOTE, MessageType.VOTE_RESP
     term = candidate_term(node, campaign)
     context = TRANSFER if campaign is Campaign.TRANSFER else ""
     last_term, last_index = node.log.last_term, node.log.last_index
     messages: list[Message] = []
     for peer in node.configuration.all_voters():
         if peer == node.id:
-            messages.append(Message(answer, node.id, node.id, term))
+            messages.append(Message(response_kind, node.id, node.id, term))
             continue
         node = note(
             node,
@@ -96,17 +96,17 @@ def stand(node: Node, campaign: Campaign) -> Node:
 
 
 def grants_vote(node: Node, message: Message) -> bool:
-    """Whether to vote for the sender: free to, and its log is as up to date (section 5.4.1)."""
-    free = (
+    """Return whether the node can vote and the candidate's log is up to date (section 5.4.1)."""
+    can_vote = (
         node.vote == message.source
         or (node.vote == NONE and node.leader == NONE)
         or (message.type is MessageType.PRE_VOTE and message.term > node.term)
     )
-    return free and is_up_to_date(node.log, message.log_term, message.index)
+    return can_vote and is_up_to_date(node.log, message.log_term, message.index)
 
 
 def note_vote(node: Node, words: str, message: Message) -> Node:
-    """A note on what becomes of a request for a vote, with both logs."""
+    """Log the decision on a vote request, with the last entry of both logs."""
     if not node.config.logs:
         return node
     kind = message.type.value
@@ -120,7 +120,7 @@ def note_vote(node: Node, words: str, message: Message) -> Node:
 
 
 def receive_vote(node: Node, message: Message) -> Node:
-    """Answer a MsgVote or MsgPreVote of our term (a MsgPreVote may speak of a later one)."""
+    """Respond to a MsgVote or MsgPreVote of the current term (or a later one, for MsgPreVote)."""
     pre = message.type is MessageType.PRE_VOTE
     kind = MessageType.PRE_VOTE_RESP if pre else MessageType.VOTE_RESP
     if not grants_vote(node, message):
@@ -133,7 +133,7 @@ def receive_vote(node: Node, message: Message) -> Node:
 
 
 def counts_as_vote(node: Node, message: Message) -> bool:
-    """Whether an answer belongs to the election that is on: our role's kind, and our term."""
+    """Return whether a vote response belongs to the node's current campaign, by type and term."""
     if node.role is Role.CANDIDATE:
         return message.type is MessageType.VOTE_RESP and message.term == node.term
     if node.role is Role.PRE_CANDIDATE:
@@ -142,7 +142,7 @@ def counts_as_vote(node: Node, message: Message) -> bool:
 
 
 def receive_vote_response(node: Node, message: Message) -> Node:
-    """Count an answer; lead with a majority of votes, give up with a majority against."""
+    """Count a vote. Proceed if the election is won; become a follower if it is lost."""
     if not counts_as_vote(node, message):
         return node
     kind = message.type.value
@@ -171,21 +171,23 @@ def receive_vote_response(node: Node, message: Message) -> Node:
 
 
 def is_counted(node: Node, peer: MemberId) -> bool:
-    """Whether a vote of ``peer`` is worth telling: it is a member, and no learner."""
+    """Return whether ``peer`` is a member and not a learner, so that the logged tally includes
+    it.
+    """
     return peer in node.progress and not node.progress[peer].learner
 
 
 def inherited_conf_index(log: Log) -> Index:
-    """Up to where a new leader may have inherited a change of the configuration: the whole log.
+    """Return the last index at which a new leader may have inherited a configuration change.
 
-    Until it has applied all of that, and so committed an entry of its own term, it accepts no
-    change (Ongaro on raft-dev, July 2015).
+    This is the end of its log. The leader accepts no change until it has applied that far, and has
+    therefore committed an entry of its own term (Ongaro on raft-dev, July 2015).
     """
     return log.last_index
 
 
 def become_leader(node: Node) -> Node:
-    """Lead, and append an empty entry of the new term (section 5.4.2)."""
+    """Become leader and append an empty entry of the new term (section 5.4.2)."""
     node = reset(node, node.term, role=Role.LEADER, leader=node.id)
     own = node.progress.get(node.id)
     progress = node.progress
@@ -193,5 +195,5 @@ def become_leader(node: Node) -> Node:
         progress = progress.set(node.id, evolve(become_replicate(own), active=True))
     node = evolve(node, progress=progress, pending_conf_index=inherited_conf_index(node.log))
     led = append_entries(node, (unplaced(),))
-    assert led is not None  # what carries nothing always fits
+    assert led is not None  # an empty entry never exceeds the size limit
     return note(led, INFO, "%x became leader at term %d", node.id, node.term)

@@ -1,7 +1,7 @@
 """The replicated log (Raft paper, sections 5.3, 5.4 and 7; etcd-io/raft ``log.go``).
 
-Rules of this file: a log is a value. Indexes start at 1 without gaps. What was compacted is
-known by the index and term of its last entry; index 0 has term 0.
+A log is immutable. Indexes start at 1 and have no gaps. The compacted prefix is represented by the
+index and term of its last entry; index 0 has term 0.
 """
 
 from __future__ import annotations
@@ -16,20 +16,20 @@ from wavetank.model.sorts import Index, Term
 
 
 class Sized(Protocol):
-    """A value that knows how many bytes it counts for in a log."""
+    """A value that reports its size in the log."""
 
     def size(self) -> int:
-        """Bytes."""
+        """Return the size in bytes."""
         ...
 
 
 @frozen
 class Explicit:
-    """Data of an entry that carries nothing, and names a field of its own all the same: 2 bytes.
+    """Empty entry data that still encodes one protobuf field explicitly, which takes 2 bytes.
 
-    Etcd's library writes such a field where an ordinary empty entry leaves it out: the type of the
-    entry that takes the place of a refused change (``raft.go``), and the transition of a change
-    that an application proposes (``raftpb/confchange.go``).
+    etcd-io/raft writes such a field, which an ordinary empty entry omits, in two cases: the type of
+    the entry that replaces a rejected configuration change (``raft.go``), and the transition of a
+    change proposed by the application (``raftpb/confchange.go``).
     """
 
     def __bool__(self) -> bool:
@@ -39,18 +39,19 @@ class Explicit:
         return ""
 
     def size(self) -> int:
-        """Bytes of data."""
+        """Return the size of the data in bytes."""
         return 0
 
 
 @frozen(cache_hash=True)
 class Entry:
-    """One entry: the term in which a leader created it, its index, what it carries.
+    """A log entry.
 
-    ``data`` is empty (falsy) in the entry that a leader appends when it is elected; else any value
-    of the application's whose text is short and unique. ``change`` is a change of the
-    configuration, or None. ``term``: at least that of the entry before it. ``index``: one more than
-    that of the entry before it; both 0 while it is only proposed.
+    - ``term``: the term of the leader that created it, at least that of the previous entry.
+    - ``index``: one more than that of the previous entry. Term and index are 0 in a proposal.
+    - ``data``: any application value whose text form is short and unique. Empty (falsy) in the
+      entry that a leader appends on election.
+    - ``change``: a configuration change, or None.
     """
 
     term: Term
@@ -59,23 +60,24 @@ class Entry:
     change: ConfChange | None = None
 
     def sentence(self) -> str:
-        """``2/4 x``: term, index, data."""
+        """Format the term, index and data, for example ``2/4 x``."""
         if self.change is not None:
             return f"{self.term}/{self.index} {self.change.sentence() or 'leave joint'}"
         return f"{self.term}/{self.index} {self.data or '-'}"
 
 
 def unplaced(data: Hashable = "", change: ConfChange | None = None) -> Entry:
-    """An entry that is proposed: the leader that appends it gives it its term and index."""
+    """Return an entry to propose. The leader assigns its term and index when appending it."""
     return Entry(Term(0), Index(0), data, change)
 
 
 @frozen(cache_hash=True)
 class Snapshot:
-    """All that was applied up to ``index``: the configuration then, and the application's data.
+    """A snapshot of the applied state.
 
-    ``index`` and ``term``: of the last entry that is in it, 0 for none. ``configuration``: as of
-    that entry. ``data``: the application's, of any value.
+    - ``index``, ``term``: those of the last entry included, or 0 if there is none.
+    - ``configuration``: the configuration as of that entry.
+    - ``data``: the application's state, of any type.
     """
 
     index: Index = Index(0)
@@ -85,23 +87,23 @@ class Snapshot:
 
 
 def _varint(value: int) -> int:
-    """Bytes of an unsigned integer in protobuf's variable-length form."""
+    """Return the size in bytes of an unsigned integer encoded as a protobuf varint."""
     return max(1, (value.bit_length() + 6) // 7)
 
 
 def data_size(data: Hashable) -> int:
-    """Bytes of an application's value: of text as UTF-8; another value says it (``size()``)."""
+    """Return the size of an application value in bytes: its UTF-8 length, or its ``size()``."""
     if isinstance(data, str):
         return len(data.encode())
     return cast(Sized, data).size()
 
 
 def payload_size(entry: Entry) -> int:
-    """Bytes of what the entry carries (etcd-io/raft ``payloadSize``, ``raftpb/confchange.go``).
+    """Return the payload size in bytes (etcd-io/raft ``payloadSize``, ``raftpb/confchange.go``).
 
-    A change is a protobuf message: its kind of transition, then each single change with a length
-    before it; in the older form the one change alone. The way out of a joint configuration that
-    a leader proposes by itself carries nothing, so that no limit can refuse it.
+    A configuration change is a protobuf message: the transition, then each single change with a
+    length prefix. The legacy format holds only the single change. A leader's automatic proposal to
+    leave a joint configuration has no payload, so no size limit can reject it.
     """
     change = entry.change
     if change is None:
@@ -115,10 +117,10 @@ def payload_size(entry: Entry) -> int:
 
 
 def entry_size(entry: Entry) -> int:
-    """Bytes of the entry on the wire (``raftpb/raft.proto``; a tag is one byte).
+    """Return the entry's encoded size in bytes (``raftpb/raft.proto``; a tag is one byte).
 
-    Only what is set is written: always term and index, data where there is any, and the type of
-    a change of the configuration, which an ordinary entry leaves out unless it replaces one.
+    Only fields that are set are encoded: term and index always, data if there is any, and the type
+    only for a configuration change or an entry that replaces one.
     """
     size = 2 + _varint(entry.term) + _varint(entry.index)
     if entry.change is not None or isinstance(entry.data, Explicit):
@@ -128,7 +130,9 @@ def entry_size(entry: Entry) -> int:
 
 
 def limit_size(entries: tuple[Entry, ...], limit: int | None) -> tuple[Entry, ...]:
-    """As many entries from the first as fit in ``limit`` bytes, at least one (``limitSize``)."""
+    """Return the longest prefix that fits in ``limit`` bytes, at least one entry
+    (``limitSize``).
+    """
     if limit is None or not entries:
         return entries
     size = entry_size(entries[0])
@@ -141,11 +145,11 @@ def limit_size(entries: tuple[Entry, ...], limit: int | None) -> tuple[Entry, ..
 
 @frozen(cache_hash=True)
 class Log:
-    """The entries of one member, in order without gaps.
+    """The log of one member.
 
-    ``compacted`` and ``compacted_term``: the index and term of the last entry that a snapshot has
-    taken the place of; the entry at index i is number i - compacted. ``entries``: ascending in
-    index without gaps, never falling in term.
+    - ``entries``: the entries, with consecutive indexes and non-decreasing terms. The entry with
+      index i is number i - compacted, counting from 1.
+    - ``compacted``, ``compacted_term``: index and term of the last entry replaced by a snapshot.
     """
 
     entries: tuple[Entry, ...] = ()
@@ -154,21 +158,21 @@ class Log:
 
     @property
     def first_index(self) -> Index:
-        """The index of the first entry that is still there, or of the next one."""
+        """The index of the first uncompacted entry, or of the next entry if there is none."""
         return self.compacted + 1
 
     @property
     def last_index(self) -> Index:
-        """The index of the last entry; that of the snapshot when there is none."""
+        """The index of the last entry, or of the snapshot if there are no entries."""
         return self.compacted + len(self.entries)
 
     @property
     def last_term(self) -> Term:
-        """The term of the last entry; that of the snapshot when there is none."""
+        """The term of the last entry, or of the snapshot if there are no entries."""
         return self.entries[-1].term if self.entries else self.compacted_term
 
     def term_at(self, index: Index) -> Term | None:
-        """The term of the entry at ``index``; None when it is compacted or beyond the end."""
+        """Return the term at ``index``, or None if it is compacted or beyond the end."""
         position = index - self.compacted
         if position == 0:
             return self.compacted_term
@@ -177,35 +181,35 @@ class Log:
         return None
 
     def at(self, index: Index) -> Entry | None:
-        """The entry at ``index``; None when it is compacted or beyond the end."""
+        """Return the entry at ``index``, or None if it is compacted or beyond the end."""
         position = index - self.compacted
         return self.entries[position - 1] if 0 < position <= len(self.entries) else None
 
     def between(self, after: Index, upto: Index) -> tuple[Entry, ...]:
-        """The entries that follow ``after``, up to and with ``upto``."""
+        """Return the entries after index ``after``, up to and including ``upto``."""
         return self.entries[max(0, after - self.compacted) : max(0, upto - self.compacted)]
 
     def entries_after(self, index: Index) -> tuple[Entry, ...]:
-        """The entries that follow ``index``."""
+        """Return the entries after ``index``."""
         return self.entries[max(0, index - self.compacted) :]
 
     def append(self, *entries: Entry) -> Log:
-        """The log with new entries at its end."""
+        """Return the log with ``entries`` appended."""
         return Log(self.entries + entries, self.compacted, self.compacted_term)
 
     def overwritten(self, entries: tuple[Entry, ...]) -> Log:
-        """The log up to the first of ``entries``, then those; what followed is gone."""
+        """Return the log with ``entries`` replacing everything from their first index on."""
         kept = self.entries[: entries[0].index - 1 - self.compacted]
         return Log(kept + entries, self.compacted, self.compacted_term)
 
     def truncated(self, upto: Index) -> Log:
-        """The log without what follows ``upto``."""
+        """Return the log without the entries after ``upto``."""
         return Log(
             self.entries[: max(0, upto - self.compacted)], self.compacted, self.compacted_term
         )
 
     def compact(self, upto: Index) -> Log:
-        """The log without its entries up to ``upto``, which must be there."""
+        """Return the log without the entries up to ``upto``, which must be in the log."""
         term = self.term_at(upto)
         if upto <= self.compacted or term is None:
             return self
@@ -213,13 +217,13 @@ class Log:
 
 
 def shared_by(one: Log, two: Log) -> tuple[tuple[Entry, ...], tuple[Entry, ...]]:
-    """What each of two logs has at the indexes that are in both."""
+    """Return the entries of each of two logs in the index range that both cover."""
     after, upto = max(one.compacted, two.compacted), min(one.last_index, two.last_index)
     return one.between(after, upto), two.between(after, upto)
 
 
 def conflicting_position(log: Log, entries: tuple[Entry, ...]) -> int | None:
-    """How many of ``entries`` the log has already; None when it has them all (section 5.3)."""
+    """Return the position of the first of ``entries`` not in the log, or None (section 5.3)."""
     for position, entry in enumerate(entries):
         if log.term_at(entry.index) != entry.term:
             return position
@@ -227,17 +231,18 @@ def conflicting_position(log: Log, entries: tuple[Entry, ...]) -> int | None:
 
 
 def is_up_to_date(log: Log, last_term: Term, last_index: Index) -> bool:
-    """Whether a candidate's log is at least as up to date as ``log`` (section 5.4.1)."""
+    """Return whether a candidate's log is at least as up to date as ``log`` (section 5.4.1)."""
     return last_term > log.last_term or (
         last_term == log.last_term and last_index >= log.last_index
     )
 
 
 def find_conflict_by_term(log: Log, index: Index, term: Term) -> tuple[Index, Term]:
-    """The highest index at or below ``index`` where the log's term is at most ``term``, and that.
+    """Return the highest index at or below ``index`` with a term at most ``term``, and its term.
 
-    The term is 0 where the log no longer knows it. Both sides of a rejection skip whole terms with
-    it, instead of one entry a round trip (etcd-io/raft ``findConflictByTerm``; section 5.3).
+    The returned term is 0 if the log does not know it. After a rejection, leader and follower both
+    use this to skip whole terms instead of one entry per round trip (etcd-io/raft
+    ``findConflictByTerm``; section 5.3).
     """
     while index > 0:
         ours = log.term_at(index)

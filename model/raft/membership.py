@@ -1,9 +1,11 @@
-"""What a configuration change does to a configuration (Raft paper, section 6; dissertation,
-chapter 4; etcd-io/raft ``confchange/confchange.go``, ``restore.go``).
+"""Membership changes: computes the configuration that results from a change.
 
-Rules of this file: pure functions from a :class:`Roster` to a new one, or to the reason why the
-change is refused. A change by one voter keeps the majorities overlapping and needs no joint
-configuration; any other goes through one.
+Sources: Raft paper, section 6; dissertation, chapter 4; etcd-io/raft ``confchange/confchange.go``
+and ``restore.go``.
+
+The functions are pure: they map a :class:`Roster` to a new one, or to the reason for rejecting the
+change. A change of one voter keeps the majorities overlapping and needs no joint configuration; any
+other change uses one.
 """
 
 from __future__ import annotations
@@ -19,9 +21,9 @@ from wavetank.model.sorts import Index, MemberId
 
 @frozen
 class Roster:
-    """A configuration, and what the leader knows of each member in it.
+    """A configuration together with the leader's progress for each member.
 
-    ``configuration``: who votes and who learns. ``progress``: of each of its members and of no
+    ``configuration``: the voters and learners. ``progress``: one entry for each member, and no
     others.
     """
 
@@ -31,13 +33,13 @@ class Roster:
 
 @frozen
 class Refused:
-    """The change has no meaning here; ``why`` in etcd's words."""
+    """A rejected configuration change. ``why`` is etcd's error message."""
 
     why: str
 
 
 def change(roster: Roster, asked: ConfChange, last_index: Index) -> Roster | Refused:
-    """Apply a change that was committed; who is new is sent what follows ``last_index``."""
+    """Apply a committed change. Replication to new members starts at ``last_index``."""
     if asked.leaves_joint:
         return leave_joint(roster)
     if asked.enters_joint:
@@ -48,7 +50,7 @@ def change(roster: Roster, asked: ConfChange, last_index: Index) -> Roster | Ref
 def simple(
     roster: Roster, changes: tuple[ConfChangeSingle, ...], last_index: Index
 ) -> Roster | Refused:
-    """A change of at most one voter, in one step."""
+    """Apply a change of at most one voter, without a joint configuration."""
     before = roster.configuration
     if before.is_joint:
         return Refused("can't apply simple config change in joint config")
@@ -63,7 +65,7 @@ def simple(
 def enter_joint(
     roster: Roster, changes: tuple[ConfChangeSingle, ...], last_index: Index, *, auto_leave: bool
 ) -> Roster | Refused:
-    """The old majority becomes the outgoing half; the changes make the incoming one."""
+    """Enter a joint configuration: the old voters are outgoing, the changed ones incoming."""
     before = roster.configuration
     if before.is_joint:
         return Refused("config is already joint")
@@ -77,7 +79,7 @@ def enter_joint(
 
 
 def leave_joint(roster: Roster) -> Roster | Refused:
-    """The incoming half alone decides; who waited to become a learner is one now."""
+    """Leave the joint configuration: drop the outgoing voters and demote the pending learners."""
     before = roster.configuration
     if not before.is_joint:
         return Refused("can't leave a non-joint config")
@@ -92,7 +94,7 @@ def leave_joint(roster: Roster) -> Roster | Refused:
 
 
 def restore(configuration: Configuration, last_index: Index) -> Roster:
-    """The roster that a snapshot's configuration stands for; everybody is sent what follows."""
+    """Build the roster for a snapshot's configuration. Replication starts at ``last_index``."""
     learners = configuration.learners
     progress = {
         node: new_progress(last_index, learner=node in learners) for node in configuration.members()
@@ -101,7 +103,7 @@ def restore(configuration: Configuration, last_index: Index) -> Roster:
 
 
 def new_progress(last_index: Index, *, learner: bool) -> Progress:
-    """A member that has just joined: nothing known, and alive at the first check of a quorum."""
+    """Return a new member's progress: nothing matched, but active for the first quorum check."""
     return Progress(next=max(last_index, Index(1)), learner=learner, active=True)
 
 
@@ -110,7 +112,7 @@ def _apply(
 ) -> Roster | Refused:
     for single in changes:
         if single.node == 0:
-            continue  # etcd replaces the node of a change that it wants ignored by zero
+            continue  # etcd zeroes the node id of a change that should be ignored
         if single.type is ChangeType.ADD_NODE:
             roster = _make_voter(roster, single.node, last_index)
         elif single.type is ChangeType.ADD_LEARNER_NODE:
@@ -145,7 +147,7 @@ def _make_voter(roster: Roster, node: MemberId, last_index: Index) -> Roster:
 
 
 def _make_learner(roster: Roster, node: MemberId, last_index: Index) -> Roster:
-    """A voter of the outgoing half goes on voting there, and becomes a learner when it is left."""
+    """Make ``node`` a learner. An outgoing voter keeps its vote until the joint config is left."""
     known: Progress | None = roster.progress.get(node)
     if known is None:
         now = roster.configuration
@@ -168,7 +170,7 @@ def _make_learner(roster: Roster, node: MemberId, last_index: Index) -> Roster:
 
 
 def _remove(roster: Roster, node: MemberId) -> Roster:
-    """Who still votes in the outgoing half is still sent the log."""
+    """Remove ``node``. An outgoing voter keeps its progress, so it still receives the log."""
     if node not in roster.progress:
         return roster
     now = roster.configuration

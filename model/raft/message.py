@@ -1,4 +1,4 @@
-"""The messages that Raft nodes send each other (etcd-io/raft ``raftpb/raft.proto``)."""
+"""Messages exchanged between Raft nodes (etcd-io/raft ``raftpb/raft.proto``)."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.sorts import Index, MemberId, Term
 
 APPEND_THREAD = MemberId(-1)
-"""The address of a member's own thread that writes to its disk (asynchronous storage writes)."""
+"""Address of a member's local append thread, used with asynchronous storage writes."""
 
 APPLY_THREAD = MemberId(-2)
-"""The address of a member's own thread that applies committed entries."""
+"""Address of a member's local apply thread, which applies committed entries."""
 
 
 class MessageType(Enum):
-    """What a message asks or answers; the value is etcd's name for it."""
+    """The type of a message. The value is etcd's name for it."""
 
     HUP = "MsgHup"
     BEAT = "MsgBeat"
@@ -49,18 +49,23 @@ class MessageType(Enum):
 
 @frozen
 class Message:
-    """One message.
+    """A Raft message.
 
-    ``source``, ``target``: ids of the nodes. ``term``: the sender's term; 0 in what is local or
-    forwarded. ``log_term`` and ``index``: the entry before ``entries`` (MsgApp), the last entry
-    (MsgVote), the last entry that matches (MsgAppResp) or the answer to a read (MsgReadIndexResp).
-    ``commit``: the sender's commit index as far as the receiver may use it. ``reject``: the request
-    is refused; ``reject_hint``: where the receiver's log may match, with ``log_term`` its term
-    there (MsgAppResp). ``context``: identifies a read (MsgReadIndex and its answer), tells up to
-    which of the leader's reads an answer confirms that it leads (MsgHeartbeat and its answer), or
-    says that a vote is for a transfer. ``snapshot``: MsgSnap and what concerns the disk. ``vote``
-    and ``responses``: what is to be written, and what is to be sent once it is (MsgStorageAppend,
-    MsgStorageApply). ``type``: what it asks or answers.
+    - ``type``: the message type.
+    - ``source``, ``target``: the ids of the sender and the receiver.
+    - ``term``: the sender's term; 0 in local and forwarded messages.
+    - ``log_term``, ``index``: the entry before ``entries`` (MsgApp), the last entry (MsgVote), the
+      last matching entry (MsgAppResp) or the read index (MsgReadIndexResp).
+    - ``commit``: the sender's commit index, capped at what the receiver may use.
+    - ``reject``: whether the request is rejected.
+    - ``reject_hint``: the index at which the rejecting follower's log may match; ``log_term`` is
+      its term there (MsgAppResp).
+    - ``context``: the id of a read (MsgReadIndex and its response), the number of the leader's
+      reads that a response confirms (MsgHeartbeat and its response), or the mark of a vote request
+      for a leadership transfer.
+    - ``snapshot``: the snapshot in a MsgSnap or a storage message.
+    - ``vote``, ``responses``: the vote to persist, and the messages to send once the work is done
+      (MsgStorageAppend, MsgStorageApply).
     """
 
     type: MessageType
@@ -79,11 +84,11 @@ class Message:
     responses: tuple[Message, ...] = ()
 
     def sentence(self) -> str:
-        """``1->2 MsgApp term 2 log 1/3 commit 2 [2/4 x]``."""
+        """Format the message, for example ``1->2 MsgApp term 2 log 1/3 commit 2 [2/4 x]``."""
         return f"{self.source}->{self.target} {self.words()}"
 
     def words(self) -> str:
-        """What it says, without from whom to whom: ``MsgApp term 2 log 1/3 commit 2 [2/4 x]``."""
+        """Format without sender and receiver: ``MsgApp term 2 log 1/3 commit 2 [2/4 x]``."""
         words = [f"{self.type.value} term {self.term}"]
         if self.log_term or self.index:
             words.append(f"log {self.log_term}/{self.index}")
@@ -106,9 +111,9 @@ class Message:
 
 
 TRANSFER = "CampaignTransfer"
-"""The context of a vote request of a candidate that the leader itself has sent forward."""
+"""Context of a vote request in an election that a leadership transfer started."""
 
 
 def is_local_target(target: MemberId) -> bool:
-    """Whether it is one of the member's own threads."""
+    """Return whether ``target`` is one of the member's local storage threads."""
     return target in (APPEND_THREAD, APPLY_THREAD)

@@ -1,8 +1,8 @@
-"""The state of one Raft node (Raft paper, figure 2; etcd-io/raft ``raft.go``, ``log.go``).
+"""State of a single Raft node (Raft paper, figure 2; etcd-io/raft ``raft.go``, ``log.go``).
 
-Rules of this file: values only; what changes them is in the other rooms. ``Node`` is everything
-that a running node holds in memory. What of it must survive a crash is ``Stable``: what is on
-disk is a ``Stable`` of its own, see ``model/raft/group/group.py``.
+This module defines the values; the other modules of the package change them. ``Node`` is all of a
+running node's in-memory state. ``Stable`` is the part that must survive a crash. The disk holds its
+own ``Stable``; see ``model/raft/group/group.py``.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ from wavetank.model.raft.progress import Progress
 from wavetank.model.sorts import Ascending, Bytes, Index, MemberId, Term, Ticks
 
 NONE = MemberId(0)
-"""No node: nobody was voted for, no leader is known."""
+"""The null member id, meaning no vote or no known leader."""
 
 
 class Role(Enum):
-    """The four roles of a node; the value is etcd's name without ``State``."""
+    """The role of a node. The value is etcd's name without the ``State`` prefix."""
 
     FOLLOWER = "follower"
     PRE_CANDIDATE = "pre-candidate"
@@ -36,10 +36,10 @@ class Role(Enum):
 
 
 class ReadOnly(Enum):
-    """How a leader makes sure that it still leads before it answers a read.
+    """The method by which a leader confirms its leadership before it serves a read.
 
-    ``SAFE``: it asks a majority. ``LEASE_BASED``: it trusts its clock, and that of the others, to
-    drift by less than an election timeout.
+    - ``SAFE``: it contacts a majority.
+    - ``LEASE_BASED``: it assumes that all clocks drift by less than an election timeout.
     """
 
     SAFE = "safe"
@@ -50,22 +50,28 @@ class ReadOnly(Enum):
 
 @frozen(slots=False)
 class NodeConfig:
-    """What a node is started with (etcd-io/raft ``Config``). Times are in ticks of its own clock.
+    """A node's startup configuration (etcd-io/raft ``Config``).
 
-    ``timeout_spread``: how many different election timeouts there are; 0: as many as voters.
-    ``entries_max``, ``max_size_per_msg``: entries and bytes that a MsgApp carries at most (one
-    entry always fits); ``max_inflight``, ``max_inflight_bytes``: messages and bytes sent to one
-    follower before it answers; ``max_uncommitted_size``: bytes a leader accepts before they are
-    committed; ``max_committed_size_per_ready``: bytes handed out for applying at a time. None: no
-    limit. ``pre_vote``: ask before disturbing (dissertation, section 9.6). ``check_quorum``: a
-    leader that hears from no quorum steps down, and nobody helps to unseat a leader that it heard
-    from lately. ``logs``: keep what etcd would log, as :class:`model.raft.notes.Note`.
-    ``election_timeout``: ticks without a leader before it stands for election, at the least;
-    ``heartbeat_timeout``: ticks between a leader's heartbeats, fewer than those. ``read_only``: how
-    it makes sure that it still leads before it answers a read. ``disable_proposal_forwarding``: a
-    follower drops proposals. ``disable_conf_change_validation``: a leader appends also a change
-    that it would refuse. ``step_down_on_removal``: a leader that is no voter any more stops
-    leading. ``async_storage_writes``: writing and applying are two threads that answer by messages.
+    Times are in ticks of the node's own clock. A limit of None means unlimited.
+
+    - ``election_timeout``: minimum time without a leader before the node campaigns.
+    - ``timeout_spread``: number of distinct election timeouts; 0 means the number of voters.
+    - ``heartbeat_timeout``: interval between heartbeats, less than the election timeout.
+    - ``entries_max``, ``max_size_per_msg``: maximum entries and bytes per MsgApp. One entry always
+      fits.
+    - ``max_inflight``, ``max_inflight_bytes``: maximum unacknowledged messages and bytes per
+      follower.
+    - ``max_uncommitted_size``: maximum bytes of uncommitted proposals that a leader accepts.
+    - ``max_committed_size_per_ready``: maximum bytes handed out for applying at a time.
+    - ``pre_vote``: hold a pre-election before incrementing the term (dissertation, section 9.6).
+    - ``check_quorum``: a leader steps down if it hears from no quorum, and a node does not vote to
+      replace a leader it heard from recently.
+    - ``read_only``: how a leader confirms its leadership before it serves a read.
+    - ``disable_proposal_forwarding``: a follower drops proposals.
+    - ``disable_conf_change_validation``: a leader appends even a change that fails validation.
+    - ``step_down_on_removal``: a leader steps down when it is no longer a voter.
+    - ``async_storage_writes``: appending and applying run in two threads that respond by message.
+    - ``logs``: record what etcd would log, as :class:`model.raft.notes.Note`.
     """
 
     election_timeout: Ticks = Ticks(3)
@@ -88,18 +94,19 @@ class NodeConfig:
 
     @property
     def inflight_limits(self) -> tuple[int, int | None]:
-        """In messages and in bytes."""
+        """The in-flight limits per follower, as (messages, bytes)."""
         return (self.max_inflight, self.max_inflight_bytes)
 
 
 @frozen
 class Stable:
-    """What must survive a crash: current term, vote, log (figure 2), commit index, snapshot.
+    """Persistent state: current term, vote and log (figure 2), plus commit index and snapshot.
 
-    ``snapshot``: what the application has saved last; the log may begin before its end. ``term``:
-    the latest that it has seen, only grows. ``vote``: whom it votes for in that term, 0 for nobody.
-    ``log``: without gaps. ``commit``: at most the last index of the log; may be behind what is
-    known committed.
+    - ``term``: the latest term seen; it never decreases.
+    - ``vote``: the candidate voted for in that term, or 0.
+    - ``commit``: at most the log's last index; it may lag behind the in-memory commit index.
+    - ``log``: the log, without gaps.
+    - ``snapshot``: the application's latest saved snapshot. The log may overlap it.
     """
 
     term: Term = Term(0)
@@ -111,11 +118,12 @@ class Stable:
 
 @frozen
 class Unstable:
-    """Which part of the log is not known to be on disk (etcd-io/raft ``log_unstable.go``).
+    """The part of the log not known to be persisted (etcd-io/raft ``log_unstable.go``).
 
-    ``offset``: the first index that is not; ``in_progress``: the first that was not yet handed
-    out for writing. ``snapshot``: one that was received and is not known to be on disk;
-    ``snapshot_in_progress``: it was handed out.
+    - ``offset``: the first index not known to be on disk.
+    - ``in_progress``: the first index not yet handed out for writing.
+    - ``snapshot``: a received snapshot not known to be on disk.
+    - ``snapshot_in_progress``: whether that snapshot has been handed out for writing.
     """
 
     offset: Index = Index(1)
@@ -126,11 +134,11 @@ class Unstable:
 
 @frozen
 class Applying:
-    """How far committed entries were handed out for applying, and how many bytes of them wait.
+    """Tracking of the committed entries handed to the application.
 
-    ``paused``: nothing more is handed out before some of them are applied. ``index``: the last that
-    was handed out, at most the commit index and at least ``Node.applied``. ``size``: bytes handed
-    out and not applied yet.
+    - ``index``: the last index handed out, between ``Node.applied`` and the commit index.
+    - ``size``: bytes handed out and not yet applied.
+    - ``paused``: no more entries are handed out until some are applied.
     """
 
     index: Index = Index(0)
@@ -140,10 +148,12 @@ class Applying:
 
 @frozen
 class PendingRead:
-    """A linearizable read that waits for a quorum to confirm the leader (dissertation 6.4).
+    """A linearizable read waiting for a quorum to confirm the leader (dissertation 6.4).
 
-    ``context``: the application's name for it. ``index``: the leader's commit index when the read
-    arrived. ``origin``: the node that asked. ``acks``: who has confirmed, ascending.
+    - ``context``: the application's id for the read.
+    - ``index``: the leader's commit index when the read arrived.
+    - ``origin``: the node that requested the read.
+    - ``acks``: the members that have confirmed, in ascending order.
     """
 
     context: str
@@ -154,9 +164,9 @@ class PendingRead:
 
 @frozen
 class ReadState:
-    """A read may be served once ``index`` is applied.
+    """A confirmed read, which may be served once ``index`` is applied.
 
-    ``context``: the application's name for the read.
+    ``context``: the application's id for the read.
     """
 
     context: str
@@ -165,25 +175,35 @@ class ReadState:
 
 @frozen(slots=False)
 class Node:
-    """One running node.
+    """The in-memory state of a running node.
 
-    ``leader``: the leader it knows of, 0 for none. ``votes``: the answers to its candidacy.
-    ``configuration``: as of what it has applied. ``progress``: by member, itself included; means
-    something only while it leads. ``transferee``: who is to lead next, 0 for nobody.
-    ``pending_conf_index``: no configuration change is accepted before this index is applied.
-    ``uncommitted_size``: bytes accepted while it leads, and not yet applied. ``pending_reads``:
-    oldest first; ``confirmed_reads``: how many came before those while it leads;
-    ``postponed_reads``: those that came before anything of its term was committed. ``snapshot``:
-    the one that the application would give it to send. ``ready_reads``, ``outbox`` (what may be
-    sent at once), ``after_append`` (what may be sent once all before it is on disk) and ``notes``:
-    what the application has not picked up yet. ``election_elapsed``: ticks since it heard from a
-    leader (a leader: since it checked its quorum); ``timeout``: at how many it stands for election.
-    ``id``: its own, never 0; ``config``: what it was started with. ``term``, ``vote``, ``log``,
-    ``commit``: as in :class:`Stable`, but in memory, and so ahead of the disk. ``unstable``: which
-    part of the log is not known to be on disk. ``applying``: how far what is committed was handed
-    out; ``applied``: up to which index the application has applied, at most ``applying.index``.
-    ``role``: what it takes itself for. ``heartbeat_elapsed``: ticks since it sent heartbeats, while
-    it leads. ``panic``: why etcd's library would have ended the process, in its words; else empty.
+    - ``id``: the node's id, never 0.
+    - ``config``: its startup configuration.
+    - ``term``, ``vote``, ``log``, ``commit``: as in :class:`Stable`, but possibly ahead of the
+      disk.
+    - ``unstable``: the part of the log not known to be on disk.
+    - ``applying``: the committed entries handed out for applying.
+    - ``applied``: the last index that the application has applied, at most ``applying.index``.
+    - ``configuration``: the membership as of the applied index.
+    - ``progress``: the progress of each member, including this one. Meaningful only on a leader.
+    - ``votes``: the responses to its current campaign.
+    - ``role``: the role that the node believes it has.
+    - ``leader``: the known leader, or 0.
+    - ``transferee``: the target of a leadership transfer, or 0.
+    - ``election_elapsed``: ticks since it heard from a leader; on a leader, since the last quorum
+      check.
+    - ``heartbeat_elapsed``: on a leader, ticks since the last heartbeat.
+    - ``timeout``: the value of ``election_elapsed`` at which it campaigns.
+    - ``pending_conf_index``: no configuration change is accepted until this index is applied.
+    - ``uncommitted_size``: bytes accepted as leader and not yet applied.
+    - ``pending_reads``: reads waiting for a quorum, oldest first.
+    - ``confirmed_reads``: number of reads confirmed before those, during this leadership.
+    - ``postponed_reads``: reads that arrived before an entry of its term was committed.
+    - ``snapshot``: the snapshot that the application would provide for sending.
+    - ``ready_reads``, ``outbox``, ``after_append``, ``notes``: output that the application has not
+      collected. Messages in ``outbox`` may be sent immediately, those in ``after_append`` once all
+      earlier writes are on disk.
+    - ``panic``: the message with which etcd-io/raft would have panicked, or empty.
     """
 
     id: MemberId
@@ -218,16 +238,16 @@ class Node:
 
     @property
     def is_learner(self) -> bool:
-        """Whether it receives the log and does not vote."""
+        """Whether the node is a learner: it receives the log but does not vote."""
         return self.id in self.configuration.learners
 
 
 def ticks_until_candidacy(node: Node) -> Ticks:
-    """After how many ticks without a leader the node stands for election.
+    """Return the node's election timeout in ticks.
 
-    A real node draws this anew each time from [T, 2T). Here it differs by member and changes its
-    order with the term, so that no member is first for ever; every other outcome of the draw is
-    the action ``TimeOut``.
+    A real node draws it at random from [T, 2T) each time. Here it differs by member and rotates
+    with the term, so that no member is always first. The ``TimeOut`` action covers every other
+    outcome of the draw.
     """
     spread = node.config.timeout_spread or max(1, len(node.configuration.voters))
     return Ticks(node.config.election_timeout + (node.id + node.term) % spread)
@@ -237,7 +257,7 @@ WAIT_FOR_APPEND = (MessageType.APP_RESP, MessageType.VOTE_RESP, MessageType.PRE_
 
 
 def send(node: Node, *messages: Message) -> Node:
-    """The node with messages waiting to be sent; answers wait for what is written before them."""
+    """Queue messages for sending. Append and vote responses wait for the preceding writes."""
     outbox, after_append = node.outbox, node.after_append
     for message in messages:
         if message.type in WAIT_FOR_APPEND:
@@ -248,7 +268,7 @@ def send(node: Node, *messages: Message) -> Node:
 
 
 def note(node: Node, level: str, words: str, *values: object) -> Node:
-    """The node with a line of its log, which is put into words only when somebody reads it."""
+    """Record a log line if logging is enabled. It is formatted only when read."""
     if not node.config.logs:
         return node
     return evolve(node, notes=(*node.notes, Note(level, words, values)))

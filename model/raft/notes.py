@@ -1,7 +1,7 @@
-"""What a node would write to its log, as data (etcd-io/raft ``logger.go``).
+"""A node's log output, kept as data (etcd-io/raft ``logger.go``).
 
-Rules of this file: a note is kept only when the node's configuration asks for notes; its words
-are put together only when it is read. Ids are in hexadecimal, as etcd prints them.
+Lines are recorded only if the node's configuration enables logging, and formatted only when read.
+Ids are hexadecimal, as in etcd.
 """
 
 from __future__ import annotations
@@ -12,15 +12,16 @@ from attrs import frozen
 
 DEBUG, INFO, WARN, ERROR = "DEBUG", "INFO", "WARN", "ERROR"
 LEVELS = (DEBUG, INFO, WARN, ERROR, "FATAL", "NONE")
-"""The levels, ascending; with the last one nothing is printed."""
+"""The log levels in ascending order. The last one suppresses all output."""
 
 
 @frozen
 class Note:
-    """One line: its level, its words with ``%`` places, and the values for them.
+    """One log line.
 
-    ``level``: DEBUG, INFO, WARN or ERROR. ``words``: as in etcd, with a place for each of the
-    ``values``.
+    - ``level``: DEBUG, INFO, WARN or ERROR.
+    - ``words``: etcd's format string, with ``%`` placeholders.
+    - ``values``: one value for each placeholder.
     """
 
     level: str
@@ -28,5 +29,5 @@ class Note:
     values: tuple[Hashable, ...] = ()
 
     def sentence(self) -> str:
-        """``INFO 1 became leader at term 2``."""
+        """Format the line, for example ``INFO 1 became leader at term 2``."""
         return f"{self.level} {self.words % self.values}"

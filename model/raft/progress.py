@@ -1,7 +1,7 @@
-"""What a leader knows of a follower (etcd-io/raft ``tracker/progress.go``, ``inflights.go``).
+"""Follower progress tracking (etcd-io/raft ``tracker/progress.go``, ``inflights.go``).
 
-Rules of this file: a :class:`Progress` is a value; each function is one event in its life. It
-decides what may be sent next, never sends.
+A :class:`Progress` is immutable, and each function applies one event to it. It determines what the
+leader may send next; this module sends nothing.
 """
 
 from __future__ import annotations
@@ -15,10 +15,11 @@ from wavetank.model.sorts import Bytes, Index
 
 
 class ProgressState(Enum):
-    """How the leader sends to a follower; the value is etcd's name for it.
+    """The leader's replication mode for a follower. The value is etcd's name for it.
 
-    ``PROBE``: one message at a time until the follower answers. ``REPLICATE``: optimistically,
-    ``next`` runs ahead. ``SNAPSHOT``: nothing, until the snapshot has arrived.
+    - ``PROBE``: send one message at a time, until the follower responds.
+    - ``REPLICATE``: send optimistically, with ``next`` running ahead.
+    - ``SNAPSHOT``: send nothing until the snapshot has arrived.
     """
 
     PROBE = "StateProbe"
@@ -30,14 +31,17 @@ class ProgressState(Enum):
 
 @frozen(slots=False)
 class Progress:
-    """One follower as its leader sees it.
+    """The leader's view of one follower. ``match`` is always less than ``next``.
 
-    ``match``: the last index known to be on its disk. ``next``: the next index to send.
-    ``sent_commit``: the highest commit index that is on its way. ``pending_snapshot``: the index of
-    the snapshot that is, 0 for none. ``active``: it was heard from since the last check of the
-    quorum. ``paused``: nothing more is sent before it answers. ``inflights``: the last index and
-    the bytes of each MsgApp that it has not answered, ascending. ``state``: how it is sent to.
-    ``learner``: it does not vote. Always ``match`` < ``next``.
+    - ``match``: the last index known to be on the follower's disk.
+    - ``next``: the next index to send.
+    - ``state``: the replication mode.
+    - ``sent_commit``: the highest commit index in flight to the follower.
+    - ``pending_snapshot``: the index of the snapshot in flight, or 0.
+    - ``active``: whether the follower has been heard from since the last quorum check.
+    - ``paused``: nothing more is sent until the follower responds.
+    - ``inflights``: the last index and size in bytes of each unacknowledged MsgApp, ascending.
+    - ``learner``: whether the follower is a learner.
     """
 
     match: Index = Index(0)
@@ -52,22 +56,22 @@ class Progress:
 
     @property
     def is_paused(self) -> bool:
-        """Whether nothing may be sent now."""
+        """Whether sending to the follower is paused."""
         return self.paused or self.state is ProgressState.SNAPSHOT
 
     def is_full(self, messages: int, size: int | None) -> bool:
-        """Whether as much is in flight as the limits, in messages and in bytes, allow."""
+        """Return whether the in-flight limit in messages or in bytes has been reached."""
         inflights = self.inflights
         return len(inflights) >= messages or (
             size is not None and sum(each for _, each in inflights) >= size
         )
 
     def can_bump_commit(self, commit: Index) -> bool:
-        """Whether the follower would learn something from a message with this commit index."""
+        """Return whether sending ``commit`` could advance the follower's commit index."""
         return commit > self.sent_commit and self.sent_commit < self.next - 1
 
     def sentence(self, messages: int, size: int | None) -> str:
-        """``StateReplicate match=4 next=6 inflight=1``: as etcd prints it, with the limits."""
+        """Format as etcd does, given the limits: ``StateReplicate match=4 next=6 inflight=1``."""
         words = f"{self.state.value} match={self.match} next={self.next}"
         if self.learner:
             words += " learner"
@@ -87,9 +91,10 @@ class Progress:
 def sent_entries(
     progress: Progress, entries: int, size: int, commit: Index, limits: tuple[int, int | None]
 ) -> Progress:
-    """A MsgApp with ``entries`` entries of ``size`` bytes in all has been sent.
+    """Record that a MsgApp with ``entries`` entries, totalling ``size`` bytes, was sent.
 
-    While replicating, a message that fills the limits, or goes beyond them, counts as a probe.
+    In the replicate state, a message that reaches or exceeds the in-flight limits counts as a
+    probe.
     """
     if progress.state is ProgressState.REPLICATE:
         if entries:
@@ -104,27 +109,27 @@ def sent_entries(
 
 
 def sent_commit(progress: Progress, commit: Index) -> Progress:
-    """A message with this commit index has been sent."""
+    """Record that a message with commit index ``commit`` was sent."""
     return progress if progress.sent_commit == commit else evolve(progress, sent_commit=commit)
 
 
 def update(progress: Progress, index: Index) -> Progress | None:
-    """The follower has acknowledged ``index``; None when that is nothing new."""
+    """Record an acknowledgement of ``index``. Return None if it is outdated."""
     if index <= progress.match:
         return None
     return evolve(progress, match=index, next=max(progress.next, index + 1), paused=False)
 
 
 def free_inflights(progress: Progress, index: Index) -> Progress:
-    """What was sent up to ``index`` has arrived."""
+    """Release the in-flight messages up to ``index``, which have arrived."""
     left = tuple(each for each in progress.inflights if each[0] > index)
     return progress if len(left) == len(progress.inflights) else evolve(progress, inflights=left)
 
 
 def decrease(progress: Progress, rejected: Index, hint: Index) -> Progress | None:
-    """The follower has refused a MsgApp that follows ``rejected``; None when that is stale.
+    """Lower ``next`` after the follower rejected the MsgApp that follows index ``rejected``.
 
-    ``hint``: where its log may match.
+    ``hint`` is the index at which its log may match. Return None if the rejection is stale.
     """
     if progress.state is ProgressState.REPLICATE:
         if rejected <= progress.match:
@@ -156,7 +161,7 @@ def _reset(progress: Progress, state: ProgressState, following: Index) -> Progre
 
 
 def become_probe(progress: Progress) -> Progress:
-    """One message at a time, from what is known to match, or from the snapshot that was sent."""
+    """Switch to probing, starting after the match index or the snapshot that was sent."""
     following = progress.match + 1
     if progress.state is ProgressState.SNAPSHOT:
         following = max(following, progress.pending_snapshot + 1)
@@ -165,11 +170,11 @@ def become_probe(progress: Progress) -> Progress:
 
 
 def become_replicate(progress: Progress) -> Progress:
-    """Send ahead from what is known to match."""
+    """Switch to optimistic replication, starting after the match index."""
     return _reset(progress, ProgressState.REPLICATE, progress.match + 1)
 
 
 def become_snapshot(progress: Progress, index: Index) -> Progress:
-    """A snapshot up to ``index`` is on its way."""
+    """Switch to the snapshot state, with a snapshot up to ``index`` in flight."""
     progress = _reset(progress, ProgressState.SNAPSHOT, index + 1)
     return evolve(progress, pending_snapshot=index, sent_commit=index)

@@ -1,6 +1,6 @@
-"""Proposals (Raft paper, section 5.3; for configuration changes dissertation, section 4.1).
+"""Proposals (Raft paper, section 5.3; dissertation, section 4.1 for configuration changes).
 
-Rules of this file: a proposal is taken whole, or dropped; who proposes is told which.
+A proposal is accepted or dropped as a whole, and the result is returned to the proposer.
 """
 
 from __future__ import annotations
@@ -18,21 +18,24 @@ from wavetank.model.raft.transfer import is_transferring
 from wavetank.model.sorts import MemberId
 
 Proposed = tuple[Node, bool]
-"""The node, and whether the proposal was accepted or passed on (False: dropped)."""
+"""The new node, and True if the proposal was accepted or forwarded, False if it was dropped."""
 
 
 def propose(node: Node, data: Hashable) -> Proposed:
-    """The application proposes ``data``."""
+    """Propose ``data`` on behalf of the application."""
     return propose_entries(node, (unplaced(data),))
 
 
 def propose_conf_change(node: Node, change: ConfChange) -> Proposed:
-    """The application proposes a change of the configuration."""
+    """Propose a configuration change on behalf of the application."""
     return propose_entries(node, (unplaced(change=change),))
 
 
 def propose_entries(node: Node, entries: tuple[Entry, ...], source: MemberId = NONE) -> Proposed:
-    """Append as leader, pass on as follower, drop as candidate (``source``: who proposed)."""
+    """Propose entries: a leader appends, a follower forwards and a candidate drops them.
+
+    ``source`` is the id of the original proposer.
+    """
     if node.role is Role.LEADER:
         return _append(node, entries)
     if node.role is not Role.FOLLOWER or node.leader == NONE:
@@ -47,7 +50,7 @@ def propose_entries(node: Node, entries: tuple[Entry, ...], source: MemberId = N
 
 def _append(node: Node, entries: tuple[Entry, ...]) -> Proposed:
     if node.id not in node.progress:
-        return node, False  # removed while it leads
+        return node, False  # the leader has been removed from the configuration
     if is_transferring(node):
         words = "%x [term %d] transfer leadership to %x is in progress; dropping proposal"
         return note(node, DEBUG, words, node.id, node.term, node.transferee), False
@@ -70,12 +73,12 @@ def _append(node: Node, entries: tuple[Entry, ...]) -> Proposed:
 
 
 def is_conf_change_pending(node: Node) -> bool:
-    """Whether an earlier change may be in the log and is not applied yet (section 4.1)."""
+    """Return whether the log may hold an unapplied configuration change (section 4.1)."""
     return node.pending_conf_index > node.applied
 
 
 def why_not_now(node: Node, change: ConfChange) -> str:
-    """Why the change is refused, in etcd's words; empty when it may go into the log."""
+    """Return etcd's reason for rejecting the change, or an empty string if it is allowed."""
     if is_conf_change_pending(node):
         return (
             f"possible unapplied conf change at index {node.pending_conf_index} "
@@ -97,7 +100,7 @@ TYPE_WORDS = {
 
 
 def in_protobuf_words(change: ConfChange) -> str:
-    """The change as etcd logs it (``DescribeConfChange``): one in the older form as its newer."""
+    """Format the change as etcd logs it (``DescribeConfChange``), always in the newer format."""
     singles = (
         f"changes:{{type:{TYPE_WORDS[each.type.value]} node_id:{each.node}}}"
         for each in change.changes
@@ -106,7 +109,7 @@ def in_protobuf_words(change: ConfChange) -> str:
 
 
 def note_ignored(node: Node, change: ConfChange, why: str) -> Node:
-    """A note that an entry without content takes the place of the change."""
+    """Log that a configuration change is replaced by an empty entry."""
     if not node.config.logs:
         return node
     words = "%x ignoring conf change %s at config %s: %s"

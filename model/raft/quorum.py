@@ -1,7 +1,7 @@
-"""Quorums of voters: who has won, what is on enough disks (etcd-io/raft ``quorum/``).
+"""Quorum arithmetic: election results and committed indexes (etcd-io/raft ``quorum/``).
 
-Rules of this file: arithmetic only. A joint configuration needs both its majorities
-(Raft paper, section 6); an empty majority agrees to everything.
+A joint configuration needs both of its majorities (Raft paper, section 6). An empty set of voters
+agrees to everything.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.sorts import Index, MemberId
 
 UNBOUNDED = Index(2**64 - 1)
-"""What a majority of nobody has acknowledged: as much as you like."""
+"""The committed index of an empty set of voters: effectively infinite."""
 
 
 NOTHING = Index(0)
 
 
 class VoteResult(Enum):
-    """How an election stands; the value is etcd's name for it."""
+    """The state of an election. The value is etcd's name for it."""
 
     PENDING = "VotePending"
     LOST = "VoteLost"
@@ -30,22 +30,22 @@ class VoteResult(Enum):
 
 
 def quorum_size(voters: int) -> int:
-    """The least number of voters of which any two sets share one: more than half."""
+    """Return the size of a majority: the smallest size at which any two subsets overlap."""
     return voters // 2 + 1
 
 
 def has_quorum(voters: Collection[MemberId], agree: Collection[MemberId]) -> bool:
-    """Whether those who agree, learners and strangers not counted, are a majority of voters."""
+    """Return whether ``agree`` includes a majority of ``voters``. Other ids are ignored."""
     return not voters or sum(voter in agree for voter in voters) >= quorum_size(len(voters))
 
 
 def joint_has_quorum(configuration: Configuration, agree: Collection[MemberId]) -> bool:
-    """Whether those who agree are a majority of each half."""
+    """Return whether ``agree`` includes a majority of both incoming and outgoing voters."""
     return has_quorum(configuration.voters, agree) and has_quorum(configuration.outgoing, agree)
 
 
 def vote_result(voters: Collection[MemberId], votes: Mapping[MemberId, bool]) -> VoteResult:
-    """Won with a majority of yes, lost when that can no longer be had, else pending."""
+    """Return won if a majority voted yes, lost if that is no longer possible, else pending."""
     if not voters:
         return VoteResult.WON
     granted = refused = 0
@@ -62,7 +62,7 @@ def vote_result(voters: Collection[MemberId], votes: Mapping[MemberId, bool]) ->
 
 
 def joint_vote_result(configuration: Configuration, votes: Mapping[MemberId, bool]) -> VoteResult:
-    """Won when both halves are won, lost when one is."""
+    """Return won if both halves are won, lost if either is lost, else pending."""
     incoming = vote_result(configuration.voters, votes)
     if not configuration.outgoing:
         return incoming
@@ -73,7 +73,7 @@ def joint_vote_result(configuration: Configuration, votes: Mapping[MemberId, boo
 
 
 def committed_index(voters: Collection[MemberId], match: Mapping[MemberId, Index]) -> Index:
-    """The highest index that a majority of voters has acknowledged (section 5.3)."""
+    """Return the highest index acknowledged by a majority of voters (section 5.3)."""
     if not voters:
         return UNBOUNDED
     acknowledged = sorted((match.get(voter, NOTHING) for voter in voters), reverse=True)
@@ -81,7 +81,7 @@ def committed_index(voters: Collection[MemberId], match: Mapping[MemberId, Index
 
 
 def joint_committed_index(configuration: Configuration, match: Mapping[MemberId, Index]) -> Index:
-    """The highest index that both majorities have acknowledged."""
+    """Return the highest index acknowledged by both majorities."""
     incoming = committed_index(configuration.voters, match)
     if not configuration.outgoing:
         return incoming

@@ -15,25 +15,25 @@ from wavetank.model.sorts import Index, MemberId
 
 
 def may_serve_reads(node: Node) -> bool:
-    """Whether a leader knows what is committed: only after an entry of its own term is.
+    """Return whether the leader has committed an entry of its own term.
 
-    Before that its commit index may be behind what an earlier leader has committed (step 1).
+    Until then, its commit index may be behind that of an earlier leader (step 1).
     """
     return node.log.term_at(node.commit) == node.term
 
 
 def is_leadership_confirmed(configuration: Configuration, acks: Collection[MemberId]) -> bool:
-    """Whether enough members have confirmed the leader since the read arrived (step 3)."""
+    """Return whether a quorum has confirmed the leader since the read arrived (step 3)."""
     return joint_has_quorum(configuration, acks)
 
 
 def is_singleton(configuration: Configuration) -> bool:
-    """Whether the leader is the only voter, so that nobody could have replaced it."""
+    """Return whether there is only one voter, so that the leader cannot have been replaced."""
     return len(configuration.voters) == 1 and not configuration.is_joint
 
 
 def read_index(node: Node, context: str) -> Node:
-    """The application asks for a linearizable read, known as ``context``."""
+    """Request a linearizable read, identified by ``context``, on behalf of the application."""
     message = Message(MessageType.READ_INDEX, node.id, node.id, context=context)
     if node.role is Role.LEADER:
         return receive_read_index(node, message)
@@ -43,7 +43,7 @@ def read_index(node: Node, context: str) -> Node:
 
 
 def forward_read_index(node: Node, message: Message) -> Node:
-    """A follower asks its leader; without one the read is dropped."""
+    """Forward a follower's read to its leader, or drop it if no leader is known."""
     if node.leader == NONE:
         words = "%x no leader at term %d; dropping index reading msg"
         return note(node, INFO, words, node.id, node.term)
@@ -51,7 +51,7 @@ def forward_read_index(node: Node, message: Message) -> Node:
 
 
 def receive_read_index(node: Node, message: Message) -> Node:
-    """The leader begins a read; it waits until the leader knows what is committed."""
+    """Start a read on the leader, or postpone it until an entry of its term is committed."""
     if is_singleton(node.configuration):
         return answer_read(node, message.source, message.context, node.commit)
     if not may_serve_reads(node):
@@ -60,7 +60,7 @@ def receive_read_index(node: Node, message: Message) -> Node:
 
 
 def begin_read(node: Node, context: str, origin: MemberId) -> Node:
-    """The leader notes its commit index and asks everybody to confirm that it still leads."""
+    """Take the commit index as the read index, and confirm leadership by heartbeat or lease."""
     if node.config.read_only is ReadOnly.LEASE_BASED:
         return answer_read(node, origin, context, node.commit)
     read = PendingRead(context, node.commit, origin, (node.id,))
@@ -68,7 +68,7 @@ def begin_read(node: Node, context: str, origin: MemberId) -> Node:
 
 
 def release_postponed_reads(node: Node) -> Node:
-    """Something of the leader's own term is committed: what waited for that goes on."""
+    """Start the postponed reads once an entry of the leader's term is committed."""
     if not node.postponed_reads or not may_serve_reads(node):
         return node
     postponed = node.postponed_reads
@@ -79,9 +79,10 @@ def release_postponed_reads(node: Node) -> Node:
 
 
 def receive_read_confirmation(node: Node, message: Message) -> Node:
-    """A heartbeat's answer confirms, for its sender, all reads that had begun by then.
+    """Count a heartbeat response as its sender's confirmation of all reads begun before it.
 
-    Answers add up: a read is confirmed by one member's answer to it and another's to a later one.
+    Confirmations accumulate: a read's quorum can combine one member's response to its own heartbeat
+    with another member's response to a later one.
     """
     if not message.context.isdigit() or node.config.read_only is not ReadOnly.SAFE:
         return node
@@ -106,16 +107,16 @@ def _acked(read: PendingRead, member: MemberId) -> PendingRead:
 
 
 def answer_read(node: Node, origin: MemberId, context: str, index: Index) -> Node:
-    """Tell who asked for a read at which index it may be served."""
+    """Return the read index to the node that requested the read."""
     if origin in (NONE, node.id):
         return evolve(node, ready_reads=(*node.ready_reads, ReadState(context, index)))
-    answer = Message(
+    response = Message(
         MessageType.READ_INDEX_RESP, node.id, origin, node.term, index=index, context=context
     )
-    return send(node, answer)
+    return send(node, response)
 
 
 def receive_read_index_response(node: Node, message: Message) -> Node:
-    """The leader has answered our client's read."""
+    """Handle the leader's MsgReadIndexResp for a read that this node forwarded."""
     state = ReadState(message.context, message.index)
     return evolve(node, ready_reads=(*node.ready_reads, state))

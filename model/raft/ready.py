@@ -1,13 +1,13 @@
-"""What a node hands to its application, and in which order that must happen.
+"""Ready: the work that a node hands to its application, and the required order of that work.
 
-The contract (etcd-io/raft ``node.go`` Ready, ``doc.go``, ``rawnode.go``): hard state, entries and
-snapshot are on disk before ``messages`` that answer for them are sent, and before what is in
-``committed_entries`` is applied in order; with ``must_sync`` the disk must be synced, for term,
-vote or entries have changed (the commit index alone may be lost). With asynchronous storage
-writes the same order is kept by two threads, each with a queue of messages that carry what is to
-be sent once they are done.
+The contract (etcd-io/raft ``node.go`` Ready, ``doc.go``, ``rawnode.go``): the hard state, entries
+and snapshot must be on disk before the ``messages`` that depend on them are sent, and before
+``committed_entries`` are applied in order. ``must_sync`` requires a disk sync because the term,
+vote or entries changed; a change to the commit index alone may be lost. With asynchronous storage
+writes, two threads keep the same order. Each has a queue of messages that carry the responses to
+send when the work is done.
 
-Rules of this file: values; :func:`take_ready` is the only way to get one.
+A Ready is immutable, and :func:`take_ready` is the only way to obtain one.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ from wavetank.model.sorts import Index, MemberId, Term
 
 @frozen
 class SoftState:
-    """What need not survive: the leader that is known, and the role.
+    """Volatile state that need not be persisted.
 
-    ``leader``: 0 for none. ``role``: what the node takes itself for.
+    ``leader``: the known leader, or 0. ``role``: the role that the node believes it has.
     """
 
     leader: MemberId = NONE
@@ -36,7 +36,7 @@ class SoftState:
 
 @frozen
 class HardState:
-    """What must survive besides the log.
+    """State that must be persisted in addition to the log.
 
     ``term``, ``vote``, ``commit``: as in :class:`model.raft.node.Stable`.
     """
@@ -48,12 +48,14 @@ class HardState:
 
 @frozen
 class Ready:
-    """What has to be done after some inputs; None or empty where nothing has.
+    """The work pending after one or more inputs. A field is None or empty if it has no work.
 
-    ``soft_state``, ``hard_state``: where they have changed. ``read_states``: reads that may be
-    served. ``entries``, ``snapshot``: to be written. ``committed_entries``: to be applied, in
-    order, after what they depend on is on disk. ``messages``: to be sent once ``entries`` and
-    ``hard_state`` are on disk. ``must_sync``: the disk must be synced before that.
+    - ``soft_state``, ``hard_state``: the new states, if they changed.
+    - ``read_states``: reads that may be served.
+    - ``entries``, ``snapshot``: data to write to disk.
+    - ``committed_entries``: entries to apply in order, once the data they depend on is on disk.
+    - ``messages``: messages to send once ``entries`` and ``hard_state`` are on disk.
+    - ``must_sync``: whether the disk must be synced first.
     """
 
     soft_state: SoftState | None = None
@@ -68,11 +70,12 @@ class Ready:
 
 @frozen
 class RawNode:
-    """A node, what its application was last told, and what it will tell itself on ``advance``.
+    """A node together with its Ready bookkeeping.
 
-    ``node``: the node. ``soft_state``, ``hard_state``: those of the last Ready.
-    ``steps_on_advance``: messages to the node itself, which it takes once the application is done
-    with a Ready.
+    - ``node``: the Raft node.
+    - ``soft_state``, ``hard_state``: the states as of the last Ready.
+    - ``steps_on_advance``: self-addressed messages that the node processes on ``advance``, when the
+      application has finished with a Ready.
     """
 
     node: Node
@@ -82,28 +85,28 @@ class RawNode:
 
 
 def soft_state(node: Node) -> SoftState:
-    """The node's soft state now."""
+    """Return the node's current soft state."""
     return SoftState(node.leader, node.role)
 
 
 def hard_state(node: Node) -> HardState:
-    """The node's hard state now."""
+    """Return the node's current hard state."""
     return HardState(node.term, node.vote, node.commit)
 
 
 def next_unstable_entries(node: Node) -> tuple[Entry, ...]:
-    """The entries that were not yet handed out for writing."""
+    """Return the entries not yet handed out for writing."""
     return node.log.between(node.unstable.in_progress - 1, node.log.last_index)
 
 
 def next_unstable_snapshot(node: Node) -> Snapshot | None:
-    """The snapshot that was received and not yet handed out for writing."""
+    """Return the received snapshot not yet handed out for writing, if any."""
     unstable = node.unstable
     return None if unstable.snapshot_in_progress else unstable.snapshot
 
 
 def has_ready(raw: RawNode) -> bool:
-    """Whether there is anything to do."""
+    """Return whether the node has work for its application."""
     node = raw.node
     return bool(
         node.outbox
@@ -118,15 +121,15 @@ def has_ready(raw: RawNode) -> bool:
 
 
 def applies_unstable(node: Node) -> bool:
-    """Whether a Ready may hold committed entries that it also asks to write.
+    """Return whether a Ready may hand out committed entries that are not yet on disk.
 
-    With asynchronous storage writes nothing would order the two.
+    With asynchronous storage writes it may not, because nothing orders the write before the apply.
     """
     return not node.config.async_storage_writes
 
 
 def take_ready(raw: RawNode) -> tuple[Ready, RawNode]:
-    """What is to be done now, and the node that has handed it out."""
+    """Return the next Ready, and the node with that work marked as handed out."""
     node = raw.node
     soft, hard = soft_state(node), hard_state(node)
     entries = next_unstable_entries(node)
@@ -154,9 +157,11 @@ def take_ready(raw: RawNode) -> tuple[Ready, RawNode]:
             *storage_append_response(node, ready),
             *((apply_response(node, committed),) if committed else ()),
         )
-    had = node.unstable
-    in_progress = max(had.in_progress, node.log.last_index + 1)
-    unstable = Unstable(had.offset, in_progress, had.snapshot, had.snapshot is not None)
+    previous = node.unstable
+    in_progress = max(previous.in_progress, node.log.last_index + 1)
+    unstable = Unstable(
+        previous.offset, in_progress, previous.snapshot, previous.snapshot is not None
+    )
     node = evolve(node, outbox=(), after_append=(), ready_reads=(), unstable=unstable)
     if committed:
         node = accept_applying(node, committed, unstable_too=applies_unstable(node))
@@ -164,7 +169,7 @@ def take_ready(raw: RawNode) -> tuple[Ready, RawNode]:
 
 
 def advance(raw: RawNode) -> RawNode:
-    """All of the last Ready is done (without asynchronous storage writes)."""
+    """Notify the node that the last Ready is fully processed (synchronous storage writes only)."""
     node = raw.node
     for message in raw.steps_on_advance:
         node = step(node, message)
@@ -172,10 +177,10 @@ def advance(raw: RawNode) -> RawNode:
 
 
 def storage_append_response(node: Node, ready: Ready) -> tuple[Message, ...]:
-    """What the append thread tells the node once it has written a Ready; nothing if no need.
+    """Return the append thread's response for a written Ready, or nothing if none is needed.
 
-    It names the last entry of the log, by index and term: when the entry was overwritten in the
-    meantime, the answer must not count (see ``stable_to``).
+    The response identifies the last log entry by index and term, so that it is ignored if that
+    entry has been overwritten in the meantime (see ``stable_to``).
     """
     waiting = node.unstable.offset <= node.log.last_index
     if not waiting and ready.snapshot is None:
@@ -194,12 +199,12 @@ def storage_append_response(node: Node, ready: Ready) -> tuple[Message, ...]:
 
 
 def apply_response(node: Node, committed: tuple[Entry, ...]) -> Message:
-    """What the apply thread tells the node once it has applied ``committed``."""
+    """Return the apply thread's response after it has applied ``committed``."""
     return Message(MessageType.STORAGE_APPLY_RESP, APPLY_THREAD, node.id, entries=committed)
 
 
 def storage_messages(node: Node, ready: Ready) -> tuple[Message, ...]:
-    """The work of a Ready for the two threads, with asynchronous storage writes."""
+    """Return a Ready's messages to the append and apply threads (asynchronous storage writes)."""
     messages: tuple[Message, ...] = ()
     hard = ready.hard_state or HardState()
     if ready.entries or ready.hard_state or ready.snapshot or node.after_append:
@@ -239,27 +244,27 @@ OF_A_LEADER = (
 
 
 def is_promise(message: Message) -> bool:
-    """Whether the message promises something: that entries are kept, that a vote is given."""
+    """Return whether the message makes a promise: it acknowledges entries or grants a vote."""
     return message.type in PROMISES and not message.reject
 
 
 def waits_for_sync(message: Message) -> bool:
-    """Whether the message must be held until what was written before it is durable.
+    """Return whether the message must be held until all earlier writes are durable.
 
-    Only what a leader sends as a leader may leave while its disk is still writing (dissertation,
-    section 10.2.1; etcdserver ``raft.go``). Everything else speaks of what the sender has: a vote,
-    an acknowledgement, and also a request for votes, which tells the term that the candidate has
-    entered and the log that it has. A candidate that asks before that is durable, crashes and
-    stands again in the same term, can be elected by votes for a log that it has lost.
+    Only a leader's messages may be sent while the sender's disk is still writing (dissertation,
+    section 10.2.1; etcdserver ``raft.go``). All other messages describe the sender's state: votes,
+    acknowledgements, and also vote requests, which carry the candidate's term and log position. A
+    candidate that requests votes before those are durable, then crashes and campaigns again in the
+    same term, can be elected by votes for a log that it has lost.
     """
     return message.type not in OF_A_LEADER
 
 
 def leaves_at_once(message: Message, config: NodeConfig) -> bool:
-    """Whether what a Ready sends may leave before what the Ready writes is durable.
+    """Return whether a Ready's message may be sent before the Ready's writes are durable.
 
-    With asynchronous storage writes all that the library puts beside the append may; our
-    application still holds back requests for votes, for the reason above.
+    With asynchronous storage writes, etcd-io/raft allows this for every message outside the
+    MsgStorageAppend. This application still holds back vote requests; see :func:`waits_for_sync`.
     """
     if config.async_storage_writes and message.type is not MessageType.VOTE:
         return True

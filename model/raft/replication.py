@@ -21,10 +21,10 @@ from wavetank.model.sorts import Index, MemberId, Term
 
 
 def exceeds_uncommitted_size(node: Node, size: int) -> bool:
-    """Whether ``size`` more bytes would exceed what a leader accepts before they are committed.
+    """Return whether ``size`` more bytes would exceed the leader's uncommitted size limit.
 
-    The first proposal always fits, and so does what carries nothing: a new leader's entry, and the
-    change that leaves a joint configuration.
+    The first proposal always fits. So do entries without payload: a new leader's empty entry, and
+    the change that leaves a joint configuration.
     """
     limit = node.config.max_uncommitted_size
     used = node.uncommitted_size
@@ -32,9 +32,10 @@ def exceeds_uncommitted_size(node: Node, size: int) -> bool:
 
 
 def append_entries(node: Node, entries: tuple[Entry, ...]) -> Node | None:
-    """A leader appends to its own log, and acknowledges that to itself once it is on disk.
+    """Append entries to the leader's log, and queue its self-acknowledgement for after the write.
 
-    The entries get their term and index here. None (with a note lost): over the limit.
+    This assigns each entry its term and index. Return None, without logging, if the uncommitted
+    size limit would be exceeded.
     """
     last = node.log.last_index
     placed = tuple(
@@ -55,7 +56,7 @@ def append_entries(node: Node, entries: tuple[Entry, ...]) -> Node | None:
 
 
 def refuse_over_limit(node: Node) -> Node:
-    """The proposal is dropped: too much waits to be committed."""
+    """Log that a proposal is dropped because of the uncommitted size limit."""
     return note(
         node,
         WARN,
@@ -66,7 +67,7 @@ def refuse_over_limit(node: Node) -> Node:
 
 
 def broadcast_append(node: Node) -> Node:
-    """Send every follower what it lacks, as far as it may be sent now, if only the commit index."""
+    """Send each unpaused follower a MsgApp with its missing entries, or just the commit index."""
     for peer in node.progress:
         if peer != node.id:
             node = send_append(node, peer)
@@ -74,12 +75,12 @@ def broadcast_append(node: Node) -> Node:
 
 
 def send_append(node: Node, peer: MemberId) -> Node:
-    """Send a MsgApp, if only an empty one, unless the flow to ``peer`` is paused."""
+    """Send ``peer`` a MsgApp, even an empty one, unless replication to it is paused."""
     return maybe_send_append(node, peer, even_empty=True)[0]
 
 
 def entries_to_send(node: Node, progress: Progress) -> tuple[Entry, ...]:
-    """What the next MsgApp carries; nothing when as much as allowed is in flight already."""
+    """Return the entries for the next MsgApp; none if the in-flight limit has been reached."""
     config = node.config
     if progress.state is ProgressState.REPLICATE and progress.is_full(*config.inflight_limits):
         return ()
@@ -90,7 +91,9 @@ def entries_to_send(node: Node, progress: Progress) -> tuple[Entry, ...]:
 
 
 def maybe_send_append(node: Node, peer: MemberId, *, even_empty: bool) -> tuple[Node, bool]:
-    """Send a MsgApp, or a snapshot where the log no longer reaches; and whether that was done."""
+    """Send a MsgApp, or a snapshot if the entries are compacted. Also return whether it was
+    sent.
+    """
     progress: Progress = node.progress[peer]
     if progress.is_paused:
         return node, False
@@ -123,7 +126,9 @@ def maybe_send_append(node: Node, peer: MemberId, *, even_empty: bool) -> tuple[
 
 
 def receive_append(node: Node, message: Message) -> Node:
-    """Take the entries if the one before them matches, else say where it may (figure 2)."""
+    """Handle a MsgApp: append if the preceding entry matches, else reject with a hint (figure
+    2).
+    """
     if message.index < node.commit:
         return _acknowledge(node, message.source, node.commit)
     log = node.log
@@ -156,15 +161,16 @@ def receive_append(node: Node, message: Message) -> Node:
 
 
 def rejection_hint(log: Log, message: Message) -> tuple[Index, Term]:
-    """Where our log may match the leader's: an index, and our term there."""
+    """Return the index at which this log may match the leader's, and the local term there."""
     return find_conflict_by_term(log, min(message.index, log.last_index), message.log_term)
 
 
 def take_entries(node: Node, entries: tuple[Entry, ...]) -> Node:
-    """The node with ``entries``, which follow an entry that matches; conflicting ones give way.
+    """Append ``entries``, which follow a matching entry, replacing any conflicting suffix.
 
-    What is there already stays, and so does what follows it: an old message must not cut a newer
-    suffix off (figure 2, AppendEntries, steps 3 and 4). What is committed never gives way.
+    Entries already in the log are kept, as are those after them: a delayed message must not
+    truncate a newer suffix (figure 2, AppendEntries, steps 3 and 4). Committed entries are never
+    replaced.
     """
     position = conflicting_position(node.log, entries)
     if position is None:
@@ -191,22 +197,23 @@ def take_entries(node: Node, entries: tuple[Entry, ...]) -> Node:
 
 
 def _acknowledge(node: Node, leader: MemberId, index: Index) -> Node:
-    answer = Message(MessageType.APP_RESP, node.id, leader, node.term, index=index)
-    return evolve(node, after_append=(*node.after_append, answer))
+    response = Message(MessageType.APP_RESP, node.id, leader, node.term, index=index)
+    return evolve(node, after_append=(*node.after_append, response))
 
 
 def heartbeat_commit(match: Index, commit: Index) -> Index:
-    """The commit index that a heartbeat may carry: no further than the follower is known to match.
+    """Return the commit index for a heartbeat, capped at the follower's match index.
 
-    Its log may diverge from ours beyond that (etcd-io/raft ``sendHeartbeat``).
+    Beyond that index, the follower's log may diverge from the leader's (etcd-io/raft
+    ``sendHeartbeat``).
     """
     return min(match, commit)
 
 
 def heartbeat_context(node: Node) -> str:
-    """How many of the leader's reads are confirmed once a quorum answers; empty: none waits.
+    """Return the number of reads confirmed once a quorum responds, or "" if no read is pending.
 
-    A number and not the read's own name, so that reads of the same name do not get mixed up
+    Using a counter instead of the read's own context keeps reads with the same context apart
     (etcd-io/raft ``read_only.go``).
     """
     pending = node.pending_reads
@@ -214,7 +221,7 @@ def heartbeat_context(node: Node) -> str:
 
 
 def broadcast_heartbeat(node: Node) -> Node:
-    """Tell every follower that we still lead; their answers confirm all reads that wait."""
+    """Send a heartbeat to every follower. The responses confirm all pending reads."""
     context = heartbeat_context(node)
     progress = node.progress
     outbox = node.outbox
@@ -230,7 +237,7 @@ def broadcast_heartbeat(node: Node) -> Node:
 
 
 def receive_heartbeat(node: Node, message: Message) -> Node:
-    """Commit as far as the leader says, and answer."""
+    """Handle a MsgHeartbeat: advance the commit index and respond."""
     return send(
         commit_to(node, message.commit),
         Message(
@@ -244,9 +251,10 @@ def receive_heartbeat(node: Node, message: Message) -> Node:
 
 
 def stable_to(node: Node, term: Term, index: Index) -> Node:
-    """The disk has caught up to ``index``, whose entry then was of ``term``.
+    """Record that the log is on disk up to ``index``, whose entry had ``term`` when written.
 
-    An entry that was overwritten in the meantime is not on disk, whatever its index says.
+    The report is ignored if that entry has since been overwritten, because the new one is not on
+    disk.
     """
     unstable = node.unstable
     ours = node.log.term_at(index)
@@ -276,5 +284,5 @@ def stable_to(node: Node, term: Term, index: Index) -> Node:
 
 
 def is_same_append(ours: Term, acknowledged: Term) -> bool:
-    """Whether what the disk has acknowledged is what the log has there now, by their terms."""
+    """Return whether the persisted entry is still the one in the log, by comparing their terms."""
     return ours == acknowledged

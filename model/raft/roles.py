@@ -1,7 +1,7 @@
-"""Entering a role (Raft paper, section 5.1 and figure 4; etcd-io/raft ``raft.go``, ``become*``).
+"""Role transitions (Raft paper, section 5.1, figure 4; etcd-io/raft ``raft.go``, ``become*``).
 
-A node that enters a new term forgets its vote; a node that changes its role forgets what it knew
-of the others.
+Entering a new term clears the node's vote. Changing role resets the progress it tracks for the
+other members.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ NO_VOTES: FrozenMap[MemberId, bool] = FrozenMap()
 
 
 def reset(node: Node, term: Term, **changes: Any) -> Node:
-    """The node at the beginning of a role in ``term``, with further ``changes``."""
+    """Reset the node for a new role in ``term``, then set the fields in ``changes``."""
     fresh = {"vote": NONE} if term != node.term else {}
     node = evolve(
         node,
@@ -43,7 +43,7 @@ def reset(node: Node, term: Term, **changes: Any) -> Node:
 
 
 def _progress_of_strangers(node: Node) -> FrozenMap[MemberId, Progress]:
-    """Nothing is known of anybody; everybody is sent what follows the end of the log."""
+    """Return initial progress: no peer has matched, and sending starts after the last entry."""
     last = node.log.last_index
     learners = node.configuration.learners
     return FrozenMap(
@@ -57,18 +57,18 @@ def _progress_of_strangers(node: Node) -> FrozenMap[MemberId, Progress]:
 
 
 def become_follower(node: Node, term: Term, leader: MemberId) -> Node:
-    """Follow ``leader`` (0: nobody known) in ``term``; a new term has a new vote."""
+    """Become a follower of ``leader`` (0 if unknown) in ``term``. A new term clears the vote."""
     node = reset(node, term, role=Role.FOLLOWER, leader=leader)
     return note(node, INFO, "%x became follower at term %d", node.id, term)
 
 
 def become_candidate(node: Node) -> Node:
-    """Enter the next term, and vote for itself."""
+    """Become a candidate: increment the term and vote for self."""
     node = reset(node, node.term + 1, role=Role.CANDIDATE, vote=node.id)
     return note(node, INFO, "%x became candidate at term %d", node.id, node.term)
 
 
 def become_pre_candidate(node: Node) -> Node:
-    """Speak of the next term without entering it: neither term nor vote change."""
+    """Become a pre-candidate for the next term, without changing the term or the vote."""
     node = evolve(node, role=Role.PRE_CANDIDATE, leader=NONE, votes=NO_VOTES)
     return note(node, INFO, "%x became pre-candidate at term %d", node.id, node.term)

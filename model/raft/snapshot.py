@@ -14,9 +14,10 @@ from wavetank.model.sorts import Index, MemberId
 
 
 def send_snapshot(node: Node, peer: MemberId, progress: Progress) -> tuple[Node, bool]:
-    """Send the application's snapshot to a follower that the log no longer reaches.
+    """Send the application's snapshot to a follower whose next entries have been compacted.
 
-    And whether that was done: not to one that was not heard from lately, nor without a snapshot.
+    Also return whether it was sent. It is not sent if the follower was not recently active, or if
+    there is no snapshot.
     """
     if not progress.active:
         words = "ignore sending snapshot to %x since it is not recently active"
@@ -48,7 +49,9 @@ def send_snapshot(node: Node, peer: MemberId, progress: Progress) -> tuple[Node,
 
 
 def receive_snapshot(node: Node, message: Message) -> Node:
-    """Take over the leader's snapshot if it is ahead of us; say how far we are then."""
+    """Handle a MsgSnap: restore the snapshot if it is newer, and acknowledge the resulting
+    index.
+    """
     snapshot = message.snapshot or Snapshot()
     restored = restore_snapshot(node, snapshot)
     taken = restored.unstable is not node.unstable
@@ -65,25 +68,25 @@ def receive_snapshot(node: Node, message: Message) -> Node:
 
 
 def is_fast_forward(log: Log, snapshot: Snapshot) -> bool:
-    """Whether the log has all that the snapshot stands for: it is then only news of a commit."""
+    """Return whether the log already covers the snapshot, so only the commit index advances."""
     return log.term_at(snapshot.index) == snapshot.term
 
 
 def restore_snapshot(node: Node, snapshot: Snapshot) -> Node:
-    """The log and the configuration begin anew with the snapshot, where it is of any use."""
+    """Replace the log and the configuration with the snapshot, unless it is stale or redundant."""
     if snapshot.index <= node.commit:
         return node
     if node.role is not Role.FOLLOWER:
         words = "%x attempted to restore snapshot as leader; should never happen"
         return become_follower(note(node, WARN, words, node.id), node.term + 1, NONE)
-    there = snapshot.configuration
-    if node.id not in there.members():
+    configuration = snapshot.configuration
+    if node.id not in configuration.members():
         return note(
             node,
             WARN,
             "%x attempted to restore snapshot but it is not in the ConfState %s; "
             "should never happen",
-            *(node.id, there.protobuf_sentence()),
+            *(node.id, configuration.protobuf_sentence()),
         )
     if is_fast_forward(node.log, snapshot):
         node = _noted(node, "fast-forwarded commit to snapshot", snapshot)
@@ -99,17 +102,19 @@ def restore_snapshot(node: Node, snapshot: Snapshot) -> Node:
         *(node.commit, node.applied, node.applying.index, unstable.offset, unstable.in_progress),
         *(node.log.last_index + 1 - unstable.offset, snapshot.index, snapshot.term),
     )
-    roster = restore_roster(there, snapshot.index)
+    roster = restore_roster(configuration, snapshot.index)
     node = evolve(
         node,
         log=Log((), snapshot.index, snapshot.term),
         unstable=Unstable(following, following, snapshot),
         commit=snapshot.index,
-        configuration=there,
+        configuration=configuration,
         progress=roster.progress,
     )
     if node.config.logs:
-        node = note(node, INFO, "%x switched to configuration %s", node.id, there.sentence())
+        node = note(
+            node, INFO, "%x switched to configuration %s", node.id, configuration.sentence()
+        )
     return _noted(node, "restored snapshot", snapshot)
 
 
@@ -124,12 +129,12 @@ def _noted(node: Node, what: str, snapshot: Snapshot) -> Node:
 
 
 def receive_snapshot_status(node: Node, message: Message) -> Node:
-    """The application reports that a snapshot has arrived, or that it was lost."""
+    """Handle a MsgSnapStatus: the application reports that a snapshot arrived or was lost."""
     progress: Progress | None = node.progress.get(message.source)
     if progress is None or progress.state is not ProgressState.SNAPSHOT:
         return node
     if message.reject:
-        # Nothing was received: probe from what was known before, not from the snapshot on.
+        # The snapshot was lost: probe from the match index, not from the snapshot's index.
         progress = become_probe(evolve(progress, pending_snapshot=0))
     else:
         progress = become_probe(progress)
@@ -141,13 +146,13 @@ def receive_snapshot_status(node: Node, message: Message) -> Node:
             "resumed sending replication messages to %x [%s]",
             *(node.id, message.source, progress.sentence(*node.config.inflight_limits)),
         )
-    # The follower's own answer, or a heartbeat's, resumes the flow.
+    # The follower's next MsgAppResp or MsgHeartbeatResp resumes replication.
     progress = evolve(progress, paused=True)
     return evolve(node, progress=node.progress.set(message.source, progress))
 
 
 def stable_snapshot_to(node: Node, index: Index) -> Node:
-    """The snapshot that was received is on disk."""
+    """Record that the received snapshot at ``index`` is on disk."""
     snapshot = node.unstable.snapshot
     if snapshot is None or snapshot.index != index:
         return node
@@ -156,6 +161,6 @@ def stable_snapshot_to(node: Node, index: Index) -> Node:
 
 
 def compact(node: Node, snapshot: Snapshot, upto: Index) -> Node:
-    """The application has saved ``snapshot``, and what it applied up to ``upto`` may go."""
+    """Record the application's saved ``snapshot`` and discard applied entries up to ``upto``."""
     log = node.log.compact(min(upto, node.applied, node.unstable.offset - 1))
     return evolve(node, log=log, snapshot=snapshot)

@@ -1,4 +1,4 @@
-"""A node that has just been started from what is on its disk (etcd-io/raft ``newRaft``)."""
+"""Node startup from persisted state (etcd-io/raft ``newRaft``)."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from wavetank.model.sorts import Index, MemberId
 def start_node(
     node_id: MemberId, config: NodeConfig, stable: Stable, applied: Index | None = None
 ) -> Node:
-    """A follower that knows no leader, in the configuration of its snapshot.
+    """Return a follower with no known leader, using the configuration in its snapshot.
 
-    ``applied``: how far its application remembers to have come; that of the snapshot when None.
+    ``applied`` is the applied index that the application has recorded; the default is the
+    snapshot's index.
     """
     log, snapshot = stable.log, stable.snapshot
     following = log.last_index + 1

@@ -1,8 +1,8 @@
-"""What a node does with a message (etcd-io/raft ``raft.go``, ``Step`` and ``step*``).
+"""Message dispatch for a Raft node (etcd-io/raft ``raft.go``, ``Step`` and ``step*``).
 
-Rules of this file: terms first (Raft paper, figure 2, rules for all servers), then the table by
-role and message type. A handler sees only messages of the node's own term, but for votes and
-pre-votes, and for what is local and has no term.
+Terms are compared first (Raft paper, figure 2, rules for all servers), then a handler is chosen by
+role and message type. Handlers see only messages of the node's current term, except for votes,
+pre-votes and local messages, which have no term.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ VOTES = (MessageType.VOTE, MessageType.PRE_VOTE)
 
 
 def step(node: Node, message: Message) -> Node:
-    """The node after it has received ``message``."""
+    """Process ``message`` and return the updated node."""
     term = message.term
     if term > node.term:
         met = meet_newer_term(node, message)
@@ -69,7 +69,7 @@ def step(node: Node, message: Message) -> Node:
 
 
 def holds_lease(node: Node) -> bool:
-    """Whether the node heard from a leader so lately that it helps nobody to unseat it."""
+    """Return whether the node heard from a leader recently enough to ignore vote requests."""
     config = node.config
     return (
         config.check_quorum
@@ -79,17 +79,17 @@ def holds_lease(node: Node) -> bool:
 
 
 def meet_newer_term(node: Node, message: Message) -> Node | None:
-    """Enter the term of the message; None when the message is to be ignored.
+    """Handle a message's higher term, usually by adopting it. Return None to ignore the message.
 
-    A vote that the leader itself asks for (a transfer) unseats nobody.
+    A vote request for a leadership transfer bypasses the lease, because the leader initiated it.
     """
     kind = message.type
     if kind in VOTES and message.context != TRANSFER and holds_lease(node):
         return None
     if kind is MessageType.PRE_VOTE:
-        return node  # it speaks of a term that its sender has not entered
+        return node  # the sender has not entered that term yet
     if kind is MessageType.PRE_VOTE_RESP and not message.reject:
-        return node  # it answers for the term that we would enter
+        return node  # a granted pre-vote carries this node's future term
     node = note(
         node,
         INFO,
@@ -100,7 +100,7 @@ def meet_newer_term(node: Node, message: Message) -> Node | None:
 
 
 def note_lease(node: Node, message: Message) -> Node:
-    """A note that a vote was not even considered."""
+    """Log that a vote request was ignored because the lease has not expired."""
     left = node.config.election_timeout - node.election_elapsed
     noted = note_vote(node, "ignored %s from", message)
     last = noted.notes[-1]
@@ -109,11 +109,11 @@ def note_lease(node: Node, message: Message) -> Node:
 
 
 def answer_older_term(node: Node, message: Message) -> Node:
-    """A message of an older term is ignored, unless its sender would stay stuck without us.
+    """Ignore a message from an older term, unless its sender needs a response to make progress.
 
-    A leader that was deposed while it was cut off, or a candidate that ran ahead and rejoined,
-    learns our term from the answer. A snapshot that our own disk has taken is there, whatever the
-    term; entries may have been overwritten since.
+    A leader deposed during a partition, or a candidate that ran ahead and rejoined, learns this
+    node's term from the response. A snapshot persisted by the local disk is valid in any term, but
+    persisted entries may have been overwritten since.
     """
     config = node.config
     kind = message.type
@@ -123,8 +123,10 @@ def answer_older_term(node: Node, message: Message) -> Node:
         return send(node, Message(MessageType.APP_RESP, node.id, message.source, node.term))
     if kind is MessageType.PRE_VOTE:
         node = note_vote(node, "rejected %s from", message)
-        answer = Message(MessageType.PRE_VOTE_RESP, node.id, message.source, node.term, reject=True)
-        return send(node, answer)
+        response = Message(
+            MessageType.PRE_VOTE_RESP, node.id, message.source, node.term, reject=True
+        )
+        return send(node, response)
     if kind is MessageType.STORAGE_APPEND_RESP:
         return stored(node, message)
     return note(
@@ -136,7 +138,7 @@ def answer_older_term(node: Node, message: Message) -> Node:
 
 
 def stored_snapshot(node: Node, message: Message) -> Node:
-    """The disk has taken a snapshot: the application's state is that of the snapshot now."""
+    """Mark the snapshot in a storage response, if there is one, as persisted and applied."""
     snapshot = message.snapshot
     if snapshot is None:
         return node
@@ -144,16 +146,16 @@ def stored_snapshot(node: Node, message: Message) -> Node:
 
 
 def still_attests_entries(node: Node, message: Message) -> bool:
-    """Whether what the disk has written is still what the log has there.
+    """Return whether a storage response still describes the entries in the log.
 
-    In a later term another leader may have overwritten it, and even put it back, while later
-    writes wait for the disk (etcd-io/raft, append ABA).
+    In a later term another leader may have overwritten them, and even restored them, while later
+    writes are still waiting for the disk (etcd-io/raft, append ABA).
     """
     return message.term == node.term
 
 
 def stored(node: Node, message: Message) -> Node:
-    """The append thread has written what it was given."""
+    """Handle a MsgStorageAppendResp: the append thread has finished a write."""
     if message.index and still_attests_entries(node, message):
         node = stable_to(node, message.log_term, message.index)
     elif message.index:
@@ -167,12 +169,12 @@ def stored(node: Node, message: Message) -> Node:
 
 
 def applied(node: Node, message: Message) -> Node:
-    """The apply thread has applied what it was given."""
+    """Handle a MsgStorageApplyResp: the apply thread has applied entries."""
     return applied_entries(node, message.entries) if message.entries else node
 
 
 def _follow_then(handler: Handler) -> Handler:
-    """A message that only this term's leader sends: follow it, then handle the message."""
+    """Wrap the handler of a leader-only message so that the node first follows the sender."""
 
     def follow(node: Node, message: Message) -> Node:
         if node.role is Role.FOLLOWER:
@@ -188,7 +190,7 @@ def _drop_proposal(node: Node, message: Message) -> Node:
     return propose_entries(node, message.entries, message.source)[0]
 
 
-# The lambdas look handlers up when called, so that a defect can replace them.
+# The lambdas resolve handlers at call time, so that an injected defect can replace them.
 OF_EVERYBODY: Mapping[MessageType, Handler] = {
     MessageType.HUP: lambda node, m: campaign(node),
     MessageType.VOTE: lambda node, m: receive_vote(node, m),
@@ -197,7 +199,7 @@ OF_EVERYBODY: Mapping[MessageType, Handler] = {
     MessageType.STORAGE_APPEND_RESP: lambda node, m: stored(node, m),
     MessageType.STORAGE_APPLY_RESP: lambda node, m: applied(node, m),
 }
-"""By message type, whatever the role."""
+"""Handlers that apply in every role, by message type."""
 
 FOR_OTHERS = (
     *FROM_LEADER,
@@ -206,7 +208,7 @@ FOR_OTHERS = (
     MessageType.TIMEOUT_NOW,
     MessageType.READ_INDEX_RESP,
 )
-"""What a leader has no use for; it only notices when a stranger sends it."""
+"""Message types that a leader ignores, apart from logging a sender that is not a member."""
 
 OF_LEADER: Mapping[MessageType, Handler] = {
     **{kind: of_a_member(lambda node, m: node) for kind in FOR_OTHERS},
@@ -246,4 +248,4 @@ BY_ROLE: Mapping[Role, Mapping[MessageType, Handler]] = {
     Role.PRE_CANDIDATE: OF_CANDIDATE,
     Role.FOLLOWER: OF_FOLLOWER,
 }
-"""By role and message type; what is not in the table is ignored."""
+"""Handlers by role and message type. Messages without a handler are ignored."""

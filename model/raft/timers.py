@@ -1,4 +1,4 @@
-"""What a tick of a node's own clock does (etcd-io/raft ``tickElection``, ``tickHeartbeat``)."""
+"""Election and heartbeat timers (etcd-io/raft ``tickElection``, ``tickHeartbeat``)."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from wavetank.model.raft.transfer import abort_transfer
 
 
 def campaign(node: Node) -> Node:
-    """Stand for election, with PreVote when the configuration says so."""
+    """Start an election, or a pre-election if PreVote is enabled."""
     return hup(node, Campaign.PRE_ELECTION if node.config.pre_vote else Campaign.ELECTION)
 
 
 def time_out(node: Node) -> Node:
-    """The election timer fires now (section 5.2)."""
+    """Fire the election timer immediately (section 5.2)."""
     return campaign(evolve(node, election_elapsed=0))
 
 
 def tick(node: Node) -> Node:
-    """One tick of the node's own clock."""
+    """Advance the node's clock by one tick."""
     if node.role is Role.LEADER:
         return _tick_leader(node)
     node = evolve(node, election_elapsed=node.election_elapsed + 1)
@@ -44,14 +44,14 @@ def _tick_leader(node: Node) -> Node:
         if config.check_quorum:
             node = check_quorum(node)
         if node.role is Role.LEADER:
-            node = abort_transfer(node)  # it has taken too long
+            node = abort_transfer(node)  # the transfer timed out
     if node.role is Role.LEADER and node.heartbeat_elapsed >= config.heartbeat_timeout:
         node = broadcast_heartbeat(evolve(node, heartbeat_elapsed=0))
     return node
 
 
 def check_quorum(node: Node) -> Node:
-    """Step down without a quorum that was heard from since the last check."""
+    """Step down unless a quorum has been active since the last check."""
     active = [peer for peer, each in node.progress.items() if each.active or peer == node.id]
     if not joint_has_quorum(node.configuration, active):
         words = "%x stepped down to follower since quorum is not active"

@@ -1,4 +1,4 @@
-"""Handing leadership over (dissertation, section 3.10; etcd-io/raft ``raft.go``)."""
+"""Leadership transfer (dissertation, section 3.10; etcd-io/raft ``raft.go``)."""
 
 from __future__ import annotations
 
@@ -13,27 +13,27 @@ from wavetank.model.sorts import MemberId
 
 
 def is_ready_to_lead(node: Node, progress: Progress) -> bool:
-    """Whether the follower's log is complete, so that it can win at once (step 2)."""
+    """Return whether the follower's log is up to date, so that it can win at once (step 2)."""
     return progress.match == node.log.last_index
 
 
 def is_transferring(node: Node) -> bool:
-    """Whether the leader is about to hand over; it accepts no proposals meanwhile (step 1)."""
+    """Return whether a transfer is in progress, during which proposals are dropped (step 1)."""
     return node.transferee != NONE
 
 
 def send_timeout_now(node: Node, peer: MemberId) -> Node:
-    """Tell the follower to stand for election now (step 3)."""
+    """Send a MsgTimeoutNow, which makes the follower campaign immediately (step 3)."""
     return send(node, Message(MessageType.TIMEOUT_NOW, node.id, peer, node.term))
 
 
 def abort_transfer(node: Node) -> Node:
-    """The leader stays."""
+    """Cancel the leadership transfer in progress, if any."""
     return evolve(node, transferee=NONE) if node.transferee != NONE else node
 
 
 def receive_transfer(node: Node, message: Message) -> Node:
-    """The leader is asked to hand over to the sender."""
+    """Handle a MsgTransferLeader: start transferring leadership to the sender."""
     peer = message.source
     progress: Progress | None = node.progress.get(peer)
     if progress is None:
@@ -57,16 +57,16 @@ def receive_transfer(node: Node, message: Message) -> Node:
         return note(node, DEBUG, words, node.id)
     words = "%x [term %d] starts to transfer leadership to %x"
     node = note(node, INFO, words, node.id, node.term, peer)
-    # It should be over within one election timeout.
+    # The transfer must finish within one election timeout.
     node = evolve(node, election_elapsed=0, transferee=peer)
     if is_ready_to_lead(node, progress):
         words = "%x sends MsgTimeoutNow to %x immediately as %x already has up-to-date log"
         return note(send_timeout_now(node, peer), INFO, words, node.id, peer, peer)
-    return send_append(node, peer)  # it may be paused: then its next answer resumes the flow
+    return send_append(node, peer)  # if paused, the peer's next response resumes replication
 
 
 def forward_transfer(node: Node, message: Message) -> Node:
-    """A follower passes the wish on to its leader."""
+    """Forward a follower's transfer request to its leader."""
     if node.leader == NONE:
         words = "%x no leader at term %d; dropping leader transfer msg"
         return note(node, INFO, words, node.id, node.term)
@@ -74,7 +74,7 @@ def forward_transfer(node: Node, message: Message) -> Node:
 
 
 def receive_timeout_now(node: Node, message: Message) -> Node:
-    """Stand for election at once; without PreVote, for the leader itself wants it."""
+    """Handle a MsgTimeoutNow: campaign at once, skipping PreVote since the leader requested it."""
     node = note(
         node,
         INFO,
@@ -85,7 +85,7 @@ def receive_timeout_now(node: Node, message: Message) -> Node:
 
 
 def ignore_timeout_now(node: Node, message: Message) -> Node:
-    """A candidate stands already."""
+    """Ignore a MsgTimeoutNow on a node that is already campaigning."""
     return note(
         node,
         DEBUG,
@@ -95,12 +95,12 @@ def ignore_timeout_now(node: Node, message: Message) -> Node:
 
 
 def role_in_words(role: Role) -> str:
-    """``StatePreCandidate``."""
+    """Return etcd's name for a role, for example ``StatePreCandidate``."""
     return "State" + "".join(word.capitalize() for word in role.value.split("-"))
 
 
 def forget_leader(node: Node) -> Node:
-    """The follower no longer counts on its leader, and may vote for another in this term."""
+    """Make a follower forget its leader, so that it may vote for another node in this term."""
     if node.config.read_only is ReadOnly.LEASE_BASED:
         return note(node, ERROR, "ignoring MsgForgetLeader due to ReadOnlyLeaseBased")
     if node.leader == NONE:

@@ -1,1 +1,1 @@
-"""A Raft group: members with their disks, the network between them, what can happen."""
+"""A Raft group: members with their disks, the network between them, and the model's actions."""

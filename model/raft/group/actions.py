@@ -1,9 +1,9 @@
-"""What the actions of a group have in common: of whom they are, and guards that several share.
+"""Base classes and shared guards for the actions of a Raft group.
 
-Ids are member ids. An action's class, its guard, its step and its row stand together in the file of
-its subject: ``clocks``, ``chores``, ``crashes``, ``links``, ``requests``, ``administration``,
-``transport``; ``rules`` lists the rows. A guard gives the reason in words; a step is called on
-enabled actions only.
+All ids are member ids. Each action's class, guard, step function and rule are defined together, in
+``clocks``, ``chores``, ``crashes``, ``links``, ``requests``, ``administration`` or ``transport``;
+``rules`` lists the rules. A guard returns the reason why an action is disabled. A step function is
+called only for enabled actions.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ Moved = Transition[RaftGroup]
 class OfMember(Action):
     """An action of one member.
 
-    ``member``: its id.
+    ``member``: the member's id.
     """
 
     member: MemberId
@@ -42,17 +42,17 @@ class OnLink(Action):
 
 
 def members(group: RaftGroup) -> tuple[Sequence[MemberId], ...]:
-    """Every server."""
+    """Return the parameter domain of a member action: every server id."""
     return (group.ids,)
 
 
 def links(group: RaftGroup) -> tuple[Sequence[MemberId], ...]:
-    """Every pair of servers."""
+    """Return the parameter domains of a link action: every pair of server ids."""
     return (group.ids, group.ids)
 
 
 def is_down(group: RaftGroup, action: OfMember) -> str | None:
-    """Why a member that is down can do nothing; None when it is up."""
+    """Return a reason if the action's member is down, or None if it is up."""
     if group.members[action.member].memory is None:
         return f"member {action.member} is down"
     return None
@@ -75,7 +75,10 @@ def some_leader_is_known(group: RaftGroup) -> bool:
 
 
 def cannot_ask(group: RaftGroup, action: OfMember, what: str) -> str | None:
-    """Why a member can neither do it itself nor pass it on, so many times a run."""
+    """Return why a member can neither handle nor forward a request, or None if it can.
+
+    ``what`` names the configuration field that limits such requests per run.
+    """
     node = group.node(action.member)
     if node is None:
         return f"member {action.member} is down"
@@ -100,7 +103,7 @@ def bounded(
     why_not: Callable[[RaftGroup, Any], str | None] | None = None,
     weight: int = 2,
 ) -> Rule[RaftGroup]:
-    """A rule for what a run may use only so often (``what``: the bound in the configuration)."""
+    """Build a rule for an action that the configuration field ``what`` limits per run."""
     guard = why_not or (lambda group, action: cannot_ask(group, action, what))
     return Rule(
         action,
@@ -120,6 +123,6 @@ def message_to(
 
 
 def proposed(group: RaftGroup, what: str, member: MemberId, entry: Entry) -> Moved:
-    """The member's own application proposes."""
+    """Submit ``entry`` as a proposal from the member's own application."""
     message = Message(MessageType.PROP, member, member, entries=(entry,))
     return give(group.use(what), member, message)

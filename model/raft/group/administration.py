@@ -1,4 +1,4 @@
-"""What operators ask of a group: who is a member, who leads. A run may ask for so much."""
+"""Operator actions on a Raft group: membership and leadership changes, limited per run."""
 
 from __future__ import annotations
 
@@ -40,10 +40,11 @@ JOINTLY = {**CHANGES, "demote": ChangeType.ADD_LEARNER_NODE}
 
 @frozen
 class ChangeMember(OfMember):
-    """An operator asks a member to make ``target`` a voter or a learner, or to remove it.
+    """An operator requests, through a member, a membership change for one server.
 
-    ``change``: ``voter``, ``learner``, ``remove``, or ``demote``: a learner by way of a joint
-    configuration. ``target``: the id of whom that is done with.
+    - ``change``: ``voter``, ``learner``, ``remove``, or ``demote`` (make it a learner through a
+      joint configuration).
+    - ``target``: the id of the server to change.
     """
 
     change: str
@@ -102,10 +103,10 @@ TRANSITIONS = tuple(each.value for each in JointTransition)
 
 @frozen
 class ReplaceMember(OfMember):
-    """An operator asks a member to let ``joins`` vote in the place of ``leaves``, both at once.
+    """An operator requests, through a member, that one voter replace another in a single change.
 
-    ``joins`` and ``leaves``: ids. ``transition``: how the joint configuration is left, in etcd's
-    words.
+    - ``joins``, ``leaves``: the ids of the new voter and of the removed voter.
+    - ``transition``: etcd's name for how the joint configuration is left.
     """
 
     joins: MemberId
@@ -150,7 +151,7 @@ REPLACE_MEMBER: Rule[RaftGroup] = bounded(
 
 @frozen
 class LeaveJoint(OfMember):
-    """An operator asks a member to leave the joint configuration."""
+    """An operator requests, through a member, that the group leave its joint configuration."""
 
     def sentence(self) -> str:
         return f"member {self.member} is asked to leave the joint configuration"
@@ -184,7 +185,7 @@ LEAVE_JOINT: Rule[RaftGroup] = Rule(
 
 @frozen
 class TransferLeadership(OfMember):
-    """An operator asks a member to let ``target`` lead."""
+    """An operator requests, through a member, a leadership transfer to ``target``."""
 
     target: MemberId
 

@@ -1,9 +1,9 @@
-"""The state machine that a group of Raft members replicates: what is applied, and to what.
+"""Interface of the state machine that a Raft group replicates.
 
-Rules of this file: an :class:`Application` is a value with pure functions and no state of its own.
-What a member's application holds is in the member: its ``state`` in memory, what it has ``saved``
-beside Raft's log on disk. The simplest there is, and that of the ``raft`` layer, is a list of the
-values that were applied; etcd's is its server (``model/etcd/server.py``).
+An :class:`Application` is a stateless value with pure functions. Its data lives in the member:
+``state`` in memory, and ``saved`` on disk next to the Raft log. The ``raft`` model uses the
+simplest application, a list of the applied values. The ``etcd`` model uses the etcd server
+(``model/etcd/server.py``).
 """
 
 from __future__ import annotations
@@ -19,55 +19,55 @@ from wavetank.model.sorts import MemberId
 from wavetank.model.world import Observation
 
 Done = tuple[Any, tuple[Observation, ...]]
-"""The application's state afterwards, and what could be seen."""
+"""The application's new state and the observations it emitted."""
 
 
 class Application(Protocol):
-    """What a member does with what its node gives it. All functions are total."""
+    """The state machine that consumes a node's output. All methods are total functions."""
 
     def boot(self, member: MemberId, saved: Hashable) -> Any:
-        """The state of an application that has just been started, from what it has saved."""
+        """Return the state of a newly started application, loaded from its saved data."""
         ...
 
     def apply(self, state: Any, entries: tuple[Entry, ...]) -> Done:
-        """Committed entries are applied, in order. Some may have been applied before a crash."""
+        """Apply committed entries in order. Some may already have been applied before a crash."""
         ...
 
     def confirm(self, state: Any, reads: tuple[ReadState, ...]) -> Done:
-        """Linearizable reads may be served once the state has come to their index."""
+        """Accept confirmed linearizable reads, to be served once their index is applied."""
         ...
 
     def snapshot(self, state: Any) -> Hashable:
-        """What stands for all that was applied."""
+        """Return snapshot data that covers all applied entries."""
         ...
 
     def restore(self, state: Any, snapshot: Snapshot) -> Any:
-        """The state once it is that of a snapshot, unless it has come further already."""
+        """Return the state restored from ``snapshot``, unless ``state`` is already newer."""
         ...
 
 
 @frozen
 class ValueList:
-    """A list of the values that were applied; empty entries and changes leave nothing."""
+    """An application that lists the applied values, skipping empty entries and config changes."""
 
     def boot(self, member: MemberId, saved: Hashable) -> tuple[Hashable, ...]:
-        """Nothing was applied yet."""
+        """Return the empty list."""
         return ()
 
     def apply(self, state: tuple[Hashable, ...], entries: tuple[Entry, ...]) -> Done:
-        """The values of the entries follow."""
+        """Append the entries' values to the list."""
         return state + tuple(entry.data for entry in entries if entry.data), ()
 
     def confirm(self, state: Any, reads: tuple[ReadState, ...]) -> Done:
-        """Nobody waits here; who asked is told (``ReadConfirmed``)."""
+        """Do nothing: the requester is notified by the ``ReadConfirmed`` observation."""
         return state, ()
 
     def snapshot(self, state: tuple[Hashable, ...]) -> Hashable:
-        """The list itself."""
+        """Return the list itself."""
         return state
 
     def restore(self, state: tuple[Hashable, ...], snapshot: Snapshot) -> tuple[Hashable, ...]:
-        """The list in the snapshot; none is in that with which a group begins."""
+        """Return the list in the snapshot; a group's initial snapshot gives the empty list."""
         return snapshot.data if isinstance(snapshot.data, tuple) else ()
 
 

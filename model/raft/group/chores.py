@@ -1,4 +1,4 @@
-"""What members do by themselves: their disks write, their applications apply and save."""
+"""Background actions of a member: syncing the disk, applying entries and compacting the log."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from wavetank.model.world import Rule, Schedule, Steps
 
 @frozen
 class Sync(OfMember):
-    """A member's disk has made all writes durable; what waited for that is sent."""
+    """A member's disk makes its pending writes durable; messages that waited for them are sent."""
 
     def sentence(self) -> str:
         return f"member {self.member} syncs its disk"
@@ -37,7 +37,7 @@ SYNC: Rule[RaftGroup] = Rule(Sync, sync_member, members, _cannot_sync, weight=16
 
 @frozen
 class HearDisk(OfMember):
-    """A member's node hears what its asynchronous disk has done."""
+    """A member's node receives the responses from its asynchronous storage."""
 
     def sentence(self) -> str:
         return f"member {self.member} hears what its disk has done"
@@ -88,14 +88,14 @@ APPLY_ENTRY: Rule[RaftGroup] = Rule(ApplyEntry, apply_entry, members, _cannot_ap
 
 @frozen
 class Apply(OfMember):
-    """A member applies all that it knows to be committed."""
+    """A member applies all entries that it knows to be committed."""
 
     def sentence(self) -> str:
         return f"member {self.member} applies what is committed"
 
 
 def apply_member(group: RaftGroup, action: Apply) -> Steps[RaftGroup]:
-    """Entry by entry; what is committed meanwhile is left for another time."""
+    """Apply the pending entries one by one, excluding any that are committed meanwhile."""
     memory = group.members[action.member].memory
     for _ in () if memory is None else memory.to_apply:
         group = yield ApplyEntry(action.member)
@@ -106,7 +106,7 @@ APPLY: Schedule[RaftGroup] = Schedule(Apply, apply_member, members, _cannot_appl
 
 @frozen
 class Compact(OfMember):
-    """A member saves a snapshot of what it has applied, and drops the log up to there."""
+    """A member saves a snapshot of its applied state and compacts its log."""
 
     def sentence(self) -> str:
         return f"member {self.member} saves a snapshot and compacts its log"
@@ -127,7 +127,7 @@ def _cannot_compact(group: RaftGroup, action: Compact) -> str | None:
 
 
 def compact_log(group: RaftGroup, action: Compact) -> Moved:
-    """The snapshot is synced before the log is cut, so the disk holds both at once."""
+    """Save a snapshot and compact the log in one step, since the snapshot is synced first."""
     member = group.members[action.member]
     memory = member.memory
     assert memory is not None

@@ -1,4 +1,4 @@
-"""How time passes for members: their clocks tick, their election timers fire."""
+"""Time in a Raft group: clock ticks and election timeouts."""
 
 from __future__ import annotations
 
@@ -42,10 +42,10 @@ TIME_OUT: Rule[RaftGroup] = Rule(TimeOut, time_out_member, members, _cannot_time
 
 @frozen
 class Tick(OfMember):
-    """The clock of a member advances by one tick.
+    """A member's clock advances by one tick.
 
-    Where clocks are held together that of a member that is down goes on too, and nobody looks at
-    it: so it is not behind when the member runs again.
+    If clock skew is bounded, the clock of a member that is down also advances, with no other
+    effect, so that it is not behind when the member restarts.
     """
 
     def sentence(self) -> str:
@@ -90,7 +90,7 @@ def _cannot_pass_time(group: RaftGroup, action: PassTime) -> str | None:
 
 
 def pass_time(group: RaftGroup, action: PassTime) -> Steps[RaftGroup]:
-    """The slowest clock first: so none is ever further ahead than it may be."""
+    """Tick every clock, slowest first, so that the skew bound is never exceeded."""
     for member in sorted(group.ids, key=group.clocks.__getitem__):
         yield Tick(member)
 

@@ -1,7 +1,7 @@
-"""How a group of Raft members is set up, and the bounds of a run.
+"""Configuration of a Raft group and the bounds of a run.
 
-Rules of this file: small plain values that a trace file can hold. Everything that is bounded is
-bounded here, and printed with every verdict.
+All fields are small, plain values that a trace file can store. Every bound is defined here and
+printed with every verdict.
 """
 
 from __future__ import annotations
@@ -18,7 +18,10 @@ from wavetank.model.sorts import MemberId, Ticks
 
 
 def _above_the_heartbeat(config: RaftConfig, attribute: Attribute[int], value: int) -> None:
-    """A member that times out before a heartbeat can come unseats every leader (``validate``)."""
+    """Require an election timeout above the heartbeat timeout, as etcd's ``validate`` does.
+
+    Otherwise members time out before a heartbeat can arrive and depose every leader.
+    """
     if value <= config.heartbeat_timeout:
         raise ValueError(
             f"{attribute.name} must be greater than the heartbeat's {config.heartbeat_timeout} "
@@ -27,7 +30,7 @@ def _above_the_heartbeat(config: RaftConfig, attribute: Attribute[int], value: i
 
 
 def _one_after_another(config: object, attribute: Attribute[Any], value: int | None) -> None:
-    """While a tick passes everywhere, somebody's clock has ticked and somebody's has not."""
+    """Require a clock skew of at least 1, because clocks tick one at a time."""
     if value is not None and value < 1:
         raise ValueError(
             f"{attribute.name} must be at least 1, for clocks tick one after another: {value}"
@@ -35,7 +38,7 @@ def _one_after_another(config: object, attribute: Attribute[Any], value: int | N
 
 
 def _room_for_two(config: object, attribute: Attribute[int], value: int) -> None:
-    """On a link with room for one message a heartbeat always takes the place of the entries."""
+    """Require a link capacity of at least 2; with 1, heartbeats always displace the entries."""
     if value < 2:
         raise ValueError(
             f"{attribute.name} must be at least 2, or heartbeats leave no room for entries: {value}"
@@ -44,33 +47,37 @@ def _room_for_two(config: object, attribute: Attribute[int], value: int) -> None
 
 @frozen
 class RaftConfig:
-    """How a group is set up, and the bounds of a run. Times are in ticks, sizes in bytes.
+    """Configuration of a Raft group and the bounds of a run. Times are in ticks, sizes in bytes.
 
-    ``members``: voters at the start, 1 to 7, with ids from 1; ``learners`` of them with the next
-    ids, then ``spares``: servers that run, know how the group began, and may be made members.
-
-    ``terms``, ``proposals``, ``reads`` (retries included), ``changes`` of the membership,
-    ``transfers`` of the leadership, ``snapshots`` and ``forgets`` (ForgetLeader): how many of each
-    a run may use.
-
-    ``entries_max``: entries that one MsgApp carries at most; with one, the smallest that etcd
-    allows too, every entry can be lost on its own. ``max_inflight``, ``max_uncommitted_size``,
-    ``pre_vote``, ``check_quorum``, ``read_only``, ``step_down_on_removal``,
-    ``async_storage_writes``: as in :class:`model.raft.node.NodeConfig`. ``clock_skew``: by how many
-    ticks any two clocks may be apart, at least one; None: any. ``faults``: the budget of each
-    fault by name; a name that is absent has none. ``election_timeout``: ticks, as in
-    :class:`model.raft.node.NodeConfig`, above the heartbeat's. ``link_capacity``: messages that a
-    link holds at most, at least two; what comes on top is lost. ``minority_stays_down``: when the
-    faults end, a minority that has crashed is not started again, where members are fixed.
-    ``joint_demotions``: a voter may also be made a learner by way of a joint configuration.
-    ``max_size_per_msg``: bytes of the entries of one MsgApp, None for any number.
-    ``heartbeat_timeout``, ``max_inflight_bytes``, ``max_committed_size_per_ready``,
-    ``disable_proposal_forwarding``: as in :class:`model.raft.node.NodeConfig`.
-    ``value_sizes``: bytes of the proposed values, by turns; none: as long as their names.
-    ``snapshot_catch_up_entries``: so many entries that a snapshot has stay in the log, for slow
-    followers (etcdserver ``SnapshotCatchUpEntries``). ``late_reports``: the transport's report of a
-    snapshot may come at any time, also after the follower's own answer or the next snapshot.
-    ``stories``: long ways to rare states are single actions too (``stories.py``).
+    - ``members``: number of initial voters, 1 to 7, with ids from 1.
+    - ``learners``: number of initial learners, which take the next ids.
+    - ``spares``: number of running servers that know the initial configuration and can be added as
+      members. They take the last ids.
+    - ``terms``, ``proposals``, ``reads`` (including retries), ``changes`` (of membership),
+      ``transfers`` (of leadership), ``snapshots``, ``forgets`` (ForgetLeader): the maximum of each
+      per run.
+    - ``election_timeout``: as in :class:`model.raft.node.NodeConfig`; must be greater than
+      ``heartbeat_timeout``.
+    - ``entries_max``: maximum entries per MsgApp. With 1, which is also etcd's minimum, each entry
+      can be lost individually.
+    - ``max_size_per_msg``: maximum size of the entries in one MsgApp; None for no limit.
+    - ``max_inflight``, ``max_inflight_bytes``, ``max_uncommitted_size``,
+      ``max_committed_size_per_ready``, ``pre_vote``, ``check_quorum``, ``read_only``,
+      ``step_down_on_removal``, ``async_storage_writes``, ``heartbeat_timeout``,
+      ``disable_proposal_forwarding``: as in :class:`model.raft.node.NodeConfig`.
+    - ``clock_skew``: maximum difference between any two clocks, at least 1; None for no limit.
+    - ``link_capacity``: maximum messages queued on a link, at least 2. Further messages are lost.
+    - ``faults``: maximum count of each fault, by name. A fault that is not listed is disabled.
+    - ``minority_stays_down``: if membership is fixed, a crashed minority is not restarted when the
+      faults stop.
+    - ``joint_demotions``: a voter can also be demoted to learner through a joint configuration.
+    - ``value_sizes``: sizes of the proposed values, used in rotation. If empty, a value is as long
+      as its name.
+    - ``snapshot_catch_up_entries``: number of entries that stay in the log after a snapshot covers
+      them, for slow followers (etcdserver ``SnapshotCatchUpEntries``).
+    - ``late_reports``: the transport may report a snapshot's status at any time, even after the
+      follower's own response or the next snapshot.
+    - ``stories``: enables the compound actions that reach rare states (``stories.py``).
     """
 
     members: int = field(default=3, validator=[ge(1), le(7)])
@@ -110,18 +117,18 @@ class RaftConfig:
     stories: bool = False
 
     def ids(self) -> tuple[MemberId, ...]:
-        """Every server, also those that are no members yet."""
+        """Return the ids of all servers, including those that are not members yet."""
         return tuple(map(MemberId, range(1, self.members + self.learners + self.spares + 1)))
 
     def founders(self) -> Configuration:
-        """The configuration that the group begins with; every server knows it."""
+        """Return the group's initial configuration, which every server knows."""
         ids = self.ids()
         voters = ids[: self.members]
         learners = ids[self.members : self.members + self.learners]
         return Configuration(voters, (), learners)
 
     def node_config(self) -> NodeConfig:
-        """What each node is started with."""
+        """Return the configuration that each node starts with."""
         return NodeConfig(
             election_timeout=Ticks(self.election_timeout),
             timeout_spread=len(self.ids()),
@@ -142,4 +149,4 @@ class RaftConfig:
 
 
 REPLICATION_ONLY = RaftConfig(spares=0, reads=0, changes=0, transfers=0, snapshots=0)
-"""Elections and replication among fixed members: what the deepest histories need."""
+"""Only elections and replication, with fixed membership: for searching the longest histories."""

@@ -1,4 +1,4 @@
-"""How members go down and come back."""
+"""Crash and restart actions for the members of a Raft group."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ KEPT = ("nothing", "part", "everything")
 
 @frozen
 class Crash(OfMember):
-    """A member loses its memory; of the writes not yet synced, ``kept`` survives."""
+    """A member crashes and loses its memory. ``kept`` says how much unsynced data survives."""
 
     kept: str = "nothing"
 
@@ -31,7 +31,7 @@ def _go_down(group: RaftGroup, member: MemberId, outcome: Outcome) -> Moved:
 
 
 def _cannot_crash(group: RaftGroup, action: Crash) -> str | None:
-    """What is known to break etcd's Raft is left to ``tear``, which a run has to ask for."""
+    """Disallow a crash known to break etcd's Raft; only the opt-in ``tear`` fault may cause it."""
     if action.kept == "part" and group.config.changes:
         left = left_after_crash(group.members[action.member].disk, action.kept).synced
         committed = max(left.commit, left.snapshot.index)
@@ -52,7 +52,7 @@ CRASH: Rule[RaftGroup] = fault_rule(
 
 @frozen
 class Tear(OfMember):
-    """A member crashes in the middle of writing an entry: a torn record ends its log."""
+    """A member crashes while writing an entry, leaving a torn record at the end of its log."""
 
     def sentence(self) -> str:
         return f"member {self.member} crashes while it writes its last entry"
@@ -64,12 +64,12 @@ def tear(group: RaftGroup, action: Tear) -> Moved:
 
 
 TEAR: Rule[RaftGroup] = fault_rule("tear", Tear, tear, members, is_down, weight=2)
-"""Only where the budget ``tear`` is given."""
+"""The torn-write fault, enabled only if the configuration sets a limit for ``tear``."""
 
 
 @frozen
 class Restart(OfMember):
-    """A member that is down starts again from its disk."""
+    """A member that is down restarts from its disk."""
 
     def sentence(self) -> str:
         return f"member {self.member} restarts"

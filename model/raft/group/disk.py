@@ -1,10 +1,9 @@
-"""A member's disk: what it has been asked to write, and what a crash leaves of it.
+"""A member's disk: pending writes, and the data that survives a crash.
 
-Rules of this file: what is on disk and what is in memory are values of different types. A write
-is asked for, later synced; a crash keeps what was synced, and any prefix of what was asked for
-since (the page cache reaches the disk in order, entries before the hard state, as etcd's
-write-ahead log has them: ``server/storage/wal``). What needs no sync (a commit index alone) is
-written, and lasts from the next sync on.
+On-disk and in-memory state have different types. A write is first requested and later synced. A
+crash keeps all synced data and any prefix of the later writes: the page cache reaches the disk in
+order, entries before the hard state, as in etcd's write-ahead log (``server/storage/wal``). A write
+that needs no sync (only the commit index) becomes durable with the next sync.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from wavetank.model.sorts import Index
 
 @frozen
 class Record:
-    """A record of the write-ahead log as it is ``found``; its checksum is that of ``meant``."""
+    """A write-ahead log record: ``found`` is its content; its checksum is that of ``meant``."""
 
     found: Entry
     meant: Entry
@@ -29,9 +28,11 @@ class Record:
 
 @frozen
 class Disk:
-    """What survives a crash: ``synced`` for certain, ``written`` (the page cache) perhaps.
+    """A member's persistent storage.
 
-    ``torn``: the record that was being written when the member crashed.
+    - ``synced``: the data that is certain to survive a crash.
+    - ``written``: the data in the page cache, which may survive.
+    - ``torn``: the record that was being written when the member crashed.
     """
 
     synced: Stable = Stable()
@@ -41,11 +42,11 @@ class Disk:
 
 @frozen
 class Write:
-    """What the disk is asked to hold, and the messages that must wait until it does.
+    """A pending disk write and the messages that wait for it.
 
-    ``stable``: all that is on disk once this write is synced. Messages to the member itself are
-    what its own disk tells it. ``messages``: sent, or heard by the member itself, once this is
-    synced.
+    - ``stable``: the full disk contents once this write is synced.
+    - ``messages``: sent after the sync. Those addressed to the member itself are the responses from
+      its own storage.
     """
 
     stable: Stable
@@ -53,7 +54,7 @@ class Write:
 
 
 def with_ready(stable: Stable, ready: Ready) -> Stable:
-    """The disk with what a Ready says and nothing else: hard state, snapshot, entries."""
+    """Return ``stable`` updated with exactly the hard state, snapshot and entries of a Ready."""
     hard, snapshot, log = ready.hard_state, ready.snapshot, stable.log
     if snapshot is not None:
         log = Log((), snapshot.index, snapshot.term)
@@ -69,10 +70,10 @@ def with_ready(stable: Stable, ready: Ready) -> Stable:
 
 
 def with_entries(log: Log, entries: tuple[Entry, ...]) -> Log:
-    """The log on disk with entries, which take the place of what was there from their first on.
+    """Return the on-disk log with ``entries`` replacing everything from their first index on.
 
-    What would leave a gap is not written: nothing can be read behind a gap (etcd-io/raft's own
-    storage gives up there, "missing log entry").
+    Entries that would leave a gap are not written, because nothing after a gap can be read
+    (etcd-io/raft's own storage fails there with "missing log entry").
     """
     fresh = tuple(entry for entry in entries if entry.index > log.compacted)
     if not fresh or fresh[0].index > log.last_index + 1:
@@ -81,23 +82,26 @@ def with_entries(log: Log, entries: tuple[Entry, ...]) -> Log:
 
 
 def compacted(stable: Stable, snapshot: Snapshot, upto: Index) -> Stable:
-    """The disk with a snapshot that its application has saved, and without the log up to there."""
+    """Return ``stable`` with the application's snapshot saved and the log compacted to ``upto``."""
     return evolve(stable, log=stable.log.compact(upto), snapshot=snapshot)
 
 
-def _common(one: Log, two: Log) -> Index:
-    """The last index up to which two logs have the same entries."""
-    index = max(one.compacted, two.compacted)
-    while index < min(one.last_index, two.last_index) and one.at(index + 1) == two.at(index + 1):
+def _common(first: Log, second: Log) -> Index:
+    """Return the last index up to which two logs have the same entries."""
+    index = max(first.compacted, second.compacted)
+    while index < min(first.last_index, second.last_index) and first.at(index + 1) == second.at(
+        index + 1
+    ):
         index += 1
     return index
 
 
 def left_after_crash(disk: Disk, kept: str) -> Disk:
-    """The disk after a crash, when ``kept`` of the unsynced writes has reached it.
+    """Return the disk after a crash in which ``kept`` of the unsynced writes survive.
 
-    ``nothing``, ``everything``, or ``part``: half of the new entries, and not the term and vote
-    that were written after them. An asynchronous disk has begun only the oldest of its writes.
+    ``kept`` is ``nothing``, ``everything`` or ``part``. ``part`` keeps half of the new entries, but
+    not the term and vote written after them. An asynchronous disk has started only its oldest
+    write.
     """
     left = disk.synced
     if kept == "everything":
@@ -111,10 +115,10 @@ def left_after_crash(disk: Disk, kept: str) -> Disk:
 
 
 def torn_by_crash(disk: Disk) -> Disk:
-    """The disk after a crash in the middle of writing its last new entry.
+    """Return the disk after a crash in the middle of writing the last new entry.
 
-    All before it has reached the disk. The log is append-only: an entry that was to be overwritten
-    is still there while the one that takes its place is not whole.
+    All earlier entries are on disk. The write-ahead log is append-only, so an entry that was to be
+    overwritten remains while its replacement is incomplete.
     """
     log = disk.written.log
     fresh = log.last_index - _common(disk.synced.log, log)
@@ -128,12 +132,12 @@ def torn_by_crash(disk: Disk) -> Disk:
 
 
 def is_whole(record: Record) -> bool:
-    """Whether what is found has the checksum that was written with it."""
+    """Return whether the record's content matches its checksum."""
     return record.found == record.meant
 
 
 def recovered(disk: Disk) -> Stable:
-    """What a member that starts again finds: a torn record that has lost something is cut off."""
+    """Return the state that a restarting member loads. An incomplete torn record is discarded."""
     if disk.torn is None or not is_whole(disk.torn):
         return disk.synced
     return evolve(disk.synced, log=disk.synced.log.overwritten((disk.torn.found,)))

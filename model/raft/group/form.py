@@ -1,13 +1,14 @@
-"""The form of a group: what of it decides how fair rounds go on.
+"""Canonical form of a Raft group, used to detect livelocks.
 
-Two groups of one form go on alike, for ever: that is what makes a form that comes again the proof
-of a livelock. So nothing may be left out that a rule, a guard or a timer looks at; and what grows
-for ever may only stay as far as it is looked at:
+Two groups with the same form behave identically in all future fair rounds, so a repeated form
+proves a livelock. The form must therefore keep everything that a rule, guard or timer reads, and
+must reduce unbounded values to the part that is read:
 
-* Of terms only ``<``, ``=`` and ``+ 1`` are asked: how far a term is above the lowest that somebody
-  may still count up from, and of those below only their order. As a node draws its election
-  timeout by its term, where in the draws that lowest term is.
-* Of the log, what all members have applied, and no message speaks of, is looked at no more.
+- Terms are only used with ``<``, ``=`` and ``+ 1``. The form keeps each term's distance above the
+  lowest term that a member may still increment, and only the order of the terms below that. Because
+  a node's election timeout depends on its term, the form also keeps that lowest term's position in
+  the cycle of timeouts.
+- Log entries that all members have applied and no message refers to are never read again.
 """
 
 from __future__ import annotations
@@ -30,31 +31,35 @@ from wavetank.model.sorts import Bytes, Index, Term, Ticks
 
 
 def form_of(group: RaftGroup) -> Form:
-    """What of the group decides how fair rounds go on.
+    """Return the canonical form: the part of the group's state that determines fair rounds.
 
-    The bounds of the run and its faults do not: the calm uses none.
+    It omits the run's bounds and fault limits, which the calm phase does not use.
     """
-    told = lowest_living_term(group) % len(group.ids), without_the_past(group)
-    return canonical(told, treatments_of(group))
+    relevant = lowest_living_term(group) % len(group.ids), without_the_past(group)
+    return canonical(relevant, treatments_of(group))
 
 
 def treatments_of(group: RaftGroup) -> dict[Any, Treatment]:
-    """What is told of the terms, indexes and ticks in the group."""
-    told = {
+    """Return how the canonical form normalizes the group's terms, indexes and ticks."""
+    treatments = {
         Term: counted_from(lowest_living_term(group)),
         Index: counted_from(settled_index(group)),
         Ticks: at_most(2 * group.config.election_timeout + len(group.ids)),
     }
-    of = group.config
-    limits = {of.max_uncommitted_size, of.max_inflight_bytes, of.max_committed_size_per_ready}
-    return {**told, Bytes: left_out} if limits == {None} else told
+    config = group.config
+    limits = {
+        config.max_uncommitted_size,
+        config.max_inflight_bytes,
+        config.max_committed_size_per_ready,
+    }
+    return {**treatments, Bytes: left_out} if limits == {None} else treatments
 
 
 def lowest_living_term(group: RaftGroup) -> Term:
-    """The lowest term that somebody may still count up from, who stands for election.
+    """Return the lowest term that a member may still increment by starting an election.
 
-    A server that has no vote, no entry to apply that may give it one, and no message under way
-    to it only ever moves to the term of somebody else. A spare may stay in term 0 for ever.
+    A server with no vote, no unapplied entry that could give it one, and no message in flight to it
+    can only adopt another member's term. A spare may stay in term 0 forever.
     """
     awaited = {link[1] for link, _, _ in group.network.in_flight()}
     living = [
@@ -80,7 +85,7 @@ def _may_stand(member: Member) -> bool:
 
 
 def settled_index(group: RaftGroup) -> Index:
-    """The index up to which every member has applied its log, and nobody speaks of it any more."""
+    """Return the index up to which all members have applied the log and nothing refers to it."""
     return min(_spoken_of(group), default=Index(0))
 
 
@@ -116,10 +121,10 @@ def _in_messages(messages: Iterable[Message]) -> Iterator[Index]:
 
 
 def without_the_past(group: RaftGroup) -> RaftGroup:
-    """The group without what nobody looks at any more.
+    """Return the group without the state that is never read again.
 
-    That is the settled part of the log, what a node that does not lead once knew of others, how
-    far the clocks are from their beginning, and what a run may still use.
+    This removes the settled log prefix, the progress tracked by non-leaders, the clocks' common
+    offset, and the run's bound and fault counters.
     """
     index = settled_index(group)
     slowest = min(group.clocks.values(), default=0)
@@ -158,5 +163,5 @@ def _node_without(node: Node, index: Index) -> Node:
         progress = FrozenMap(strangers)
     elapsed = node.election_elapsed
     if node.role is Role.LEADER and not node.config.check_quorum and node.transferee == NONE:
-        elapsed = Ticks(0)  # it only counts towards the next check of the quorum
+        elapsed = Ticks(0)  # only used to time the quorum check
     return evolve(node, log=node.log.compact(index), progress=progress, election_elapsed=elapsed)

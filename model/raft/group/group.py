@@ -1,7 +1,7 @@
-"""A group of Raft members, the network between them, the faults left, the bounds of a run.
+"""State of a Raft group: its members, the network, the remaining faults and the run's bounds.
 
-Rules of this file: what happens to a member is the member's own business (``member.py``); here it
-is only given what happens, and what it sends goes into the network.
+Member behaviour is in ``member.py``. This module only passes inputs to a member and puts the
+messages it sends on the network.
 """
 
 from __future__ import annotations
@@ -28,13 +28,16 @@ from wavetank.model.world import Transition
 
 @frozen(slots=False)
 class RaftGroup:
-    """The members by id, what is in flight, the faults left, and how much of the bounds is used.
+    """The state of a Raft group.
 
-    ``ids``: those of all servers, ascending. ``clocks``: ticks by member, where their skew is
-    bounded, else empty. ``broken``: links (source, target) that are never healed. ``config``: how
-    it was set up, and its bounds. ``members``: by id, each with its disk, and memory while it runs.
-    ``network``: what is in flight. ``faults``: those that may still strike. ``used``: how much of
-    each bound is used, by its name in the configuration.
+    - ``config``: the group's configuration and bounds.
+    - ``members``: the members by id, each with its disk and, while running, its memory.
+    - ``network``: the messages in flight.
+    - ``faults``: the faults that can still be injected.
+    - ``ids``: the ids of all servers, in ascending order.
+    - ``used``: the usage of each bound, by configuration field name.
+    - ``clocks``: each member's clock in ticks if skew is bounded; otherwise empty.
+    - ``broken``: the (source, target) links that are never healed.
     """
 
     config: RaftConfig
@@ -47,34 +50,34 @@ class RaftGroup:
     broken: Ascending[tuple[MemberId, MemberId]] = ()
 
     def node(self, member: MemberId) -> Node | None:
-        """The running node of ``member``; None while it is down."""
+        """Return the running node of ``member``, or None while it is down."""
         memory = self.members[member].memory
         return None if memory is None else memory.node
 
     def running(self, member: MemberId) -> Node:
-        """The node of a member that is known to be up."""
+        """Return the node of a member that is known to be up."""
         node = self.node(member)
         assert node is not None
         return node
 
     def gone(self) -> tuple[MemberId, ...]:
-        """Who is down and is not started again when the faults end: a minority of fixed members."""
+        """Return the crashed minority that stays down after the faults stop, if configured."""
         if not self.config.minority_stays_down or self.config.changes:
             return ()
         down = tuple(i for i, member in self.members.items() if member.memory is None)
         return down[: (self.config.members - 1) // 2]
 
     def with_member(self, member_id: MemberId, member: Member) -> RaftGroup:
-        """The group with another state of one member."""
+        """Return the group with one member's state replaced."""
         return evolve(self, members=self.members.set(member_id, member))
 
     def use(self, what: str) -> RaftGroup:
-        """One more of what is bounded in a run was used."""
+        """Return the group with one more use of the bound ``what`` counted."""
         return evolve(self, used=self.used.set(what, self.used.get(what, 0) + 1))
 
 
 def founding_disk(config: RaftConfig) -> Disk:
-    """A disk with nothing on it but which members the group begins with."""
+    """Return a disk that holds only the group's initial configuration."""
     founders = Stable(snapshot=Snapshot(configuration=config.founders()))
     return Disk(founders, founders)
 
@@ -82,10 +85,10 @@ def founding_disk(config: RaftConfig) -> Disk:
 def start_group(
     config: RaftConfig, application: Application = VALUES, saved: Hashable = None
 ) -> RaftGroup:
-    """Every server up, in term 0, with nothing on its disk but how the group begins.
+    """Return a new group: every server is up, in term 0, with only the initial configuration.
 
-    ``application``: what each does with what is committed; ``saved``: what each application has on
-    its disk already.
+    ``application`` is the state machine that each member runs, and ``saved`` is the data that each
+    application already has on disk.
     """
     disk, node_config, ids = founding_disk(config), config.node_config(), config.ids()
     return RaftGroup(
@@ -99,12 +102,12 @@ def start_group(
 
 
 def give(group: RaftGroup, member_id: MemberId, given: Input) -> Transition[RaftGroup]:
-    """Something happens to a member that is up."""
+    """Pass an input to a running member."""
     return became(group, member_id, step_member(group.members[member_id], given))
 
 
 def became(group: RaftGroup, member_id: MemberId, outcome: Outcome) -> Transition[RaftGroup]:
-    """The group with what became of a member; what it has sent is in flight."""
+    """Update the group with the outcome of a member's step, and put its messages in flight."""
     network = group.network
     for message in outcome.sent:
         network = network.send(member_id, message.target, message)

@@ -1,6 +1,6 @@
-"""The network between the members: messages arrive, are lost, doubled, overtaken; links are cut.
+"""Network actions of a Raft group: message delivery, loss, duplication, reordering, partitions.
 
-``position`` counts the messages of a link, 0 being the oldest.
+``position`` is a message's index in its link's queue; 0 is the oldest.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from wavetank.model.world import Action, Rule, Transition
 
 
 def _in_flight(action: type[OnLink]) -> Callable[[RaftGroup], tuple[Action, ...]]:
-    """The action for each link that has a message, links ascending."""
+    """Return a function that lists ``action`` for each non-empty link, in ascending order."""
     return lambda group: tuple(action(*link) for link in group.network.queues)
 
 
 def cannot_receive(group: RaftGroup, action: OnLink, position: int) -> str | None:
-    """Why the message at ``position`` of the link cannot be delivered; None when it can."""
+    """Return why the link's message at ``position`` cannot be delivered, or None if it can."""
     waiting = group.network.waiting(action.source, action.target)
-    if position < 0 or not waiting[position : position + 1]:  # a search shows only the oldest
+    if position < 0 or not waiting[position : position + 1]:  # the search exposes only the oldest
         return f"message {position} from {action.source} to {action.target} does not exist"
     if group.network.is_cut(action.source, action.target):
         return f"the link from {action.source} to {action.target} is cut"
@@ -68,7 +68,7 @@ DELIVER: Rule[RaftGroup] = Rule(
 
 @frozen
 class Heal(Action):
-    """All links carry again."""
+    """All cut links are restored, except permanently broken ones."""
 
     def sentence(self) -> str:
         return "all links are healed"
@@ -105,16 +105,17 @@ DROP: Rule[RaftGroup] = fault_rule(
 
 @frozen
 class Duplicate(OnLink):
-    """The oldest message of a link will arrive twice."""
+    """The oldest message on a link is duplicated, so that it arrives twice."""
 
     def sentence(self) -> str:
         return f"the oldest message from {self.source} to {self.target} is doubled"
 
 
 def _cannot_double(group: RaftGroup, action: Duplicate) -> str | None:
-    """Raft takes whatever arrives twice but a proposal, which would be appended twice.
+    """Disallow duplicating a proposal, which would be appended twice.
 
-    The transport of etcd is a stream, and nobody sends a proposal again (``rafthttp``).
+    Raft tolerates duplicates of all other messages. etcd's transport is a stream and never resends
+    a proposal (``rafthttp``).
     """
     waiting = group.network.waiting(action.source, action.target)
     if waiting and waiting[0].type is MessageType.PROP:
@@ -140,9 +141,9 @@ DUPLICATE: Rule[RaftGroup] = fault_rule(
 
 @frozen
 class Reorder(OnLink):
-    """A message overtakes older ones on its link, and is delivered.
+    """A message is delivered ahead of older messages on its link.
 
-    ``position``: how many messages it overtakes, at least 1.
+    ``position``: the number of messages it overtakes, at least 1.
     """
 
     position: int = 1
@@ -195,7 +196,7 @@ CUT: Rule[RaftGroup] = fault_rule("cut", Cut, cut_link, links, _cannot_cut, weig
 
 @frozen
 class Isolate(OfMember):
-    """A member is cut off from all others, both ways."""
+    """A member is partitioned from all other members, in both directions."""
 
     def sentence(self) -> str:
         return f"member {self.member} is cut off"

@@ -1,11 +1,12 @@
-"""One Raft member, alone: a node with its disk and its application (etcdserver ``raft.go``).
+"""A single Raft member: a node with its disk and its application (etcdserver ``raft.go``).
 
-Rules of this file: what a member holds on disk (``Disk``) and in memory (``Memory``) are values of
-different types. :func:`step_member` knows no group: a member and what happens to it give the
-member afterwards, the messages that it sends to others, and what could be seen. After every input
-the node's Ready is taken at once and its order is kept (``model/raft/ready.py``): what the Ready
-says is written and nothing else, what promises nothing leaves, the rest waits until the disk has
-synced; committed entries wait to be applied.
+On-disk state (``Disk``) and in-memory state (``Memory``) have different types. :func:`step_member`
+is independent of the group: it maps a member and an input to the new member, the messages sent and
+the observations.
+
+After every input the node's Ready is taken immediately and handled in the required order
+(``model/raft/ready.py``). Exactly its contents are written. Messages that promise nothing are sent
+at once, the others wait for the disk sync, and committed entries are queued for applying.
 """
 
 from __future__ import annotations
@@ -63,16 +64,17 @@ from wavetank.model.world import Observation
 
 @frozen(slots=False)
 class Memory:
-    """What a crash loses: the running node, and what it has asked for that is not done yet.
+    """The volatile state that a crash loses: the running node and its pending work.
 
-    ``node``: the node itself; its Ready is always taken.
-    ``writes``: what the disk is still to hold, oldest first; all is synced together, with
-    asynchronous storage writes one by one.
-    ``told``: with those, what the disk has told the node and the node has not heard yet.
-    ``to_apply``: the entries that were handed out for applying, in order.
-    ``state``: the application's, with all applied that is not in ``to_apply``.
-    ``asked``: the reads of its own clients that are not confirmed yet, each with the latest context
-    it was asked under.
+    - ``node``: the Raft node. Its Ready has always been taken.
+    - ``writes``: pending disk writes, oldest first. They are synced together, or one by one with
+      asynchronous storage writes.
+    - ``told``: with asynchronous storage writes, the storage responses not yet received by the
+      node.
+    - ``to_apply``: committed entries waiting to be applied, in order.
+    - ``state``: the application's state, not yet including ``to_apply``.
+    - ``asked``: unconfirmed reads of the member's own clients, each with its latest request
+      context.
     """
 
     node: Node
@@ -85,12 +87,12 @@ class Memory:
 
 @frozen
 class Member:
-    """One member.
+    """A Raft member.
 
-    ``disk``: what Raft has written.
-    ``memory``: None while it is down.
-    ``saved``: what its application has on disk of its own; a crash leaves it.
-    ``application``: what it does with what is committed.
+    - ``disk``: the data that Raft has written.
+    - ``memory``: the volatile state, or None while the member is down.
+    - ``saved``: the application's own on-disk data, which survives a crash.
+    - ``application``: the state machine that applies committed entries.
     """
 
     disk: Disk
@@ -100,7 +102,7 @@ class Member:
 
 
 class Local(Enum):
-    """What can happen to a member that no message brings."""
+    """A member input that is not a message."""
 
     TICK = "its clock ticks"
     TIME_OUT = "its election timer fires"
@@ -114,14 +116,16 @@ class Local(Enum):
 _TICK, _TIME_OUT = (Message(kind, NONE, NONE) for kind in (MessageType.BEAT, MessageType.HUP))
 
 Input = Message | Local
-"""What can happen to a member: a message, from another or from its own application, or that."""
+"""An input to a member: a message from a peer or its own application, or a local event."""
 
 
 @frozen
 class Outcome:
-    """What became of a member: itself, the messages ``sent`` to others in order, what was seen.
+    """The result of one step of a member.
 
-    ``member``: what it is now. ``observed``: what the outside could see, in order.
+    - ``member``: the member's new state.
+    - ``sent``: the messages sent to other members, in order.
+    - ``observed``: the observations emitted, in order.
     """
 
     member: Member
@@ -132,7 +136,7 @@ class Outcome:
 def new_member(
     member_id: MemberId, config: NodeConfig, disk: Disk, saved: Hashable, application: Application
 ) -> Member:
-    """A member that is started for the first time; its disk says how its group begins."""
+    """Return a member started for the first time; ``disk`` holds the initial configuration."""
     node = start_node(member_id, config, disk.synced)
     memory = Memory(node, state=_booted(member_id, disk.synced, saved, application))
     return Member(disk, memory, saved, application)
@@ -143,7 +147,7 @@ def _booted(member_id: MemberId, stable: Stable, saved: Hashable, application: A
 
 
 def step_member(member: Member, given: Input) -> Outcome:
-    """The member after something has happened to it. It must be up."""
+    """Process one input. The member must be up."""
     memory = member.memory
     assert memory is not None
     doing = _Doing(member)
@@ -164,7 +168,7 @@ def step_member(member: Member, given: Input) -> Outcome:
 
 
 def read_asked(member: Member, read: str, context: str) -> Outcome:
-    """The application asks for a linearizable read, and remembers under which context it did."""
+    """Request a linearizable read, and record the context used for the request."""
     doing = _Doing(member)
     memory = doing.memory
     doing.memory = evolve(memory, asked=memory.asked.set(read, context))
@@ -174,7 +178,7 @@ def read_asked(member: Member, read: str, context: str) -> Outcome:
 
 
 def restart_member(member: Member, member_id: MemberId, config: NodeConfig) -> Outcome:
-    """The member runs again, from what is on its disk."""
+    """Restart the member from its disk."""
     stable = recovered(member.disk)
     node = start_node(member_id, config, stable)
     state = _booted(member_id, stable, member.saved, member.application)
@@ -187,19 +191,19 @@ def restart_member(member: Member, member_id: MemberId, config: NodeConfig) -> O
 
 
 def crash_member(member: Member, member_id: MemberId, kept: str) -> Outcome:
-    """The member loses its memory; ``kept`` as in :func:`left_after_crash`."""
+    """Crash the member, discarding its memory. For ``kept``, see :func:`left_after_crash`."""
     disk = left_after_crash(member.disk, kept)
     return Outcome(evolve(member, disk=disk, memory=None), (), (Crashed(member_id),))
 
 
 def tear_member(member: Member, member_id: MemberId) -> Outcome:
-    """The member loses its memory in the middle of writing its last new entry."""
+    """Crash the member in the middle of writing its last new entry."""
     disk = torn_by_crash(member.disk)
     return Outcome(evolve(member, disk=disk, memory=None), (), (Crashed(member_id),))
 
 
 def snapshot_of(member: Member) -> Snapshot:
-    """A snapshot of all that was applied: the application's, and the configuration as of then."""
+    """Return a snapshot of the application state and configuration at the applied index."""
     memory = member.memory
     assert memory is not None
     return _snapshot(memory, member.application)
@@ -213,7 +217,9 @@ def _snapshot(memory: Memory, application: Application) -> Snapshot:
 
 
 class _Doing:
-    """A member while something happens to it, with what it has sent and shown so far."""
+    """Mutable working copy of a member during one step, with the messages and observations so
+    far.
+    """
 
     def __init__(self, member: Member) -> None:
         assert member.memory is not None
@@ -225,7 +231,7 @@ class _Doing:
         self.seen: list[Observation] = []
 
     def outcome(self) -> Outcome:
-        """All of it."""
+        """Return the result of the step."""
         before = self.member
         if self.memory is before.memory and self.disk is before.disk:
             return Outcome(before, tuple(self.sent), tuple(self.seen))
@@ -233,19 +239,19 @@ class _Doing:
         return Outcome(member, tuple(self.sent), tuple(self.seen))
 
     def handled(self, before: Node, given: Message, after: Node) -> Node:
-        """The node after an input, which is shown where Raft runs alone."""
+        """Return ``after``, recording a ``Handled`` observation in the standalone Raft model."""
         if type(self.member.application) is ValueList:
             self.seen.append(Handled(before, given, after))
         return after
 
     def absorb(self, node: Node) -> None:
-        """Put the node back after an input, and do what its Ready asks for."""
+        """Store the node after an input and process its Ready, if the node has changed."""
         before = self.memory.node
         if node is not before:
             self.take(before, node)
 
     def take(self, before: Node, node: Node) -> None:
-        """Take the Ready of what an input has made of the node."""
+        """Take and process the Ready for the change from ``before`` to ``node``."""
         self.seen += progress_between(before, node)
         raw = RawNode(node, soft_state(before), hard_state(before))
         if not has_ready(raw):
@@ -256,7 +262,7 @@ class _Doing:
         memory = evolve(self.memory, node=raw.node)
         at_once = [self._with_current_state(each, memory) for each in at_once]
         if ready.snapshot is not None:
-            # All that waits to be applied is in the snapshot, and its bytes count no longer.
+            # The snapshot covers all entries waiting to be applied, so their size is released.
             node = evolve(raw.node, applying=Applying(raw.node.applying.index))
             memory = evolve(memory, node=node, to_apply=())
         elif ready.committed_entries:
@@ -267,13 +273,13 @@ class _Doing:
         if self.memory.writes or ready.must_sync or ready.snapshot is not None:
             self._ask(ready, waiting)
         else:
-            if ready.hard_state is not None:  # the commit index alone: it may be lost
+            if ready.hard_state is not None:  # only the commit index, which may be lost
                 self.disk = Disk(self.disk.synced, with_ready(self.disk.written, ready))
             at_once += waiting
         self._send(at_once)
 
     def _with_current_state(self, message: Message, memory: Memory) -> Message:
-        """A MsgSnap with a snapshot of what is applied now, which is never older than the node's.
+        """Give a MsgSnap a snapshot of the applied state, which is never older than the node's.
 
         The receiver may have become a member since the last snapshot was saved (etcdserver
         ``createMergedSnapshotMessage``).
@@ -283,7 +289,7 @@ class _Doing:
         return evolve(message, snapshot=_snapshot(memory, self.member.application))
 
     def _confirm(self, ready: Ready) -> None:
-        """The application learns which reads it may serve, and at which index."""
+        """Pass the confirmed reads and their read indexes to the application."""
         memory, node = self.memory, self.memory.node
         on_lease = node.config.read_only is ReadOnly.LEASE_BASED
         contexts = [each.context for each in ready.read_states]
@@ -297,7 +303,7 @@ class _Doing:
         self.memory = evolve(memory, asked=FrozenMap(left), state=state)
 
     def _ask(self, ready: Ready, waiting: list[Message]) -> None:
-        """Ask the disk to write what the Ready says, and to let ``waiting`` go once it is there."""
+        """Queue a disk write for the Ready, holding back ``waiting`` until it is synced."""
         disk, memory = self.disk, self.memory
         writes = memory.writes
         wanted = with_ready(writes[-1].stable if writes else disk.written, ready)
@@ -310,7 +316,7 @@ class _Doing:
         self.memory = evolve(memory, writes=writes)
 
     def release(self) -> None:
-        """The disk has done the oldest write: what waited for it is sent, the node is told."""
+        """Complete the oldest write: send the messages that waited for it and notify the node."""
         memory = self.memory
         done, left = memory.writes[0], memory.writes[1:]
         self.disk = Disk(done.stable, left[0].stable if left else done.stable)
@@ -323,13 +329,13 @@ class _Doing:
         self._send(done.messages)
 
     def _installed(self, memory: Memory, snapshot: Snapshot) -> Memory:
-        """The application's state is that of the snapshot."""
+        """Restore the application's state from ``snapshot``."""
         node = evolve(memory.node, snapshot=snapshot)
         state = self.member.application.restore(memory.state, snapshot)
         return evolve(memory, node=node, state=state)
 
     def _send(self, messages: Sequence[Message]) -> None:
-        """Send messages; those to the member itself arrive at once, but from a slow disk."""
+        """Send messages. Self-addressed ones arrive immediately, unless storage is asynchronous."""
         own: list[Message] = []
         for message in messages:
             (own if message.target == self.id else self.sent).append(message)
@@ -349,13 +355,13 @@ class _Doing:
         self.absorb(node)
 
     def hear_disk(self) -> None:
-        """The node hears all that its disk has told it."""
-        told = self.memory.told
+        """Deliver all pending storage responses to the node."""
+        responses = self.memory.told
         self.memory = evolve(self.memory, told=())
-        self._hear(told)
+        self._hear(responses)
 
     def apply(self) -> None:
-        """The application applies the next entry; the node, if that is a configuration change."""
+        """Apply the next entry to the application and, for a configuration change, to the node."""
         memory = self.memory
         entries, left = memory.to_apply[:1], memory.to_apply[1:]
         node = memory.node
@@ -370,7 +376,7 @@ class _Doing:
 
 
 def _sorted(ready: Ready, raw: RawNode) -> tuple[list[Message], list[Message]]:
-    """What a Ready sends: what may leave at once, and what must wait for its writes."""
+    """Split a Ready's messages into those to send now and those that wait for its writes."""
     at_once: list[Message] = []
     waiting: list[Message] = []
     for message in ready.messages:
@@ -387,7 +393,7 @@ def _sorted(ready: Ready, raw: RawNode) -> tuple[list[Message], list[Message]]:
 
 
 def _latest(held: tuple[Message, ...], more: list[Message]) -> tuple[Message, ...]:
-    """All that waits; of what the disk is to tell the node about its log, only the latest."""
+    """Merge waiting messages, dropping superseded MsgStorageAppendResp that carry no snapshot."""
     if any(message.type is MessageType.STORAGE_APPEND_RESP for message in more):
         held = tuple(
             message

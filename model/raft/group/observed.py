@@ -1,4 +1,4 @@
-"""What can be seen of a group of Raft members from outside."""
+"""Observations: the externally visible events of a Raft group."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from wavetank.model.world import Observation
 
 @frozen
 class BecameLeader(Observation):
-    """``member`` was elected in ``term``.
+    """``member`` was elected leader in ``term``.
 
-    ``log``: what it has then, its own first entry included; ``configuration``: as of what it has
-    applied.
+    ``log``: its log at that time, including its own first entry. ``configuration``: its
+    configuration as of the applied index.
     """
 
     member: MemberId
@@ -31,7 +31,7 @@ class BecameLeader(Observation):
 
 @frozen
 class Promised(Observation):
-    """``member`` has sent an acknowledgement or a vote: ``message``."""
+    """``member`` sent ``message``, which is an acknowledgement or a vote."""
 
     member: MemberId
     message: Message
@@ -42,10 +42,11 @@ class Promised(Observation):
 
 @frozen
 class Handled(Observation):
-    """A node was ``given`` an input: it was as ``before``, and is as ``after`` until its Ready.
+    """A node handled the input ``given``, going from ``before`` to ``after`` (prior to its Ready).
 
-    A tick is told as a MsgBeat, an election timer that fires as a MsgHup. It is seen only where
-    Raft runs alone: the worlds above it have the same node, and would pay at every message.
+    A tick is reported as a MsgBeat and an election timeout as a MsgHup. Only the standalone Raft
+    model emits this: the models built on it use the same node and would pay the cost on every
+    message.
     """
 
     before: Node
@@ -54,7 +55,7 @@ class Handled(Observation):
 
     @property
     def kind(self) -> str:
-        """What it was given, by etcd's name: ``MsgApp``."""
+        """The etcd name of the input's message type, for example ``MsgApp``."""
         name: str = self.given.type._value_
         return name
 
@@ -89,7 +90,7 @@ class Applied(Observation):
 
 @frozen
 class ReadInvoked(Observation):
-    """A client asks ``member`` for a linearizable read, known as ``context``."""
+    """A client requests a linearizable read from ``member``, identified by ``context``."""
 
     member: MemberId
     context: str
@@ -102,7 +103,7 @@ class ReadInvoked(Observation):
 class ReadConfirmed(Observation):
     """``member``, in ``term``, may serve the read ``context`` once it has applied ``index``.
 
-    ``on_lease``: its leader has not asked anybody whether it still leads.
+    ``on_lease``: the leader relied on its lease instead of confirming leadership with a quorum.
     """
 
     member: MemberId
@@ -117,7 +118,7 @@ class ReadConfirmed(Observation):
 
 @frozen
 class Crashed(Observation):
-    """``member`` has lost its memory; its disk holds what was synced, and perhaps more."""
+    """``member`` crashed and lost its memory. Its disk holds at least the synced data."""
 
     member: MemberId
 
@@ -127,7 +128,7 @@ class Crashed(Observation):
 
 @frozen
 class Restored(Observation):
-    """``member``'s application has taken over ``snapshot``."""
+    """``member``'s application was restored from ``snapshot``."""
 
     member: MemberId
     snapshot: Snapshot
@@ -138,7 +139,7 @@ class Restored(Observation):
 
 @frozen
 class Ticked(Observation):
-    """``member``'s clock, the skew of which is bounded, has advanced to ``clock`` ticks."""
+    """``member``'s clock advanced to ``clock`` ticks. Emitted only if clock skew is bounded."""
 
     member: MemberId
     clock: int
@@ -149,7 +150,7 @@ class Ticked(Observation):
 
 @frozen
 class Restarted(Observation):
-    """``member`` runs again, from its disk, with all that is in its ``snapshot`` applied."""
+    """``member`` restarted from its disk, with the state in ``snapshot`` applied."""
 
     member: MemberId
     snapshot: Snapshot = Snapshot()
@@ -159,7 +160,7 @@ class Restarted(Observation):
 
 
 def progress_between(before: Node, after: Node) -> list[Observation]:
-    """What an input has made visible: a new leader, committed entries."""
+    """Return the observations implied by a node's change: a new leader, committed entries."""
     seen: list[Observation] = []
     if after.role is Role.LEADER and before.role is not Role.LEADER:
         seen.append(BecameLeader(after.id, after.term, after.log, after.configuration))

@@ -1,4 +1,4 @@
-"""What clients ask of a group: proposals, and linearizable reads. A run may make so many."""
+"""Client actions on a Raft group: proposals and linearizable reads, limited per run."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from wavetank.model.world import Rule, Transition
 
 @frozen
 class Propose(OfMember):
-    """A client proposes the next value to a member that leads."""
+    """A client proposes the next value to a member that is, or knows, the leader."""
 
     def sentence(self) -> str:
         return f"a client proposes a value to member {self.member}"
@@ -32,7 +32,7 @@ PROPOSE: Rule[RaftGroup] = bounded(Propose, propose_value, "proposals", weight=6
 
 @frozen
 class ReadIndex(OfMember):
-    """A client asks a member for a linearizable read."""
+    """A client requests a linearizable read from a member."""
 
     def sentence(self) -> str:
         return f"a client asks member {self.member} for a linearizable read"
@@ -54,7 +54,7 @@ READ_INDEX: Rule[RaftGroup] = bounded(ReadIndex, read_at, "reads", weight=4)
 
 @frozen
 class RetryRead(OfMember):
-    """A member asks again for a read that was not confirmed yet."""
+    """A member retries its oldest unconfirmed read."""
 
     def sentence(self) -> str:
         return f"member {self.member} asks again for its oldest read"
@@ -70,10 +70,10 @@ def _cannot_retry(group: RaftGroup, action: RetryRead) -> str | None:
 
 
 def retry_context(read: str, context: str, number: int) -> str:
-    """The context of a retry: never one that was used before.
+    """Return a context for a retry that has never been used before.
 
-    A leader that has been deposed may still get answers to its earlier heartbeats; they must not
-    confirm a read that was asked later (etcd issue 20418).
+    A deposed leader can still receive responses to its earlier heartbeats, and these must not
+    confirm a read requested later (etcd issue 20418).
     """
     return f"{read}.{number}"
 

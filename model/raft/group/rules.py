@@ -1,4 +1,4 @@
-"""The table of the raft layer, and the kinds of its actions; each is in the file of its subject."""
+"""Rule table of the ``raft`` model. Each action is defined in the module for its subject."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ _FAULTS: tuple[Rule[RaftGroup], ...] = (
 _OF_SNAPSHOTS: tuple[Rule[RaftGroup], ...] = (COMPACT, REPORT_UNREACHABLE, REPORT_SNAPSHOT)
 
 CONSENSUS_RULES: tuple[Row[RaftGroup], ...] = (*_BY_ITSELF, DELIVER, RESTART, HEAL, *_FAULTS)
-"""What a group does whoever uses it: a layer above brings its own requests."""
+"""The rules shared by all models built on Raft, which add their own requests."""
 
 RULES: tuple[Row[RaftGroup], ...] = (
     *_BY_ITSELF,
@@ -98,4 +98,4 @@ RULES: tuple[Row[RaftGroup], ...] = (
     HEAL,
     *_FAULTS,
 )
-"""The table of the raft layer, the everyday first, then the faults."""
+"""All rules of the ``raft`` model: normal operation first, then faults."""

@@ -1,7 +1,7 @@
-"""Long ways to rare states, each as one action: a random walk seldom keeps to one for fifty steps.
+"""Compound actions that reach rare states, which random search seldom finds in fifty steps.
 
-Rules of this file: a story is a schedule of the group's own small steps, within the bounds and the
-faults of the run; a step that is not possible is left out. It ends where much is still under way.
+Each is a schedule of the group's primitive actions, within the run's bounds and fault limits.
+Disabled steps are skipped. A schedule ends while much work is still in progress.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _Part = Generator[Action, RaftGroup, RaftGroup]
 
 
 def leader_of(group: RaftGroup) -> MemberId:
-    """Who leads the latest term of those that are led; 0 for nobody."""
+    """Return the id of the leader with the highest term, or 0 if there is none."""
     nodes = filter(None, map(group.node, group.ids))
     return max(((n.term, n.id) for n in nodes if n.leader == n.id), default=(0, NONE))[1]
 
@@ -36,7 +36,7 @@ def _try(group: RaftGroup, *actions: Action) -> _Part:
 
 
 def _work(group: RaftGroup, *actions: Action, but: tuple[Action, ...] = ()) -> _Part:
-    """These actions, and then all that moves by itself, ``but`` for some steps."""
+    """Run ``actions``, then all background actions except those in ``but``."""
     group = yield from _try(group, *actions)
     for _ in range(PASSES_MOST):
         before = group
@@ -48,11 +48,14 @@ def _work(group: RaftGroup, *actions: Action, but: tuple[Action, ...] = ()) -> _
 
 @frozen
 class FallBehind(OfMember):
-    """A member is cut off while the others go on, and then hears of the leader again.
+    """A member is partitioned while the others make progress, and then reconnects to the leader.
 
-    ``heir``: who is to lead meanwhile. ``tail``: entries that the member has last, and does not
-    know committed. ``compacted``: entries after those it knows that the leader drops from its log.
-    ``outages``: how often; its disk finishes nothing from the first on, if it is asynchronous.
+    - ``heir``: the member that leads during the partition.
+    - ``tail``: number of entries at the end of the member's log that it does not know are
+      committed.
+    - ``compacted``: number of entries, after those the member knows, that the leader compacts away.
+    - ``outages``: number of partitions. If the member's disk is asynchronous, it completes no write
+      from the first partition on.
     """
 
     heir: MemberId
@@ -107,10 +110,10 @@ def _outage(group: RaftGroup, action: FallBehind, slow: tuple[Action, ...]) -> _
     group = yield from _try(group, *lost, raft.ReportSnapshot(heir, member, lost=True), raft.Heal())
     group = yield from _try(group, *(raft.Tick(heir),) * config.heartbeat_timeout)
     for _ in range(PASSES_MOST):
-        was = group.node(member)
+        before = group.node(member)
         group = yield from _try(group, raft.Deliver(member, heir), raft.Deliver(heir, member))
-        now = group.node(member)
-        if was is None or now is None or now.log != was.log:
+        after = group.node(member)
+        if before is None or after is None or after.log != before.log:
             break
         if not slow:
             group = yield from _try(group, raft.Sync(member), raft.Sync(heir))
@@ -119,9 +122,10 @@ def _outage(group: RaftGroup, action: FallBehind, slow: tuple[Action, ...]) -> _
 
 @frozen
 class AskAmidChange(OfMember):
-    """A leader is to read, write and hand over just before and after it applies a change.
+    """The leader gets a read, a write and a transfer just before and after a membership change.
 
-    ``change``: what is done with the member, as in ``ChangeMember``. It is also who is to lead.
+    The requests arrive around the step that applies the change. ``change``: the change to
+    ``member``, as in ``ChangeMember``. ``member`` is also the transfer's target.
     """
 
     change: str
@@ -139,7 +143,7 @@ def _cannot_ask_amid(group: RaftGroup, action: AskAmidChange) -> str | None:
 
 def _ask_amid(group: RaftGroup, action: AskAmidChange) -> Steps[RaftGroup]:
     leader = leader_of(group)
-    asked = (
+    requests = (
         raft.ReadIndex(leader),
         raft.Propose(leader),
         raft.TransferLeadership(leader, action.member),
@@ -147,7 +151,7 @@ def _ask_amid(group: RaftGroup, action: AskAmidChange) -> Steps[RaftGroup]:
     group = yield from _work(group)
     change = raft.ChangeMember(leader, action.change, action.member)
     group = yield from _work(group, change, but=(raft.Apply(leader),))
-    yield from _try(group, *asked, raft.Apply(leader), *asked)
+    yield from _try(group, *requests, raft.Apply(leader), *requests)
 
 
 STORIES: tuple[Schedule[RaftGroup], ...] = (
@@ -171,4 +175,4 @@ STORIES: tuple[Schedule[RaftGroup], ...] = (
         allowed=lambda group: group.config.stories and group.config.changes > 0,
     ),
 )
-"""Only where the configuration has ``stories``."""
+"""The compound actions, enabled only if the configuration sets ``stories``."""

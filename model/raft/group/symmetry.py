@@ -1,8 +1,9 @@
-"""No member of a group is special.
+"""Symmetry reduction over member ids: the members of a group are interchangeable.
 
-Two things go by name. How long a node waits before it stands for election stands for a draw, of
-which ``time_out`` is every outcome, for every member alike: so no clock may tick. In which order a
-node puts down what it sends to different members, no link shows.
+Two things depend on ids and are normalized. A node's election timeout stands in for a random draw;
+``time_out`` covers every outcome of that draw for all members equally, so the symmetry holds only
+if no clock ticks. The order in which a node queues messages to different members is not visible on
+any link.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from wavetank.model.sorts import MemberId
 
 
 def anonymous(memory: Memory) -> Memory:
-    """The memory of a member without what goes by name."""
+    """Return a member's memory with the id-dependent parts normalized."""
     writes = tuple(
         evolve(write, messages=tuple(sorted(write.messages, key=lambda sent: sent.target)))
         for write in memory.writes
@@ -28,7 +29,7 @@ def anonymous(memory: Memory) -> Memory:
 
 
 def of_members(group_of: Callable[[Any], RaftGroup]) -> Symmetry:
-    """That of the members of the group within a world."""
+    """Return the member symmetry of the Raft group that ``group_of`` extracts from a state."""
     return Symmetry(
         "members",
         MemberId,

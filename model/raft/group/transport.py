@@ -1,4 +1,4 @@
-"""What the transport reports to a leader."""
+"""Transport reports to a leader: unreachable followers and snapshot status."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def _progress(group: RaftGroup, action: ReportUnreachable | ReportSnapshot) -> P
 
 @frozen
 class ReportUnreachable(OfMember):
-    """The transport tells a leader that it cannot send to ``target``."""
+    """The transport reports to a leader that ``target`` is unreachable."""
 
     target: MemberId
 
@@ -66,9 +66,9 @@ REPORT_UNREACHABLE: Rule[RaftGroup] = Rule(
 
 @frozen
 class ReportSnapshot(OfMember):
-    """The transport tells a leader that a snapshot has arrived at ``target``, or was lost.
+    """The transport reports to a leader the status of a snapshot sent to ``target``.
 
-    ``lost``: which of the two.
+    ``lost``: True if the snapshot was lost, False if it arrived.
     """
 
     target: MemberId

@@ -1,4 +1,4 @@
-"""What moves in a group without a clock, a client or a fault."""
+"""Background work of a Raft group: the actions that need no clock, client or fault."""
 
 from __future__ import annotations
 
@@ -11,13 +11,15 @@ from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action, Row
 
 PASSES_MOST = 12
-"""Passes over all members until nothing moves, at most; a write takes about three."""
+"""Maximum number of passes over all members to reach quiescence. A write takes about three."""
 
 _ROWS: dict[type[Action], Row[RaftGroup]] = {row.action: row for row in RULES}
 
 
 def turns(group: RaftGroup) -> Iterator[Action]:
-    """What may move now: each link's oldest message, each disk, each state machine."""
+    """Yield the background actions to try: a delivery per link, then each disk and state
+    machine.
+    """
     for source, target in group.network.queues:
         yield Deliver(source, target)
     yield from _chores(tuple(group.members), group.config.async_storage_writes)
@@ -25,11 +27,11 @@ def turns(group: RaftGroup) -> Iterator[Action]:
 
 @lru_cache(maxsize=64)
 def _chores(members: tuple[MemberId, ...], hear: bool) -> tuple[Action, ...]:
-    """What members may do by themselves; only those with an asynchronous disk hear of it."""
+    """Return the members' local background actions, with ``HearDisk`` only if ``hear`` is set."""
     kinds = (Sync, HearDisk, Apply) if hear else (Sync, Apply)
     return tuple(kind(member) for kind in kinds for member in members)
 
 
 def is_possible(group: RaftGroup, action: Action) -> bool:
-    """Whether one of the group's own actions is enabled."""
+    """Return whether a primitive action of the group is enabled."""
     return _ROWS[type(action)].why_not(group, action) is None
