@@ -1,11 +1,11 @@
-"""The namespace controller: what is in a namespace goes before it does.
+"""Namespace controller: deletes a terminating namespace's contents, then finalizes it.
 
-Models ``pkg/controller/namespace/deletion/namespaced_resources_deleter.go``. Rules of this file: it
-trusts no cache about what is in a namespace: each kind that is served is listed, live; and only
-when every list is empty it gives up its finalizer. Pods go first: what protects them, a policy say,
-stays until the last has ended (``OrderedNamespaceDeletion``, since Kubernetes 1.33). What takes
-longer (a pod's grace, somebody's finalizer) is told in the namespace's conditions, and looked at
-again.
+Models ``pkg/controller/namespace/deletion/namespaced_resources_deleter.go``. It lists every served
+kind from the API server, never from a cache, and removes its finalizer only when all lists are
+empty. Pods are deleted first, so that objects that protect them, such as policies, remain until the
+last pod is gone (``OrderedNamespaceDeletion``, since Kubernetes 1.33). Content that takes longer,
+because of a grace period or a finalizer, is reported in the namespace's conditions and checked
+again later.
 """
 
 from __future__ import annotations
@@ -35,10 +35,10 @@ from wavetank.model.program import Program, program
 from wavetank.model.sorts import ProcessName
 
 FINALIZER = "kubernetes"
-"""How the controller is called in the finalizers of a namespace's spec."""
+"""This controller's entry in a namespace's ``spec.finalizers``."""
 
 FINALIZER_SECONDS = 15
-"""How long something is expected to take that waits for a finalizer."""
+"""Estimated seconds until an object that waits for a finalizer is gone."""
 
 ALL_IS_WELL = {
     "NamespaceDeletionDiscoveryFailure": "ResourcesDiscovered",
@@ -47,71 +47,72 @@ ALL_IS_WELL = {
     "NamespaceContentRemaining": "ContentRemoved",
     "NamespaceFinalizersRemaining": "ContentHasNoFinalizers",
 }
-"""The conditions of a namespace on its way out, each with its reason for being false."""
+"""Condition types of a terminating namespace, each with its reason when False."""
 
 
 def kinds_in_namespaces(view: View) -> Iterator[str]:
-    """The kinds of everything that can be in a namespace, custom ones included."""
+    """Yield all namespaced kinds, including custom ones."""
     yield from (row.name for row in ROWS if row.namespaced)
     for definition in view.list(CustomResourceDefinition):
         yield from (row.name for _, row in defined_kinds(definition) if row.namespaced)
 
 
 def empty(kind: str, namespace: str) -> Program[Ask, Any, tuple[Any, ...] | Response]:
-    """Delete all objects of a kind; those that are left after it, or the answer that is none."""
-    there: Response = yield List(kind, f"{namespace}/")
-    if not there.ok:
-        return there
-    if not there.obj:
+    """Delete all objects of a kind in the namespace. Return those left, or a failed response."""
+    listed: Response = yield List(kind, f"{namespace}/")
+    if not listed.ok:
+        return listed
+    if not listed.obj:
         return ()
-    for obj in (found.value for found in there.obj):
+    for obj in (item.value for item in listed.obj):
         if not is_deleting(obj):
-            gone: Response = yield Delete(kind, key_of(obj), uid=obj.metadata.uid)
-            if has_failed(gone):
-                return gone
-    left: Response = yield List(kind, f"{namespace}/")
-    return tuple(found.value for found in left.obj) if left.ok else left
+            deleted: Response = yield Delete(kind, key_of(obj), uid=obj.metadata.uid)
+            if has_failed(deleted):
+                return deleted
+    remaining: Response = yield List(kind, f"{namespace}/")
+    return tuple(item.value for item in remaining.obj) if remaining.ok else remaining
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Empty a namespace that is on its way out, then let it go."""
+    """Delete the contents of a terminating namespace, then remove the finalizer."""
     cached = view.get(Namespace, key)
     if cached is None or not is_deleting(cached):
         return None
-    live: Response = yield Get(Namespace.kind, key)  # another one may bear the name by now
+    live: Response = yield Get(Namespace.kind, key)  # it may have been recreated
     if not live.ok:
         return again_after(live) if has_failed(live) else Reconciled(note="it is gone")
     namespace: Namespace = live.obj
     if not is_deleting(namespace) or not namespace.spec.finalizers:
         return None
-    left: dict[str, tuple[Any, ...]] = {}
+    remaining: dict[str, tuple[Any, ...]] = {}
     for kind in dict.fromkeys((Pod.kind, *kinds_in_namespaces(view))):
-        found = yield from empty(kind, key)
-        if isinstance(found, Response):
-            return again_after(found)
-        if found:
-            left[kind] = found
-        if Pod.kind in left:
+        objects = yield from empty(kind, key)
+        if isinstance(objects, Response):
+            return again_after(objects)
+        if objects:
+            remaining[kind] = objects
+        if Pod.kind in remaining:
             break
-    # While it waits for pods it has counted nothing, and says so as if nothing were left.
+    # While waiting for pods the controller has counted nothing, so the conditions report no
+    # remaining content.
     conditions = conditions_of(
-        {} if Pod.kind in left else left, namespace.status.conditions, view.now
+        {} if Pod.kind in remaining else remaining, namespace.status.conditions, view.now
     )
     if conditions != namespace.status.conditions:
         status = evolve(namespace.status, conditions=conditions)
         yield UpdateStatus(evolve(namespace, status=status), live.resource_version)
-    if left:
-        return Reconciled(seconds_for(left) // 2 + 1, f"{', '.join(left)} are left in it")
+    if remaining:
+        return Reconciled(seconds_for(remaining) // 2 + 1, f"{', '.join(remaining)} are left in it")
     finalizers = tuple(name for name in namespace.spec.finalizers if name != FINALIZER)
-    answer: Response = yield Finalize(key, finalizers)
-    if has_failed(answer):
-        return again_after(answer)
+    response: Response = yield Finalize(key, finalizers)
+    if has_failed(response):
+        return again_after(response)
     return Reconciled(note="it is empty")
 
 
 def seconds_for(left: Mapping[str, tuple[Any, ...]]) -> int:
-    """How long what is left is expected to take."""
+    """Estimate the seconds until the remaining objects are gone."""
     return max(
         obj.metadata.deletion_grace_period_seconds or FINALIZER_SECONDS
         for objects in left.values()
@@ -122,23 +123,23 @@ def seconds_for(left: Mapping[str, tuple[Any, ...]]) -> int:
 def conditions_of(
     left: Mapping[str, tuple[Any, ...]], had: tuple[Condition, ...], now: int
 ) -> tuple[Condition, ...]:
-    """What is told of a namespace in which this is left."""
+    """Return the namespace's conditions for the objects ``left``; ``had`` are the previous ones."""
     counts = ", ".join(f"{kind} has {len(objects)}" for kind, objects in left.items())
-    held = Counter(
+    finalizers = Counter(
         name for each in left.values() for obj in each for name in obj.metadata.finalizers
     )
-    names = ", ".join(f"{name} in {count}" for name, count in held.items())
-    told = {type: Condition(type, "False", now, reason) for type, reason in ALL_IS_WELL.items()}
-    for type, reason, what in (
+    names = ", ".join(f"{name} in {count}" for name, count in finalizers.items())
+    by_type = {type: Condition(type, "False", now, reason) for type, reason in ALL_IS_WELL.items()}
+    for type, reason, details in (
         ("NamespaceContentRemaining", "SomeResourcesRemain", counts),
         ("NamespaceFinalizersRemaining", "SomeFinalizersRemain", names),
     ):
-        if what:
-            told[type] = Condition(type, "True", now, reason, f"left: {what}")
+        if details:
+            by_type[type] = Condition(type, "True", now, reason, f"left: {details}")
     since = {(each.type, each.status): each.last_transition_time for each in had}
     return tuple(
         evolve(each, last_transition_time=since.get((each.type, each.status), now))
-        for each in told.values()
+        for each in by_type.values()
     )
 
 

@@ -1,9 +1,9 @@
-"""The ReplicaSet of a Deployment's template: how it is told, named, numbered and made.
+"""A Deployment's new ReplicaSet: identification, naming, revision numbers and creation.
 
-Models ``getNewReplicaSet`` (pkg/controller/deployment/sync.go) and ``deployment_util.go``. Rules of
-this file: a ReplicaSet is of the Deployment's template when the two are equal, the hash left out.
-It is named by that hash, which has only :data:`HASHES` values here, so that two templates meet in
-one name often enough to matter (kubernetes/kubernetes#29735).
+Models ``getNewReplicaSet`` (pkg/controller/deployment/sync.go) and ``deployment_util.go``. A
+ReplicaSet is the new one if its template equals the Deployment's, ignoring the hash label. Its name
+contains the template hash, which has only :data:`HASHES` values here so that collisions are
+frequent enough to matter (kubernetes/kubernetes#29735).
 """
 
 from __future__ import annotations
@@ -27,54 +27,55 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
 
 HASHES = 2
-"""Values of the template hash. The real one has 27^10; collisions are as real, and rarer."""
+"""Number of template hash values. The real hash has 27^10, so it collides too, but rarely."""
 
 HASH_LABEL = "pod-template-hash"
 DESIRED = "deployment.kubernetes.io/desired-replicas"
 MOST = "deployment.kubernetes.io/max-replicas"
 REVISION = "deployment.kubernetes.io/revision"
-"""By this users find an older version again; that of the current template is the highest."""
+"""Annotation with the revision number, used for rollbacks. The current one is the highest."""
 
 HISTORY = "deployment.kubernetes.io/revision-history"
-"""The revisions that a ReplicaSet has had before, with commas."""
+"""Annotation with a ReplicaSet's previous revision numbers, separated by commas."""
 
 ROLLBACK = "deprecated.deployment.rollback.to"
-"""By this clients of old API versions ask for an older version; ``kubectl`` writes the template."""
+"""Annotation by which old API clients request a rollback; ``kubectl`` writes the template."""
 
 _ITS_OWN = {
     "kubectl.kubernetes.io/last-applied-configuration",
     *(REVISION, HISTORY, DESIRED, MOST, ROLLBACK),
 }
-"""Annotations of a Deployment that are about nothing but itself."""
+"""Annotations that are not copied between a Deployment and its ReplicaSets."""
 
 
 def template_hash(template: PodTemplate, collision_count: int) -> str:
-    """The hash of a template; ``collision_count`` makes it another one after a collision.
+    """Return the template's hash; ``collision_count`` changes it after a collision.
 
-    It is of the template's JSON, so that it does not depend on which fields the model reads.
+    The hash covers the template's JSON, so it does not depend on which fields the model reads.
     """
     hashed = str(int(digest(freeze(encode(template, terse=True))), 16) % HASHES)
     return f"{hashed}c{collision_count}" if collision_count else hashed
 
 
 def is_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
-    """Whether a ReplicaSet that has our name is not ours, or is of another template.
+    """Return whether a ReplicaSet with the desired name has another owner or another template.
 
-    Then the hash has to change, by ``status.collisionCount`` (kubernetes/kubernetes#44774).
+    If so, ``status.collisionCount`` must be incremented to change the hash
+    (kubernetes/kubernetes#44774).
     """
     owner = controller_of(existing)
-    ours = owner is not None and owner.uid == deployment.metadata.uid
-    return not ours or not same_template(existing, deployment)
+    is_owned = owner is not None and owner.uid == deployment.metadata.uid
+    return not is_owned or not same_template(existing, deployment)
 
 
 def same_template(rs: ReplicaSet, deployment: Deployment) -> bool:
-    """Whether the ReplicaSet is of the Deployment's template, the hash label left out."""
+    """Return whether the ReplicaSet has the Deployment's template, ignoring the hash label."""
     template = rs.spec.template
     return labelled(template, template.labels.discard(HASH_LABEL)) == deployment.spec.template
 
 
 def labelled(template: PodTemplate, labels: FrozenMap[str, str]) -> PodTemplate:
-    """The template with these labels."""
+    """Return the template with its labels replaced."""
     return evolve(template, metadata=evolve(template.metadata, labels=labels))
 
 
@@ -86,24 +87,26 @@ def create_new(
     *,
     in_full: bool,
 ) -> Program[Ask, Any, Reconciled]:
-    """The ReplicaSet of the current template; on a name that is taken, another hash.
+    """Create the ReplicaSet for the current template, or count a collision if the name is taken.
 
-    Models ``getNewReplicaSet``: that the name is taken is what the API server says.
+    Models ``getNewReplicaSet``: a collision is detected from the API server's response.
     """
     wanted = new_replica_set(deployment, owned, strategy)
     name = wanted.metadata.name
-    made: Response = yield Create(wanted)
-    if made.reason != "AlreadyExists":
-        told = with_creation(deployment, name, made, view.now) if in_full else deployment
-        answer: Response = made if told == deployment else (yield view.update_status(told))
-        for each in (made, answer):
+    created: Response = yield Create(wanted)
+    if created.reason != "AlreadyExists":
+        updated = with_creation(deployment, name, created, view.now) if in_full else deployment
+        response: Response = (
+            created if updated == deployment else (yield view.update_status(updated))
+        )
+        for each in (created, response):
             if not each.ok:
                 return again_after(each)
         return Reconciled(note=f"create {name} with {wanted.spec.replicas}")
-    found: Response = yield Get(ReplicaSet.kind, key_of(wanted))
-    if not found.ok:
-        return again_after(found)
-    if not is_collision(found.obj, deployment):
+    existing: Response = yield Get(ReplicaSet.kind, key_of(wanted))
+    if not existing.ok:
+        return again_after(existing)
+    if not is_collision(existing.obj, deployment):
         return Reconciled(note=f"{name} is there already")
     count = deployment.status.collision_count + 1
     status = evolve(deployment.status, collision_count=count)
@@ -114,7 +117,7 @@ def create_new(
 def new_replica_set(
     deployment: Deployment, owned: list[ReplicaSet], strategy: Strategy
 ) -> ReplicaSet:
-    """The ReplicaSet of the Deployment's template, with as many replicas as it may start with."""
+    """Build the ReplicaSet for the Deployment's template, with its initial replica count."""
     meta, spec = deployment.metadata, deployment.spec
     hashed = template_hash(spec.template, deployment.status.collision_count)
     total = sum(rs.spec.replicas for rs in owned)
@@ -138,53 +141,58 @@ def new_replica_set(
 
 
 def sized(notes: FrozenMap[str, str], strategy: Strategy) -> FrozenMap[str, str]:
-    """The annotations, which now say for which size of the Deployment the ReplicaSet was scaled."""
+    """Return the annotations with desired-replicas and max-replicas set from the strategy."""
     return notes.set(DESIRED, str(strategy.replicas)).set(MOST, str(strategy.most))
 
 
 def inherited(notes: FrozenMap[str, str], of: Deployment | ReplicaSet) -> FrozenMap[str, str]:
-    """The annotations with those ``of`` the other which say why there is this version."""
-    theirs = of.metadata.annotations
-    return notes.update({key: value for key, value in theirs.items() if key not in _ITS_OWN})
+    """Return the annotations updated with those of ``of``, except the ones in ``_ITS_OWN``."""
+    source = of.metadata.annotations
+    return notes.update({key: value for key, value in source.items() if key not in _ITS_OWN})
 
 
 def with_revision(deployment: Deployment, revision: int) -> Deployment:
-    """The Deployment, which says that this is the revision of its template."""
-    notes = deployment.metadata.annotations.set(REVISION, str(revision))
-    return evolve(deployment, metadata=evolve(deployment.metadata, annotations=notes))
+    """Return the Deployment with its revision annotation set."""
+    annotations = deployment.metadata.annotations.set(REVISION, str(revision))
+    return evolve(deployment, metadata=evolve(deployment.metadata, annotations=annotations))
 
 
 def rolled_back(deployment: Deployment, owned: list[ReplicaSet]) -> Deployment:
-    """The Deployment as of the revision that its annotation asks for, without that.
+    """Return the Deployment rolled back as its rollback annotation requests, with that removed.
 
-    Revision 0: the one before the last. One that there is none of changes nothing.
+    Revision 0 means the previous revision. An unknown revision leaves the template unchanged.
     """
-    numbered = {revision_of(rs): rs for rs in owned if revision_of(rs)}
-    said = number_in(deployment, ROLLBACK)
-    wanted = {said} & numbered.keys() if said else sorted(numbered)[-2:-1]
-    notes, template = deployment.metadata.annotations.discard(ROLLBACK), deployment.spec.template
-    for rs in map(numbered.__getitem__, wanted):
+    by_revision = {revision_of(rs): rs for rs in owned if revision_of(rs)}
+    requested = number_in(deployment, ROLLBACK)
+    wanted = {requested} & by_revision.keys() if requested else sorted(by_revision)[-2:-1]
+    annotations, template = (
+        deployment.metadata.annotations.discard(ROLLBACK),
+        deployment.spec.template,
+    )
+    for rs in map(by_revision.__getitem__, wanted):
         if not same_template(rs, deployment):
             template = labelled(rs.spec.template, rs.spec.template.labels.discard(HASH_LABEL))
-            notes = inherited(FrozenMap({k: v for k, v in notes.items() if k in _ITS_OWN}), rs)
+            annotations = inherited(
+                FrozenMap({k: v for k, v in annotations.items() if k in _ITS_OWN}), rs
+            )
     return evolve(
         deployment,
-        metadata=evolve(deployment.metadata, annotations=notes),
+        metadata=evolve(deployment.metadata, annotations=annotations),
         spec=evolve(deployment.spec, template=template),
     )
 
 
 def number_in(obj: Deployment | ReplicaSet, annotation: str) -> int | None:
-    """What the annotation says, None where there is none or it is no number."""
-    said = obj.metadata.annotations.get(annotation, "")
-    return int(said) if said.isdecimal() else None
+    """Return the annotation as an integer, or None if it is missing or not a number."""
+    value = obj.metadata.annotations.get(annotation, "")
+    return int(value) if value.isdecimal() else None
 
 
 def revision_of(rs: ReplicaSet) -> int:
-    """Which version of the Deployment it was made for, or came back for; 0 when nobody says."""
+    """Return the ReplicaSet's revision number, or 0 if it has none."""
     return number_in(rs, REVISION) or 0
 
 
 def next_revision(owned: list[ReplicaSet], new: ReplicaSet | None) -> int:
-    """The revision of the current template: one more than all others have (``MaxRevision``)."""
+    """Return the current template's revision: the highest old one plus 1 (``MaxRevision``)."""
     return 1 + max((revision_of(rs) for rs in owned if rs is not new), default=0)

@@ -1,12 +1,14 @@
-"""The node lifecycle controller: who has stopped reporting, and what becomes of its pods.
+"""Node lifecycle controller: detects unresponsive nodes, taints them and evicts their pods.
 
-Models ``pkg/controller/nodelifecycle`` and the taint eviction controller. Rules of this file: a
-node is silent when its lease has not changed for ``--node-monitor-grace-period`` of this
-controller's *own* clock since it saw it last change. Its Ready condition becomes Unknown and its
-pods are no longer ready; then it is tainted against new pods, and, one node of a zone after the
-other (``zones.py``), for eviction (``taint_eviction.py``). When every zone is silent it is the
-master that is cut off: then nobody is evicted (kubernetes/kubernetes#28832). It looks every five
-seconds, and at once when a node changes; what could not be written is seen in the next look.
+Models ``pkg/controller/nodelifecycle`` and the taint eviction controller. A node is unresponsive
+when the controller has seen no change to its Lease for ``--node-monitor-grace-period``, measured on
+the controller's *own* clock. Its Ready condition then becomes Unknown and its pods are marked not
+ready. It gets a NoSchedule taint and, rate-limited per zone (``zones.py``), a NoExecute taint
+(``taint_eviction.py``).
+
+If every zone is down, the controller assumes that the control plane is partitioned and evicts
+nothing (kubernetes/kubernetes#28832). It syncs every five seconds and whenever a node changes.
+Failed writes are left to the next sync.
 """
 
 from __future__ import annotations
@@ -48,7 +50,7 @@ MONITOR = "monitor"
 MONITOR_SECONDS = 5
 
 TAINT_OF = {"Unknown": UNREACHABLE, "False": NOT_READY}
-"""The key of the taints of a node by its Ready condition; one that is ready has none of them."""
+"""Taint key for each status of the Ready condition. A ready node has neither taint."""
 
 
 PRESSURE_TAINTS = {
@@ -57,17 +59,17 @@ PRESSURE_TAINTS = {
     "PIDPressure": "node.kubernetes.io/pid-pressure",
     "NetworkUnavailable": "node.kubernetes.io/network-unavailable",
 }
-"""The key of the taint against new pods for each condition of a node that runs short."""
+"""NoSchedule taint key for each node pressure or network condition."""
 
 _OURS = frozenset({*TAINT_OF.values(), *PRESSURE_TAINTS.values()})
 
 
 @frozen
 class Heard:
-    """When a node was last heard of: the renew time of its lease, and our clock then.
+    """A node's last observed heartbeat.
 
-    ``renew_time``: seconds on the node's clock, as its lease says. ``at``: seconds on the
-    controller's clock.
+    ``renew_time``: the Lease's renewTime, in seconds on the node's clock. ``at``: when it was
+    observed, in seconds on the controller's clock.
     """
 
     renew_time: Moment
@@ -76,11 +78,12 @@ class Heard:
 
 @frozen
 class Memory:
-    """What the controller remembers from one look to the next; times on its own clock.
+    """The controller's state between syncs. Times are on its own clock.
 
-    ``heard``: by node, when it was last heard of. ``cut_off``: whether every zone was silent.
-    ``emptied``: by zone, when a node of it was last tainted for eviction, or none could be.
-    ``evictions``: the pods that have to leave, by key.
+    - ``heard``: the last heartbeat of each node.
+    - ``cut_off``: whether all zones were fully disrupted.
+    - ``emptied``: by zone, when a node last got a NoExecute taint, or tainting was last suspended.
+    - ``evictions``: the scheduled pod evictions, by pod key.
     """
 
     heard: FrozenMap[NodeName, Heard] = FrozenMap()
@@ -90,13 +93,15 @@ class Memory:
 
 
 def delete_of(key: ObjectKey) -> Delete:
-    """The deletion of a pod whose node is lost: by name, as the controller really sends it."""
+    """Return the request that evicts a pod from a lost node. As upstream, it deletes by name
+    only.
+    """
     return Delete("Pod", key)
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Look at all nodes: who is silent, which taints that makes, who has to leave."""
+    """Check all nodes' heartbeats, update their conditions and taints, and evict pods."""
     now, nodes = view.now, view.list(Node)
     memory: Memory = yield Recall()
     heard = listen(view, memory, nodes)
@@ -104,7 +109,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     silent = {name for name, each in heard.items() if now - each.at > grace}
     zones = _zones(nodes)
     cut_off = is_full_disruption(_state(each, silent) for each in zones.values())
-    if memory.cut_off and not cut_off:  # whoever is still silent is given its grace anew
+    if memory.cut_off and not cut_off:  # restart the grace period of every node
         heard = FrozenMap({name: evolve(each, at=now) for name, each in heard.items()})
     writes: list[Request] = list(_health(view, nodes, silent))
     chosen, emptied = _next_to_empty(view, zones, silent, memory.emptied, cut_off)
@@ -120,41 +125,43 @@ def reconcile(view: View, key: str) -> Reconciling:
         if status != pod.status:
             writes.append(view.update_status(evolve(pod, status=status)))
         writes.append(delete_of(each))
-    for write in writes:  # noqa: UP028, a list takes no answers
+    for write in writes:  # noqa: UP028, a list iterator has no send()
         yield write
     return Reconciled(MONITOR_SECONDS)
 
 
 def listen(view: View, memory: Memory, nodes: Sequence[Node]) -> FrozenMap[NodeName, Heard]:
-    """By node when it was last heard of: now, if its lease was renewed since the last look."""
+    """Return each node's last heartbeat, which is now if its Lease was renewed since the last
+    sync.
+    """
     heard = {}
     for node in nodes:
         name = node.metadata.name
         lease = view.get(Lease, f"{NODE_LEASES}/{name}")
         renewed = -1 if lease is None else lease.spec.renew_time
-        news = Heard(renewed, view.now)
-        before = memory.heard.get(name, news)
-        heard[name] = news if renewed > before.renew_time else before
+        heartbeat = Heard(renewed, view.now)
+        before = memory.heard.get(name, heartbeat)
+        heard[name] = heartbeat if renewed > before.renew_time else before
     return FrozenMap(heard)
 
 
 def ready_of(node: Node) -> str:
-    """Its Ready condition, "" while nobody has told any."""
+    """Return the status of the node's Ready condition, or "" if none has been reported."""
     found = condition(node.status.conditions, READY)
     return "" if found is None else found.status
 
 
 def _health(view: View, nodes: Sequence[Node], silent: set[str]) -> Iterator[Request]:
-    """Of a silent node all is Unknown that its kubelet has told, and its pods are not ready."""
+    """Yield writes that mark unresponsive nodes' conditions Unknown and their pods not ready."""
     for node in nodes:
-        name, status, said = node.metadata.name, node.status, ready_of(node)
-        if name in silent and said != "Unknown":
-            told = with_condition(status.conditions, READY, "Unknown", view.now)
-            for each in told:
+        name, status, ready = node.metadata.name, node.status, ready_of(node)
+        if name in silent and ready != "Unknown":
+            conditions = with_condition(status.conditions, READY, "Unknown", view.now)
+            for each in conditions:
                 if each.type.endswith("Pressure"):
-                    told = with_condition(told, each.type, "Unknown", view.now)
-            yield view.update_status(evolve(node, status=evolve(status, conditions=told)))
-        elif said != "Unknown":
+                    conditions = with_condition(conditions, each.type, "Unknown", view.now)
+            yield view.update_status(evolve(node, status=evolve(status, conditions=conditions)))
+        elif ready != "Unknown":
             continue
         for pod in view.on_node(Pod, name):
             if pod.status.ready:
@@ -182,14 +189,14 @@ def _next_to_empty(
     emptied: FrozenMap[str, Moment],
     cut_off: bool,
 ) -> tuple[set[str], FrozenMap[str, Moment]]:
-    """The nodes that are tainted for eviction now, one of a zone at most, and when each was."""
+    """Choose at most one node per zone to taint NoExecute; return them and the updated times."""
     chosen = set()
     for zone, nodes in zones.items():
         waiting = [node for node in nodes if ready_of(node) in TAINT_OF and not _is_emptied(node)]
         large = view.flag("large-cluster-size-threshold")
         wait = seconds_between(_state(nodes, silent), len(nodes), large)
         last = emptied.get(zone)
-        if cut_off or wait is None:  # a limiter that is swapped in begins without a token
+        if cut_off or wait is None:  # a replaced rate limiter starts without a token
             emptied = emptied.set(zone, view.now)
         elif waiting and (last is None or view.now - last >= wait):
             chosen.add(min(waiting, key=_since).metadata.name)
@@ -198,7 +205,7 @@ def _next_to_empty(
 
 
 def _since(node: Node) -> tuple[int, str]:
-    """Since when it is not ready, then its name."""
+    """Return a sort key: the time the node became not ready, then its name."""
     found = condition(node.status.conditions, READY)
     since = None if found is None else found.last_transition_time
     return since or 0, node.metadata.name
@@ -211,10 +218,10 @@ def _is_emptied(node: Node) -> bool:
 
 
 def taints_of(node: Node, now: int, *, is_emptied: bool, cut_off: bool) -> tuple[Taint, ...]:
-    """The taints that the node should have: those of others, and ours as its condition says.
+    """Return the node's desired taints: foreign taints, plus those that its conditions imply.
 
-    ``is_emptied``: it gets the one that evicts its pods now; one that has it keeps it, unless the
-    master is ``cut_off``.
+    With ``is_emptied``, the node gets the NoExecute taint now. A node that already has that taint
+    keeps it, unless the control plane is partitioned (``cut_off``).
     """
     wanted = [
         (PRESSURE_TAINTS[each.type], "NoSchedule")

@@ -1,7 +1,7 @@
-"""Since when a controller knows of something, for its memory.
+"""Timestamp wrapper for a controller's memory: when the controller first observed something.
 
-A bare number there would not be known for a time: the form of the world would stay the same while
-the controller waits, and that is a livelock.
+A bare number would not be recognized as a time. The state's canonical form would then stay the same
+while the controller waits, which looks like a livelock.
 """
 
 from attrs import frozen
@@ -11,6 +11,6 @@ from wavetank.model.sorts import Moment
 
 @frozen
 class Noticed:
-    """``at``: seconds on the controller's own clock."""
+    """The time of an observation: ``at``, in seconds on the controller's own clock."""
 
     at: Moment

@@ -1,8 +1,8 @@
-"""The pod garbage collector: pods that nobody else will ever remove.
+"""Pod garbage collector: deletes pods that no other component will remove.
 
-Models ``pkg/controller/podgc/gc_controller.go``. Rules of this file: it looks every twenty seconds,
-and deletes by force, after it has told that the pod has failed. Whether a node is really gone is
-asked of the API server, once the cache has missed it for forty seconds.
+Models ``pkg/controller/podgc/gc_controller.go``. It runs every 20 seconds, marks non-terminal pods
+Failed, and force-deletes them. Once a node has been missing from the cache for 40 seconds, the API
+server is queried to confirm that it is gone.
 """
 
 from __future__ import annotations
@@ -27,25 +27,25 @@ SWEEP = "sweep"
 SWEEP_SECONDS = 20
 
 QUARANTINE_SECONDS = 40
-"""For how long a node has to be missing before its pods are looked at."""
+"""Seconds that a node must be missing before its pods are collected."""
 
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
-"""The taint by which somebody says that a node is switched off, and will stay so."""
+"""Taint that declares that a node is shut down and will stay down."""
 
 Missing = FrozenMap[NodeName, Noticed]
-"""The nodes that pods are bound to and that are not there, and since when."""
+"""Missing nodes that still have pods bound to them, and since when."""
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Look at all pods once, and remove those that are left over."""
+    """Delete excess terminated pods, stuck terminating pods and pods on deleted nodes."""
     pods, now = view.list(Pod), view.now
-    named = {pod.spec.node_name for pod in pods if pod.spec.node_name}
+    node_names = {pod.spec.node_name for pod in pods if pod.spec.node_name}
     known: Missing = yield Recall()
     missing = FrozenMap(
         {
             name: known.get(name, Noticed(now))
-            for name in sorted(named)
+            for name in sorted(node_names)
             if view.get(Node, name) is None
         }
     )
@@ -56,19 +56,18 @@ def reconcile(view: View, key: str) -> Reconciling:
             live: Response = yield Get(Node.kind, name)
             if live.code == 404:
                 gone.add(name)
-    left_over = [*surplus(pods, view.flag("terminated-pod-gc-threshold")), *_stuck(view, pods)]
-    left_over.extend(pod for pod in pods if pod.spec.node_name in gone)
-    for pod in dict.fromkeys(left_over):
-        is_lost = pod.spec.node_name in gone
+    garbage = [*surplus(pods, view.flag("terminated-pod-gc-threshold")), *_stuck(view, pods)]
+    garbage.extend(pod for pod in pods if pod.spec.node_name in gone)
+    for pod in dict.fromkeys(garbage):
+        is_orphaned = pod.spec.node_name in gone
         yield from remove(
-            view, pod, as_target(pod.status, "DeletionByPodGC", now) if is_lost else pod.status
+            view, pod, as_target(pod.status, "DeletionByPodGC", now) if is_orphaned else pod.status
         )
     return Reconciled(SWEEP_SECONDS)
 
 
 def surplus(pods: tuple[Pod, ...], most: int) -> list[Pod]:
-    """The pods that have ended beyond as ``most`` that may stay: those evicted first, then the
-    oldest."""
+    """Return the terminated pods in excess of ``most``: evicted pods first, then the oldest."""
     ended = [pod for pod in pods if is_terminal(pod)]
     ended.sort(
         key=lambda pod: (
@@ -81,7 +80,7 @@ def surplus(pods: tuple[Pod, ...], most: int) -> list[Pod]:
 
 
 def _stuck(view: View, pods: tuple[Pod, ...]) -> Iterator[Pod]:
-    """The pods on their way out whose end nobody tells: without a node, or on one that is off."""
+    """Yield the terminating pods that are unscheduled or on a not-ready, out-of-service node."""
     for pod in pods:
         if not is_deleting(pod):
             continue
@@ -92,15 +91,16 @@ def _stuck(view: View, pods: tuple[Pod, ...]) -> Iterator[Pod]:
 
 
 def remove(view: View, pod: Pod, status: PodStatus) -> Program[Ask, Response, None]:
-    """Tell that the pod has failed, with this status, unless it has ended; then delete it.
+    """Mark a non-terminal pod Failed, using ``status``, then force-delete it.
 
-    A real one patches, which undoes nothing that it has not seen; here such a write fails.
+    The real controller patches, which preserves changes that it has not seen. Here such a write
+    fails with a conflict.
     """
     if not is_terminal(pod):
         if generation := pod.metadata.generation:
             status = evolve(status, rest=status.rest.set("observedGeneration", generation))
-        told = yield view.update_status(evolve(pod, status=evolve(status, phase="Failed")))
-        if not told.ok:
+        response = yield view.update_status(evolve(pod, status=evolve(status, phase="Failed")))
+        if not response.ok:
             return
     yield Delete(Pod.kind, key_of(pod), grace_period_seconds=0)
 

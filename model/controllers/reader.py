@@ -1,7 +1,7 @@
-"""A client that only reads: what the API promises of lists and gets is held against what it sees.
+"""Read-only client whose responses are checked against the API's GET and LIST guarantees.
 
-Rules of this file: it writes nothing, so no other process behaves otherwise because of it. It runs
-only where a world's ``controllers`` name it.
+It never writes, so it does not affect any other process. It runs only if the configuration lists it
+in ``controllers``.
 """
 
 from __future__ import annotations
@@ -16,15 +16,15 @@ from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName, Revision
 
 PODS = "pods"
-"""Its one key: look at them all."""
+"""The only work queue key; it stands for all pods."""
 
 AGAIN = 10
-"""Seconds until it looks again though nothing has changed."""
+"""Resync period, in seconds."""
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """List the pods of now; then read them in another way, each in its turn."""
+    """List pods with a consistent read, then issue one of the other reads, in rotation."""
     turn, known = yield Recall()
     newest: Response = yield List(Pod.kind)
     if newest.ok:
@@ -35,7 +35,7 @@ def reconcile(view: View, key: str) -> Reconciling:
 
 
 def _ways(view: View, known: Revision) -> tuple[Get | List, ...]:
-    """The other ways to read; ``known``: a resourceVersion that there has been."""
+    """Return the alternative read requests; ``known`` is a resourceVersion that has existed."""
     pods = view.list(Pod)
     return (
         Get(Pod.kind, key_of(pods[0]) if pods else "default/nobody"),

@@ -1,9 +1,9 @@
-"""The ReplicaSet controller: as many pods as the spec says.
+"""ReplicaSet controller: maintains the number of pods that the spec requests.
 
-Models ``pkg/controller/replicaset/replica_set.go``. Rules of this file: it counts the pods in its
-cache, and leaves a ReplicaSet alone until that shows what it has asked for (``expectations.py``).
-Since Kubernetes 1.36 it also waits, however long it takes, until its caches show its own writes
-(``client/consistency.py``).
+Models ``pkg/controller/replicaset/replica_set.go``. It counts the pods in its cache, and does not
+create or delete a ReplicaSet's pods until the cache reflects its earlier requests
+(``expectations.py``). Since Kubernetes 1.36 it also waits, without a timeout, until its caches
+reflect its own writes (``client/consistency.py``).
 """
 
 from __future__ import annotations
@@ -42,33 +42,33 @@ from wavetank.model.sorts import ProcessName
 Replicated = ReplicaSet | ReplicationController
 
 BURST_REPLICAS = 500
-"""Pods that are created or deleted in one sync at most."""
+"""Maximum number of pods created or deleted in one sync."""
 
 REPLICA_FAILURE = "ReplicaFailure"
-"""The condition of one that cannot make or delete its pods."""
+"""Condition type of a ReplicaSet that fails to create or delete pods."""
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Create what is missing, delete what is too much, report what there is."""
+    """Create missing pods, delete surplus pods, and update the status."""
     return (yield from _sync(view, view.get(ReplicaSet, key), compared_at=view.now))
 
 
 @program
 def reconcile_1_20(view: View, key: str) -> Reconciling:
-    """The same as Kubernetes 1.20 does it: ages are compared exactly, deletions cost nothing."""
+    """Reconcile as Kubernetes 1.20 does: compare pod ages exactly and ignore deletion cost."""
     return (yield from _sync(view, view.get(ReplicaSet, key), compared_at=None))
 
 
 @program
 def reconcile_in_full(view: View, key: str) -> Reconciling:
-    """The same, and it tells what only clients look at: that it fails, how pods are labelled."""
+    """Reconcile and also set fields only clients read: ReplicaFailure and fullyLabeledReplicas."""
     return (yield from _sync(view, view.get(ReplicaSet, key), view.now, in_full=True))
 
 
 @program
 def reconcile_replication(view: View, key: str) -> Reconciling:
-    """The same for a ReplicationController (pkg/controller/replication)."""
+    """Reconcile a ReplicationController (pkg/controller/replication) like a ReplicaSet."""
     return (yield from _sync(view, view.get(ReplicationController, key), view.now, in_full=True))
 
 
@@ -116,7 +116,7 @@ def _sync(
 def _conditions(
     status: ReplicaSetStatus, failed: Response | None, reason: str, now: int
 ) -> tuple[Condition, ...]:
-    """The first failure is told until a sync has none."""
+    """Return the conditions; ReplicaFailure keeps the first failure until a sync succeeds."""
     if failed is None:
         return tuple(each for each in status.conditions if each.type != REPLICA_FAILURE)
     if condition(status.conditions, REPLICA_FAILURE):
@@ -125,7 +125,7 @@ def _conditions(
 
 
 def new_pod(rs: Replicated) -> Pod:
-    """A pod from the template, named by the API server."""
+    """Build a pod from the template; the API server generates its name."""
     metadata = ObjectMeta(
         namespace=rs.metadata.namespace,
         generate_name=f"{rs.metadata.name}-",
@@ -138,10 +138,10 @@ def new_pod(rs: Replicated) -> Pod:
 
 
 def related_to(view: View, rs: Replicated) -> list[Pod]:
-    """The active pods that the selectors of all ReplicaSets of its Deployment find, its own too.
+    """Return the active pods selected by any ReplicaSet of the same Deployment, including ``rs``.
 
-    Where old and new pods share a node, either is one too many there. One that nobody manages
-    has no relatives, and does not look at nodes.
+    Old and new pods on the same node therefore both count toward that node's rank. A ReplicaSet
+    without a controller has no related pods, so nodes do not affect its ranking.
     """
     owner = controller_of(rs)
     family = () if owner is None else view.managed_by(ReplicaSet, owner.uid)
@@ -154,12 +154,12 @@ def related_to(view: View, rs: Replicated) -> list[Pod]:
 
 
 def victims(active: list[Pod], related: list[Pod], count: int, now: int | None) -> list[Pod]:
-    """The pods to delete first. ``now``: see :func:`ranked`."""
+    """Return the ``count`` pods to delete first. For ``now``, see :func:`ranked`."""
     return active if count >= len(active) else ranked(active, related, now)[:count]
 
 
 def status_of(rs: Replicated, active: list[Pod], now: int) -> ReplicaSetStatus:
-    """What it has counted."""
+    """Compute the status from the active pods."""
     return evolve(
         rs.status,
         replicas=len(active),
@@ -186,10 +186,10 @@ REPLICA_SET = Controller(
 )
 
 REPLICA_SET_1_20 = evolve(REPLICA_SET, reconcile=reconcile_1_20)
-"""The same controller as of Kubernetes 1.20."""
+"""The ReplicaSet controller of Kubernetes 1.20."""
 
 REPLICA_SET_IN_FULL = evolve(REPLICA_SET, reconcile=reconcile_in_full)
-"""The same controller where clients look at ReplicaSets."""
+"""The ReplicaSet controller for clusters in which clients read ReplicaSets."""
 
 REPLICATION = Controller(
     name=ProcessName("replication-controller"),

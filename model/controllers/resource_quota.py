@@ -1,10 +1,11 @@
-"""The quota controller: what is used of each quota, counted anew.
+"""ResourceQuota controller: recalculates the usage of each quota.
 
-Models ``pkg/controller/resourcequota``. Admission charges a quota for what is created; this gives
-back what is gone, or was charged and never written. Rules of this file: it counts when a quota is
-new or wants something else, when something that was counted has ended, and every five minutes; not
-when something is created, for its informers may not have that yet. Left out: numbers of objects of
-kinds that it does not watch, which are charged and never given back.
+Models ``pkg/controller/resourcequota``. Admission charges a quota for each creation. This
+controller releases the charges for objects that are gone or were never persisted. It recalculates
+when a quota is created or its spec changes, when a counted object ends, and every five minutes. It
+does not recalculate on creations, which its informers may not have seen yet.
+
+Not modelled: object counts for kinds that it does not watch are charged but never released.
 """
 
 from __future__ import annotations
@@ -55,49 +56,49 @@ COUNTED = (
 
 
 def used_of(view: View, quota: ResourceQuota) -> Usage:
-    """What is used of a quota, as far as the informers know."""
+    """Compute a quota's usage from the informer caches."""
     hard = within(quota.spec.rest, "hard")
     used = amounts_in_quota(within(quota.status.rest, "used"))
-    found = {name: used.get(name, 0) for name in hard}
+    totals = {name: used.get(name, 0) for name in hard}
     for cls in COUNTED:
         row = kind_named(cls.kind)
         names = [name for name in hard if counts(name, row)]
         if not names:
             continue
-        found.update(dict.fromkeys(names, 0))
+        totals.update(dict.fromkeys(names, 0))
         for obj in view.list(cls, quota.metadata.namespace):
             if is_about(quota, obj):
-                takes = usage_of(obj, row)
-                found.update({name: found[name] + takes.get(name, 0) for name in names})
-    return found
+                usage = usage_of(obj, row)
+                totals.update({name: totals[name] + usage.get(name, 0) for name in names})
+    return totals
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Write what is used of one quota, and what it allows."""
+    """Write one quota's ``status.used`` and ``status.hard``."""
     quota = view.get(ResourceQuota, key)
     if quota is None:
         return Reconciled()
-    said = quota.status.rest
-    status = said.update(
+    old_status = quota.status.rest
+    status = old_status.update(
         {"hard": within(quota.spec.rest, "hard"), "used": said_in_quota(used_of(view, quota))}
     )
-    if status != said:
+    if status != old_status:
         wanted = evolve(quota, status=evolve(quota.status, rest=status))
-        answer: Response = yield view.update_status(wanted)
-        if not answer.ok:
-            return again_after(answer)
+        response: Response = yield view.update_status(wanted)
+        if not response.ok:
+            return again_after(response)
     return Reconciled(requeue_after=RESYNC_SECONDS)
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """The quotas that may have more room now, or another size."""
+    """Return the quotas whose usage may have dropped, or whose spec changed."""
     if event.kind == ResourceQuota.kind:
         is_new = event.old is None or event.old.spec != event.obj.spec
         return (event.key,) if is_new else ()
     ended = isinstance(event.obj, Pod) and is_terminal(event.obj)
-    less = event.kind == Service.kind and event.old is not None
-    if event.type != "DELETED" and not ended and not less:
+    service_changed = event.kind == Service.kind and event.old is not None
+    if event.type != "DELETED" and not ended and not service_changed:
         return ()
     return tuple(key_of(each) for each in view.list(ResourceQuota, event.obj.metadata.namespace))
 

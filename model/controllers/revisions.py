@@ -1,9 +1,9 @@
-"""The versions of a StatefulSet's or DaemonSet's pods, kept as ControllerRevisions.
+"""ControllerRevision history for StatefulSets and DaemonSets.
 
-Models ``pkg/controller/history`` and what its two users do with it. Rules of this file: a version
-is a patch that brings a template back, so users can (``kubectl rollout undo``); two are the same
-when their patches are. That of the current template has the highest number. It is named by a hash
-of the patch; where the name is taken by another version, the hash is changed, and that is counted.
+Models ``pkg/controller/history`` and its use by both controllers. A revision holds a patch that
+restores a pod template (``kubectl rollout undo``); revisions are equal if their patches are. The
+current template's revision has the highest number. A revision is named after a hash of its patch.
+If a different revision has that name, the collision count is incremented, which changes the hash.
 """
 
 from __future__ import annotations
@@ -31,17 +31,18 @@ from wavetank.model.evolve import evolve
 from wavetank.model.program import Program
 
 HASH = "controller-revision-hash"
-"""The label by which a pod says its version, and a version its hash."""
+"""Label that holds a pod's revision, or a ControllerRevision's hash."""
 
 Owner = StatefulSet | DaemonSet
 
 
 @frozen
 class Versions:
-    """The versions of one workload.
+    """The revision history of one workload.
 
-    ``every``: all that are kept, the newest last. ``wanted``: that of its template. ``collisions``:
-    how often a name was taken.
+    - ``every``: all retained revisions, newest last.
+    - ``wanted``: the revision of the current template.
+    - ``collisions``: the number of name collisions so far.
     """
 
     every: tuple[ControllerRevision, ...]
@@ -51,13 +52,13 @@ class Versions:
 
 @lru_cache(maxsize=256)
 def patch_of(template: PodTemplate) -> Json:
-    """The patch that brings this template back."""
+    """Return the patch that restores this template."""
     return freeze({"spec": {"template": {**encode(template), "$patch": "replace"}}})
 
 
 @lru_cache(maxsize=256)
 def template_in(patch: Json) -> PodTemplate:
-    """The template that a version brings back."""
+    """Return the template that a revision's patch restores."""
     template = thaw(patch["spec"]["template"])
     del template["$patch"]
     return decode(PodTemplate, template)
@@ -65,31 +66,31 @@ def template_in(patch: Json) -> PodTemplate:
 
 @lru_cache(maxsize=256)
 def hash_of(patch: Json, collisions: int) -> str:
-    """What names a version; ``collisions`` makes it another name."""
+    """Return the hash that names a revision; ``collisions`` changes it."""
     return digest((patch, collisions))[:8]
 
 
 def versions_of(view: View, owner: Owner) -> Program[Ask, Any, Versions | Response]:
-    """The versions of a workload, after that of its template was made, or brought to the top.
+    """Make the current template's revision the newest, creating it if needed; return the history.
 
-    Gives the answer of what has failed instead.
+    If a request fails, return its response instead.
     """
-    found = yield from claim(view, owner, owner.spec.selector, ControllerRevision)
-    if isinstance(found, Response):
-        return found
-    every = sorted(found, key=_age)
+    claimed = yield from claim(view, owner, owner.spec.selector, ControllerRevision)
+    if isinstance(claimed, Response):
+        return claimed
+    revisions = sorted(claimed, key=_age)
     patch = patch_of(owner.spec.template)
-    equal = [each for each in every if each.data == patch]
-    if equal and equal[-1] is every[-1]:
-        return Versions(tuple(every), equal[-1], owner.status.collision_count)
-    number = every[-1].revision + 1 if every else 1
+    equal = [each for each in revisions if each.data == patch]
+    if equal and equal[-1] is revisions[-1]:
+        return Versions(tuple(revisions), equal[-1], owner.status.collision_count)
+    number = revisions[-1].revision + 1 if revisions else 1
     if equal:
-        answer: Response = yield view.update(evolve(equal[-1], revision=number))
-        if not answer.ok:
-            return answer
-        every.remove(equal[-1])
-        return Versions((*every, answer.obj), answer.obj, owner.status.collision_count)
-    return (yield from _made(owner, tuple(every), patch, number))
+        response: Response = yield view.update(evolve(equal[-1], revision=number))
+        if not response.ok:
+            return response
+        revisions.remove(equal[-1])
+        return Versions((*revisions, response.obj), response.obj, owner.status.collision_count)
+    return (yield from _made(owner, tuple(revisions), patch, number))
 
 
 def _age(revision: ControllerRevision) -> tuple[int, int, str]:
@@ -100,23 +101,23 @@ def _age(revision: ControllerRevision) -> tuple[int, int, str]:
 def _made(
     owner: Owner, every: tuple[ControllerRevision, ...], patch: Json, number: int
 ) -> Program[Ask, Any, Versions | Response]:
-    """The version is created, under a name that no other has."""
+    """Create the revision, incrementing the collision count until its name is unique."""
     collisions = owner.status.collision_count
     while True:
         wanted = new_revision(owner, patch, number, collisions)
-        answer: Response = yield Create(wanted)
-        if answer.reason == "AlreadyExists":
-            answer = yield Get(ControllerRevision.kind, key_of(wanted))
-            if answer.ok and answer.obj.data != patch:
+        response: Response = yield Create(wanted)
+        if response.reason == "AlreadyExists":
+            response = yield Get(ControllerRevision.kind, key_of(wanted))
+            if response.ok and response.obj.data != patch:
                 collisions += 1
                 continue
-        if not answer.ok:
-            return answer
-        return Versions((*every, answer.obj), answer.obj, collisions)
+        if not response.ok:
+            return response
+        return Versions((*every, response.obj), response.obj, collisions)
 
 
 def new_revision(owner: Owner, patch: Json, number: int, collisions: int) -> ControllerRevision:
-    """A version of the owner's template."""
+    """Build a ControllerRevision for the owner's template."""
     hashed = hash_of(patch, collisions)
     metadata = ObjectMeta(
         name=f"{owner.metadata.name}-{hashed}",
@@ -131,20 +132,20 @@ def new_revision(owner: Owner, patch: Json, number: int, collisions: int) -> Con
 def forget_old(
     view: View, versions: Versions, limit: int, live: Iterable[str]
 ) -> Program[Ask, Any, Response | None]:
-    """Delete versions that nobody has any more, the oldest first, until ``limit`` are left.
+    """Delete unused revisions, oldest first, until at most ``limit`` of them remain.
 
-    ``live``: the names of those that somebody has. Gives the answer that failed, if any.
+    ``live`` names the revisions in use. Return the failed response, if any.
     """
     for old in old_versions(versions.every, limit, {*live, versions.wanted.metadata.name}):
-        answer: Response = yield view.delete(old)
-        if has_failed(answer):
-            return answer
+        response: Response = yield view.delete(old)
+        if has_failed(response):
+            return response
     return None
 
 
 def old_versions(
     every: Sequence[ControllerRevision], limit: int, live: set[str]
 ) -> Sequence[ControllerRevision]:
-    """Those to be forgotten, the oldest first."""
+    """Return the unused revisions in excess of ``limit``, oldest first."""
     history = [each for each in every if each.metadata.name not in live]
     return history[: max(0, len(history) - limit)]

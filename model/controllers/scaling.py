@@ -1,11 +1,11 @@
-"""The arithmetic of a Deployment: how many pods each of its ReplicaSets should have.
+"""Deployment replica arithmetic: the number of pods that each ReplicaSet should have.
 
-Models ``rolling.go``, ``sync.go`` (scale) and ``deployment_util.go`` of the deployment
-controller. Rules of this file: plain numbers in, plain numbers out; it knows no API object, no
-cache and no time. Availability is what the ReplicaSets' *status* says, which another controller
-wrote from its own cache: that it can be behind the truth is the caller's world, not ours.
+Models ``rolling.go``, ``sync.go`` (scale) and ``deployment_util.go`` of the deployment controller
+as pure functions of numbers, without API objects, caches or time. Availability comes from the
+ReplicaSets' *status*, which another controller wrote from its own cache and which may be stale;
+that is the caller's concern.
 
-Every decision is a small function of its own, called by name, so that a defect can replace it.
+Each decision is a small named function, so that a defect can replace it.
 """
 
 from __future__ import annotations
@@ -20,12 +20,14 @@ from wavetank.model.evolve import evolve
 
 @frozen
 class ReplicaSetSize:
-    """What the arithmetic reads of one ReplicaSet.
+    """The fields of a ReplicaSet that the replica arithmetic uses.
 
-    ``replicas`` is ``spec.replicas``, ``available`` is ``status.availableReplicas``; ``created``
-    orders by age (any number that grows, then the name). ``desired`` and ``max_replicas`` are the
-    annotations ``desired-replicas`` and ``max-replicas`` that the controller left when it last
-    scaled this ReplicaSet, None when absent. ``name``: breaks ties of age.
+    - ``name``: breaks ties in age.
+    - ``replicas``: ``spec.replicas``.
+    - ``available``: ``status.availableReplicas``.
+    - ``created``: orders ReplicaSets by age; any increasing number will do.
+    - ``desired``, ``max_replicas``: the ``desired-replicas`` and ``max-replicas`` annotations
+      written when the ReplicaSet was last scaled, or None if absent.
     """
 
     name: str
@@ -38,10 +40,10 @@ class ReplicaSetSize:
 
 @frozen
 class Strategy:
-    """How many pods a Deployment wants, and how far from that it may stray while it moves.
+    """A Deployment's desired replica count and its rolling update limits.
 
-    ``max_surge`` and ``max_unavailable`` are absolute, as :func:`resolve_fenceposts` gives them.
-    ``replicas``: pods wanted, ``spec.replicas`` of the Deployment.
+    - ``replicas``: the Deployment's ``spec.replicas``.
+    - ``max_surge``, ``max_unavailable``: pod counts, as returned by :func:`resolve_fenceposts`.
     """
 
     replicas: int
@@ -50,26 +52,27 @@ class Strategy:
 
     @classmethod
     def of(cls, replicas: int, max_surge: int | str, max_unavailable: int | str) -> Strategy:
-        """The strategy with percentages resolved against ``replicas``."""
+        """Build a strategy, resolving percentages against ``replicas``."""
         surge, unavailable = resolve_fenceposts(max_surge, max_unavailable, replicas)
         return cls(replicas, surge, min(unavailable, replicas))
 
     @property
     def most(self) -> int:
-        """The pods that there may be at once, terminating ones not counted."""
+        """The maximum number of pods, excluding terminating ones."""
         return self.replicas + self.max_surge
 
     @property
     def least_available(self) -> int:
-        """The available pods that there must be at any time."""
+        """The minimum number of available pods."""
         return self.replicas - self.max_unavailable
 
 
 @frozen
 class Rollout:
-    """The new ReplicaSet (of the current template) and the old ones, oldest first.
+    """A Deployment's ReplicaSets.
 
-    ``new``: None while there is none yet. ``old``: oldest first.
+    ``new``: the one with the current template, or None if it does not exist yet. ``old``: the
+    others, oldest first.
     """
 
     new: ReplicaSetSize | None
@@ -77,7 +80,7 @@ class Rollout:
 
     @classmethod
     def of(cls, new: ReplicaSetSize | None, old: Iterable[ReplicaSetSize]) -> Rollout:
-        """The rollout with the old ReplicaSets put in order of age."""
+        """Build a rollout, sorting the old ReplicaSets by age."""
         return cls(new, tuple(sorted(old, key=_age)))
 
     @property
@@ -99,9 +102,9 @@ def _active(replica_sets: Iterable[ReplicaSetSize]) -> tuple[ReplicaSetSize, ...
 
 
 def resolve_int_or_percent(value: int | str, total: int, *, round_up: bool) -> int:
-    """``value`` as a count: an integer as it is, ``"25%"`` as that share of ``total``.
+    """Resolve an integer, or a percentage of ``total`` such as ``"25%"``, to a count.
 
-    Raises ``ValueError`` for a string that is no percentage.
+    Raise ``ValueError`` for a string that is not a percentage.
     """
     if isinstance(value, int):
         return value
@@ -114,9 +117,9 @@ def resolve_int_or_percent(value: int | str, total: int, *, round_up: bool) -> i
 def resolve_fenceposts(
     max_surge: int | str, max_unavailable: int | str, desired: int
 ) -> tuple[int, int]:
-    """(surge, unavailable) as counts: surge rounds up, unavailable down, and never both zero.
+    """Resolve (maxSurge, maxUnavailable) to counts, rounding surge up and unavailable down.
 
-    With both zero nothing could ever move, so one pod may then be unavailable.
+    If both are zero the rollout could never progress, so unavailable becomes 1.
     """
     surge = resolve_int_or_percent(max_surge, desired, round_up=True)
     unavailable = resolve_int_or_percent(max_unavailable, desired, round_up=False)
@@ -124,23 +127,24 @@ def resolve_fenceposts(
 
 
 def new_replica_set_replicas(strategy: Strategy, total: int, new: int) -> int:
-    """How large the new ReplicaSet may be now: up to ``replicas``, never past the surge.
+    """Return the new ReplicaSet's next size, limited by ``replicas`` and maxSurge.
 
-    ``total`` counts the pods of all ReplicaSets by their specs, ``new`` those of the new one.
+    ``total`` is the sum of ``spec.replicas`` over all ReplicaSets, and ``new`` is that of the new
+    one.
     """
     return min(strategy.replicas, new + max(0, strategy.most - total))
 
 
 def max_scaled_down(strategy: Strategy, total: int, new_unavailable: int) -> int:
-    """How many old pods may go at most: never counting on new pods that are not available yet."""
+    """Return how many old pods can be removed, without relying on unavailable new pods."""
     return total - strategy.least_available - new_unavailable
 
 
 def rolling_step(strategy: Strategy, rollout: Rollout) -> dict[str, int]:
-    """One round of a rolling update: the ReplicaSets to resize, by name.
+    """Return the new sizes, by ReplicaSet name, for one step of a rolling update.
 
-    First the new ReplicaSet grows (or shrinks to ``replicas``); only in a round where it need
-    not, the old ones shrink: their unhealthy pods first, then as many as availability allows.
+    The new ReplicaSet is scaled up (or down to ``replicas``) first. Only if its size is unchanged
+    are the old ones scaled down: unhealthy pods first, then as many as availability allows.
     """
     new = rollout.new
     assert new is not None, "a rolling update first makes the new ReplicaSet"
@@ -163,7 +167,7 @@ def _reconcile_old(strategy: Strategy, rollout: Rollout, new: ReplicaSetSize) ->
 
 
 def cleanup_unhealthy(old: Sequence[ReplicaSetSize], budget: int) -> tuple[ReplicaSetSize, ...]:
-    """The old ReplicaSets, oldest first, without pods that are not available, up to ``budget``."""
+    """Scale down the old ReplicaSets, oldest first, by up to ``budget`` unavailable pods."""
     cleaned = []
     for rs in old:
         gone = min(budget, max(0, rs.replicas - rs.available))
@@ -173,7 +177,7 @@ def cleanup_unhealthy(old: Sequence[ReplicaSetSize], budget: int) -> tuple[Repli
 
 
 def _scale_down(old: Sequence[ReplicaSetSize], spare: int) -> tuple[ReplicaSetSize, ...]:
-    """The old ReplicaSets, oldest first, with ``spare`` pods fewer, as far as there are any."""
+    """Scale down the old ReplicaSets, oldest first, by up to ``spare`` pods in total."""
     shrunk = []
     for rs in old:
         gone = min(rs.replicas, max(0, spare))
@@ -183,7 +187,10 @@ def _scale_down(old: Sequence[ReplicaSetSize], spare: int) -> tuple[ReplicaSetSi
 
 
 def find_active_or_latest(rollout: Rollout) -> ReplicaSetSize | None:
-    """The one ReplicaSet with pods; with none, the new (else newest) one; with several, None."""
+    """Return the only active ReplicaSet, or None if several are active.
+
+    If none is active, return the new one, or else the newest old one.
+    """
     active = _active(rollout.everything)
     if len(active) > 1:
         return None
@@ -191,19 +198,19 @@ def find_active_or_latest(rollout: Rollout) -> ReplicaSetSize | None:
 
 
 def is_saturated(strategy: Strategy, new: ReplicaSetSize | None) -> bool:
-    """Whether the new ReplicaSet alone already is what the Deployment wants."""
+    """Return whether the new ReplicaSet alone has all the desired replicas available."""
     return new is not None and (new.replicas == new.desired == new.available == strategy.replicas)
 
 
 def scale(
     strategy: Strategy, rollout: Rollout, *, rolling: bool = True, status_replicas: int = 0
 ) -> dict[str, int]:
-    """The sizes after ``spec.replicas`` changed (or while paused), by name.
+    """Return the new sizes, by name, after ``spec.replicas`` changed or while paused.
 
-    One ReplicaSet takes the whole change. Several, in the middle of a rolling update, share it in
-    proportion to their sizes, and are all named, changed or not. ``status_replicas`` is the
-    Deployment's ``status.replicas``, the measure for a ReplicaSet without the
-    ``max-replicas`` annotation.
+    A single active ReplicaSet takes the whole change. During a rolling update, the active
+    ReplicaSets share it in proportion to their sizes, and all appear in the result even if
+    unchanged. ``status_replicas`` is the Deployment's ``status.replicas``, the fallback for a
+    ReplicaSet without the ``max-replicas`` annotation.
     """
     only = find_active_or_latest(rollout)
     if only is not None:
@@ -221,7 +228,7 @@ def _scale_proportionally(
     to_add = allowed - _total(active)
     if not active:
         return {}
-    # Largest first; among equals the newer grows first and the older shrinks first.
+    # Largest first. On a tie, scale up the newer first and scale down the older first.
     by_age = sorted(active, key=_age, reverse=to_add > 0)
     ordered = sorted(by_age, key=lambda rs: -rs.replicas)
     sizes: dict[str, int] = {}
@@ -238,26 +245,26 @@ def _scale_proportionally(
 def proportion(
     strategy: Strategy, rs: ReplicaSetSize, to_add: int, added: int, status_replicas: int
 ) -> int:
-    """The share of ``to_add`` that falls to ``rs`` when ``added`` are given out already."""
+    """Return the share of ``to_add`` for ``rs``, given that ``added`` are already assigned."""
     if to_add == added:
         return 0
     share = _fraction(strategy, rs, status_replicas)
-    left = _int32(to_add - added)
-    return min(share, left) if to_add > 0 else max(share, left)
+    remaining = _int32(to_add - added)
+    return min(share, remaining) if to_add > 0 else max(share, remaining)
 
 
 def _fraction(strategy: Strategy, rs: ReplicaSetSize, status_replicas: int) -> int:
-    """How much larger ``rs`` would be if it kept its share of the allowed total."""
+    """Return the change in size that keeps ``rs`` at the same share of the allowed total."""
     if strategy.replicas == 0:
         return -rs.replicas
     measure = status_replicas if rs.max_replicas is None else rs.max_replicas
     if measure == 0:
-        # The code divides as floats: infinity, which as an int32 is the smallest one (amd64).
+        # Upstream divides floats: infinity converts to the smallest int32 (on amd64).
         return _int32(-(2**31) - rs.replicas)
     # Round half up, in integers: floor(x / m + 1/2).
     return (2 * rs.replicas * strategy.most + measure) // (2 * measure) - rs.replicas
 
 
 def _int32(number: int) -> int:
-    """``number`` as the code's 32-bit integers hold it."""
+    """Wrap ``number`` to a signed 32-bit integer, as the upstream Go code does."""
     return (number + 2**31) % 2**32 - 2**31

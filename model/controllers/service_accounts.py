@@ -1,7 +1,7 @@
-"""The ServiceAccount controller: every namespace has the account ``default``.
+"""ServiceAccount controller: creates the ``default`` ServiceAccount in every namespace.
 
-Models ``pkg/controller/serviceaccount/serviceaccounts_controller.go``. Rules of this file: a key is
-a namespace; one that is on its way out gets nothing new.
+Models ``pkg/controller/serviceaccount/serviceaccounts_controller.go``. Work queue keys are
+namespace names. Terminating namespaces are skipped.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ DEFAULT = "default"
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Make the account of one namespace, where it is missing."""
+    """Create one namespace's default ServiceAccount if it is missing."""
     namespace = view.get(Namespace, key)
     if namespace is None or is_deleting(namespace):
         return None
     if view.get(ServiceAccount, f"{key}/{DEFAULT}") is None:
-        made: Response = yield Create(ServiceAccount(ObjectMeta(DEFAULT, key)))
-        if made.reason == "AlreadyExists":
+        created: Response = yield Create(ServiceAccount(ObjectMeta(DEFAULT, key)))
+        if created.reason == "AlreadyExists":
             return Reconciled(note="it has its account")
     return None
 

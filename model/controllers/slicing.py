@@ -1,9 +1,9 @@
-"""Which endpoint is in which slice: as few writes as possible, and then as few slices.
+"""Assignment of endpoints to EndpointSlices, minimizing writes first and slices second.
 
-Models ``reconcileByPortMapping`` and ``finalize`` (staging/src/k8s.io/endpointslice/reconciler.go).
-Rules of this file: plain values in, a plan out. Endpoints stay in the slice that they are in; what
-is new goes where something has to be written anyway, the fullest first; then where all of it fits;
-then into slices of their own. Slices are never put together again.
+Models ``reconcileByPortMapping`` and ``finalize`` (staging/src/k8s.io/endpointslice/reconciler.go)
+as a pure function that returns a plan. Existing endpoints stay in their slice. New ones go first to
+slices that must be written anyway, fullest first; then to a slice that can hold all the rest; then
+to new slices. Slices are never merged.
 """
 
 from __future__ import annotations
@@ -20,10 +20,11 @@ Ports = tuple[EndpointPort, ...]
 
 @frozen
 class Plan:
-    """What has to be written.
+    """The EndpointSlice writes for one Service.
 
-    ``creates``: slices without a name; ``updates``: slices that are there, as they are to be;
-    ``deletes``: as they are.
+    - ``creates``: new slices, without a name.
+    - ``updates``: existing slices, with their desired content.
+    - ``deletes``: existing slices to delete.
     """
 
     creates: tuple[EndpointSlice, ...] = ()
@@ -37,10 +38,10 @@ def sliced(
     empty: EndpointSlice,
     most: int,
 ) -> Plan:
-    """What makes the slices that are ``there`` hold what is ``wanted``, by ports.
+    """Plan the writes that make the existing slices (``there``) hold the ``wanted`` endpoints.
 
-    ``empty``: a slice of the Service with nothing in it; one such is kept where there is nothing.
-    ``most``: endpoints of one slice.
+    ``wanted`` is grouped by ports. ``empty`` is an empty slice for the Service; one is kept as a
+    placeholder if there are no endpoints. ``most`` is the maximum number of endpoints per slice.
     """
     creates: list[EndpointSlice] = []
     updates: list[EndpointSlice] = []
@@ -55,7 +56,7 @@ def sliced(
         if len(deletes) == 1 and _is_like(deletes[0], empty):
             return Plan()
         creates = [empty]
-    while creates and deletes:  # one write instead of two
+    while creates and deletes:  # merge a create and a delete into one update
         old, new = deletes.pop(0), creates.pop()
         updates.append(evolve(new, metadata=evolve(old.metadata, labels=new.metadata.labels)))
     return Plan(tuple(creates), tuple(updates), tuple(deletes))
@@ -66,21 +67,24 @@ def _is_like(each: EndpointSlice, empty: EndpointSlice) -> bool:
 
 
 def _identity(endpoint: Endpoint) -> Hashable:
-    """What stays the same of an endpoint while its conditions change."""
+    """Return the key that identifies an endpoint regardless of its conditions."""
     return endpoint.addresses, endpoint.pod
 
 
 def _of_ports(
-    there: Iterable[EndpointSlice], endpoints: Sequence[Endpoint], empty: EndpointSlice, most: int
+    existing: Iterable[EndpointSlice],
+    endpoints: Sequence[Endpoint],
+    empty: EndpointSlice,
+    max_endpoints: int,
 ) -> Plan:
-    """The same for the endpoints of equal ports."""
-    left = {_identity(endpoint): endpoint for endpoint in endpoints}
+    """Plan the writes for the endpoints that share one set of ports."""
+    unassigned = {_identity(endpoint): endpoint for endpoint in endpoints}
     labels = empty.metadata.labels
     updates: list[EndpointSlice] = []
     unchanged: list[EndpointSlice] = []
     deletes: list[EndpointSlice] = []
-    for each in there:
-        found = (left.pop(_identity(endpoint), None) for endpoint in each.endpoints)
+    for each in existing:
+        found = (unassigned.pop(_identity(endpoint), None) for endpoint in each.endpoints)
         kept = tuple(endpoint for endpoint in found if endpoint is not None)
         labelled = evolve(each, metadata=evolve(each.metadata, labels=labels))
         if kept == each.endpoints and labelled == each:
@@ -89,25 +93,29 @@ def _of_ports(
             updates.append(evolve(labelled, endpoints=kept))
         else:
             deletes.append(each)
-    more = list(left.values())
+    pending = list(unassigned.values())
     updates.sort(key=lambda each: -len(each.endpoints))
-    for place, each in enumerate(updates):
-        updates[place], more = _filled(each, more, most)
+    for position, each in enumerate(updates):
+        updates[position], pending = _filled(each, pending, max_endpoints)
     creates: list[EndpointSlice] = []
-    while more:
-        fitting = [each for each in unchanged if len(each.endpoints) + len(more) <= most]
+    while pending:
+        fitting = [
+            each for each in unchanged if len(each.endpoints) + len(pending) <= max_endpoints
+        ]
         if fitting:
             fullest = max(fitting, key=lambda each: len(each.endpoints))
-            updates.append(_filled(fullest, more, most)[0])
+            updates.append(_filled(fullest, pending, max_endpoints)[0])
             break
-        fresh, more = _filled(empty, more, most)
+        fresh, pending = _filled(empty, pending, max_endpoints)
         creates.append(fresh)
     return Plan(tuple(creates), tuple(updates), tuple(deletes))
 
 
 def _filled(
-    each: EndpointSlice, more: list[Endpoint], most: int
+    endpoint_slice: EndpointSlice, pending: list[Endpoint], max_endpoints: int
 ) -> tuple[EndpointSlice, list[Endpoint]]:
-    """The slice with as many of these endpoints as it has room for, and the others."""
-    room = max(0, most - len(each.endpoints))
-    return evolve(each, endpoints=(*each.endpoints, *more[:room])), more[room:]
+    """Fill the slice up to capacity; return it and the endpoints that did not fit."""
+    free = max(0, max_endpoints - len(endpoint_slice.endpoints))
+    return evolve(endpoint_slice, endpoints=(*endpoint_slice.endpoints, *pending[:free])), pending[
+        free:
+    ]

@@ -1,8 +1,8 @@
-"""A Job's pods: how they are made, let go and deleted, and how many there should be.
+"""Job pod management: desired pod counts, pod creation, deletion and finalizer removal.
 
-Models ``manageJob`` and what it calls (pkg/controller/job/job_controller.go). Rules of this file: a
-sync either deletes pods or makes some. Pods are made in batches that double, and the first batch in
-which one is refused is the last.
+Models ``manageJob`` and its callees (pkg/controller/job/job_controller.go). A sync either deletes
+pods or creates them. Pods are created in batches that double in size, stopping after the first
+batch with a rejection.
 """
 
 from __future__ import annotations
@@ -36,18 +36,18 @@ from wavetank.model.evolve import evolve
 from wavetank.model.program import Program
 
 MOST_AT_ONCE = 500
-"""Pods that are made or deleted in one sync at most."""
+"""Maximum number of pods created or deleted in one sync."""
 
 VARIABLE = "JOB_COMPLETION_INDEX"
 
 
 def parallelism_of(job: Job) -> int:
-    """How many pods may run at once."""
+    """Return the Job's parallelism, which defaults to 1."""
     return 1 if job.spec.parallelism is None else job.spec.parallelism
 
 
 def wanted_active(job: Job, of: Tally) -> int:
-    """How many pods should run now."""
+    """Return the number of pods that should be active now."""
     parallelism = parallelism_of(job)
     if job.spec.suspend:
         return 0
@@ -57,23 +57,23 @@ def wanted_active(job: Job, of: Tally) -> int:
 
 
 def surplus(job: Job, of: Tally) -> list[Pod]:
-    """The pods to delete: those of an index that another has, then the first of the ranking."""
+    """Return the pods to delete: those with a duplicate or invalid index first, then by rank."""
     pods = ranked(of.active)
     best = {index_of(job, pod): pod for pod in pods}
     best.pop(None, None)
-    double = [pod for pod in pods if job.spec.is_indexed and pod not in best.values()]
-    count = max(len(double), len(pods) - wanted_active(job, of))
-    return sorted(pods, key=lambda pod: pod not in double)[: min(count, MOST_AT_ONCE)]
+    duplicates = [pod for pod in pods if job.spec.is_indexed and pod not in best.values()]
+    count = max(len(duplicates), len(pods) - wanted_active(job, of))
+    return sorted(pods, key=lambda pod: pod not in duplicates)[: min(count, MOST_AT_ONCE)]
 
 
 def missing(job: Job, of: Tally) -> int:
-    """How many pods are to be made."""
+    """Return the number of pods to create."""
     terminating = of.terminating if replaces_only_failed(job) else 0
     return max(0, min(wanted_active(job, of) - terminating - len(of.active), MOST_AT_ONCE))
 
 
 def pending_indexes(job: Job, of: Tally, count: int) -> list[int]:
-    """The first indexes for which there is no pod and that are not done."""
+    """Return the first ``count`` indexes that are unfinished and have no pod."""
     busy = {index_of(job, pod) for pod in of.active}
     if replaces_only_failed(job):
         busy |= {index_of(job, pod) for pod in of.pods if not is_terminal(pod)}
@@ -82,7 +82,7 @@ def pending_indexes(job: Job, of: Tally, count: int) -> list[int]:
 
 
 def new_pod(job: Job, index: int | None, before: Pod | None) -> Pod:
-    """A pod of the Job, tracked. ``before``: the failed pod of this index that it replaces."""
+    """Build a pod with the tracking finalizer. ``before`` is the index's failed pod it replaces."""
     template = job.spec.template
     metadata, name = template.metadata, f"{job.metadata.name}-"
     annotations, labels = metadata.annotations, metadata.labels
@@ -100,7 +100,7 @@ def new_pod(job: Job, index: int | None, before: Pod | None) -> Pod:
             annotations = annotations.set(INDEX_FAILURES, str(counted))
             if ignored:
                 annotations = annotations.set(INDEX_IGNORED, str(ignored))
-    about = ObjectMeta(
+    pod_metadata = ObjectMeta(
         namespace=job.metadata.namespace,
         generate_name=name,
         labels=labels,
@@ -108,11 +108,11 @@ def new_pod(job: Job, index: int | None, before: Pod | None) -> Pod:
         owner_references=(owner_of(job),),
         finalizers=tuple(dict.fromkeys((*metadata.finalizers, TRACKING))),
     )
-    return Pod(about, template.spec if index is None else _numbered(job, index))
+    return Pod(pod_metadata, template.spec if index is None else _numbered(job, index))
 
 
 def _numbered(job: Job, index: int) -> PodSpec:
-    """The spec of a pod that has its index in the name of its host, and in a variable."""
+    """Return the pod spec with the index in its hostname and in an environment variable."""
     spec = job.spec.template.spec
     return evolve(
         spec,
@@ -132,22 +132,23 @@ def _with_variable(container: Container) -> Container:
 
 
 def create_pods(job: Job, pods: Sequence[Pod], now: int) -> Program[Ask, Any, Response | None]:
-    """Make these pods. Gives the answer that has ended it, None when all are made."""
+    """Create the pods. Return the failed response, or None if all were created."""
     yield from remember(job.metadata.uid)
     return (yield from expectations.create_pods(job.metadata.uid, pods, now))
 
 
 def delete_active(job: Job, of: Tally, now: int) -> Program[Ask, Any, Response | None]:
-    """Delete the pods of a Job that is over, which are still to be counted; nobody waits for that.
+    """Delete the active pods of a Job whose outcome is decided, without setting expectations.
 
-    Gives the last answer that has failed, None when all are deleted.
+    The pods keep their finalizer, so they are still counted. Return the last failed response, or
+    None if all were deleted.
     """
     uid = job.metadata.uid
     return (yield from expectations.delete_pods(uid, of.active, now, are_expected=True))
 
 
 def delete_surplus(view: View, job: Job, pods: Sequence[Pod]) -> Program[Ask, Any, Response | None]:
-    """Delete pods that are not to be counted. Gives an answer that has failed, if any."""
+    """Untrack and delete pods that must not be counted. Return a failed response, if any."""
     uid = job.metadata.uid
     yield from remember(uid)
     first = partial(stop_tracking, view)
@@ -155,20 +156,20 @@ def delete_surplus(view: View, job: Job, pods: Sequence[Pod]) -> Program[Ask, An
 
 
 def stop_tracking(view: View, pod: Pod) -> Program[Ask, Any, Response]:
-    """Take the tracking finalizer off the pod, whatever else is written to it meanwhile.
+    """Remove the pod's tracking finalizer, retrying on conflicts.
 
-    The real controller sends a patch; this is what the API server does with one.
+    The real controller sends a patch; this loop does what the API server does with one.
     """
     version, uid = view.resource_version(pod), pod.metadata.uid
     while pod.metadata.uid == uid and is_tracked(pod):
-        left = tuple(each for each in pod.metadata.finalizers if each != TRACKING)
-        freed = evolve(pod, metadata=evolve(pod.metadata, finalizers=left))
-        answer: Response = yield Update(freed, version)
-        if answer.ok:
+        finalizers = tuple(each for each in pod.metadata.finalizers if each != TRACKING)
+        untracked = evolve(pod, metadata=evolve(pod.metadata, finalizers=finalizers))
+        response: Response = yield Update(untracked, version)
+        if response.ok:
             break
-        if answer.code == 409:
-            answer = yield Get(Pod.kind, key_of(pod))
-        if not answer.ok:
-            return Response() if answer.code == 404 else answer
-        pod, version = answer.obj, answer.resource_version
+        if response.code == 409:
+            response = yield Get(Pod.kind, key_of(pod))
+        if not response.ok:
+            return Response() if response.code == 404 else response
+        pod, version = response.obj, response.resource_version
     return Response()

@@ -1,8 +1,8 @@
-"""What a Job's pods come to: how many run, have succeeded, have failed.
+"""Job pod accounting: counts of active, succeeded and failed pods.
 
-Models the first half of ``syncJob`` (pkg/controller/job/job_controller.go). Rules of this file: a
-pod that has ended is counted once, for good: until then it has the tracking finalizer, then it is
-among the uncounted of the status, then in the status' counts. An indexed Job counts indexes.
+Models the first half of ``syncJob`` (pkg/controller/job/job_controller.go). A finished pod is
+counted exactly once. It is recorded first by its tracking finalizer, then in
+``uncountedTerminatedPods``, and finally in the status counters. An indexed Job counts indexes.
 """
 
 from __future__ import annotations
@@ -26,19 +26,24 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 TRACKING = "batch.kubernetes.io/job-tracking"
-"""The finalizer of a pod that is in no count yet."""
+"""Finalizer on pods that have not been counted yet."""
 
 
 @frozen
 class Tally:
-    """A Job's pods, counted.
+    """A Job's pods and their counts.
 
-    ``pods``: all that there are; ``active``: those that run or wait; ``tracked``: uids of those
-    that are in no count yet. ``succeeded``, ``failed``: how many have, from the beginning;
-    ``new_successes``, ``new_failures``: those of them that no status tells yet. Of an indexed Job:
-    ``succeeded_indexes``, also those that the status does not tell yet;
-    ``failed_indexes``, None where failures count for the whole Job; ``replaced``: by
-    index, the failed pod that is kept until another has taken its place.
+    - ``pods``: all existing pods.
+    - ``active``: the running and pending pods.
+    - ``tracked``: UIDs of the pods that still have the tracking finalizer.
+    - ``succeeded``, ``failed``: totals since the Job started.
+    - ``new_successes``, ``new_failures``: finished pods that the status does not record yet.
+
+    For indexed Jobs:
+
+    - ``succeeded_indexes``: the completed indexes, including those not yet in the status.
+    - ``failed_indexes``: the failed indexes, or None if failures count against the whole Job.
+    - ``replaced``: by index, the failed pod that is kept until its replacement exists.
     """
 
     pods: tuple[Pod, ...]
@@ -54,28 +59,28 @@ class Tally:
 
     @property
     def ready(self) -> int:
-        """How many of the active pods are ready."""
+        """The number of active pods that are ready."""
         return sum(pod.status.ready for pod in self.active)
 
     @property
     def terminating(self) -> int:
-        """How many pods are on their way out and have not ended yet."""
+        """The number of pods that are being deleted and are not terminal yet."""
         ended = ("Succeeded", "Failed")
         return sum(is_deleting(pod) and pod.status.phase not in ended for pod in self.pods)
 
 
 def is_tracked(pod: Pod) -> bool:
-    """Whether the pod has the finalizer of those that are in no count yet."""
+    """Return whether the pod has the tracking finalizer."""
     return TRACKING in pod.metadata.finalizers
 
 
 def uncounted_in(status: JobStatus) -> UncountedTerminatedPods:
-    """The pods that the status names, and has in no number yet."""
+    """Return the status's ``uncountedTerminatedPods``, or an empty value if unset."""
     return status.uncounted_terminated_pods or UncountedTerminatedPods()
 
 
 def tally(job: Job, pods: tuple[Pod, ...], let_go: tuple[str, ...]) -> Tally:
-    """Count the pods. ``let_go``: uids of those whose finalizer is gone though they have it yet."""
+    """Count a Job's pods. ``let_go``: UIDs of pods whose finalizer remains only in the cache."""
     uncounted = uncounted_in(job.status)
     tracked = tuple(p for p in pods if is_tracked(p) and p.metadata.uid not in let_go)
 
@@ -106,38 +111,38 @@ def _has_succeeded(pod: Pod) -> bool:
     return pod.status.phase == "Succeeded"
 
 
-def _with_indexes(job: Job, of: Tally) -> Tally:
+def _with_indexes(job: Job, pod_tally: Tally) -> Tally:
     completions = len(indexes_of(job))
-    told = parse_indexes(job.status.completed_indexes, completions)
-    new = {index_of(job, p) for p in of.pods if _has_succeeded(p) and is_tracked(p)}
-    succeeded = tuple(sorted({*told, *(index for index in new if index is not None)}))
-    of = evolve(of, succeeded=len(succeeded), succeeded_indexes=succeeded)
+    recorded = parse_indexes(job.status.completed_indexes, completions)
+    new = {index_of(job, p) for p in pod_tally.pods if _has_succeeded(p) and is_tracked(p)}
+    succeeded = tuple(sorted({*recorded, *(index for index in new if index is not None)}))
+    pod_tally = evolve(pod_tally, succeeded=len(succeeded), succeeded_indexes=succeeded)
     limit = job.spec.backoff_limit_per_index
     if limit is None:
-        return of
+        return pod_tally
     failed = set(parse_indexes(job.status.failed_indexes or "", completions))
-    for pod in filter(is_tracked, of.pods):
+    for pod in filter(is_tracked, pod_tally.pods):
         index = index_of(job, pod)
         if index is not None and has_failed(job, pod) and index_has_failed(job, pod, limit):
             failed.add(index)
-    of = evolve(of, failed_indexes=tuple(sorted(failed)))
-    return evolve(of, replaced=_replaced(job, of, {*succeeded, *failed}))
+    pod_tally = evolve(pod_tally, failed_indexes=tuple(sorted(failed)))
+    return evolve(pod_tally, replaced=_replaced(job, pod_tally, {*succeeded, *failed}))
 
 
 def index_has_failed(job: Job, pod: Pod, limit: int) -> bool:
-    """Whether the failure of this pod is the last that its index may have."""
+    """Return whether this pod's failure fails its index, by a FailIndex rule or the limit."""
     rule = matched(job, pod)
     if rule is not None and rule.action == "FailIndex":
         return True
     return counts(job, pod) and index_failures(pod)[0] >= limit
 
 
-def _replaced(job: Job, of: Tally, done: set[int]) -> FrozenMap[int, Pod]:
-    """The last failed pod of each index that has to be tried again: the next takes its counts."""
-    over = {index_of(job, pod) for pod in of.active} | done
-    failed = filter(is_tracked, of.pods)
+def _replaced(job: Job, pod_tally: Tally, done: set[int]) -> FrozenMap[int, Pod]:
+    """Return the last failed pod of each index to retry; its replacement inherits its counts."""
+    excluded = {index_of(job, pod) for pod in pod_tally.active} | done
+    failed = filter(is_tracked, pod_tally.pods)
     last = {index_of(job, pod): pod for pod in sorted(failed, key=_later)}
-    return FrozenMap({i: pod for i, pod in last.items() if i is not None and i not in over})
+    return FrozenMap({i: pod for i, pod in last.items() if i is not None and i not in excluded})
 
 
 def _later(pod: Pod) -> tuple[int, int]:

@@ -1,7 +1,7 @@
-"""Jobs that have ended are deleted after a while, where they say so.
+"""TTL-after-finished controller: deletes finished Jobs after ``ttlSecondsAfterFinished``.
 
-Models ``pkg/controller/ttlafterfinished``. Rules of this file: before it deletes, it looks whether
-the Job is still as its cache has it: the time may have been changed. Its pods go first.
+Models ``pkg/controller/ttlafterfinished``. It rereads the Job from the API server before deleting
+it, because the TTL may have changed. Deletion is in the foreground, so the pods are removed first.
 """
 
 from __future__ import annotations
@@ -18,33 +18,35 @@ from wavetank.model.sorts import ProcessName
 
 
 def seconds_to_live(job: Job, now: int) -> int | None:
-    """How long the Job is still kept, None for ever, and for one that is deleted already."""
-    keep = job.spec.ttl_seconds_after_finished
-    if keep is None or is_deleting(job):
+    """Return the Job's remaining TTL in seconds; None if unfinished, without TTL or being
+    deleted.
+    """
+    ttl = job.spec.ttl_seconds_after_finished
+    if ttl is None or is_deleting(job):
         return None
     for type in (COMPLETE, FAILED):
         ended = condition(job.status.conditions, type) if is_true(job, type) else None
         if ended is not None:
-            return max(0, (ended.last_transition_time or 0) + keep - now)
+            return max(0, (ended.last_transition_time or 0) + ttl - now)
     return None
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Delete one Job if its time is over."""
+    """Delete one Job if its TTL has expired."""
     job = view.get(Job, key)
-    left = None if job is None else seconds_to_live(job, view.now)
-    if left != 0:
-        return Reconciled(left)
+    remaining = None if job is None else seconds_to_live(job, view.now)
+    if remaining != 0:
+        return Reconciled(remaining)
     live: Response = yield Get(Job.kind, key)
     if not live.ok:
         return again_after(live) if has_failed(live) else Reconciled()
-    left = seconds_to_live(live.obj, view.now)
-    if left != 0:
-        return Reconciled(left)
+    remaining = seconds_to_live(live.obj, view.now)
+    if remaining != 0:
+        return Reconciled(remaining)
     uid = live.obj.metadata.uid
-    gone: Response = yield Delete(Job.kind, key, uid=uid, propagation="Foreground")
-    return again_after(gone) if has_failed(gone) else Reconciled()
+    deleted: Response = yield Delete(Job.kind, key, uid=uid, propagation="Foreground")
+    return again_after(deleted) if has_failed(deleted) else Reconciled()
 
 
 TIME_TO_LIVE = Controller(

@@ -1,8 +1,8 @@
-"""Whether a Job is over, and why: the rules in the order in which they count.
+"""Job success and failure criteria, in order of precedence.
 
-Models the middle of ``syncJob`` and ``success_policy.go`` (pkg/controller/job). Rules of this file:
-what was once decided stays so. A Job that is over first says what it will come to (FailureTarget,
-SuccessCriteriaMet), and what it has come to (Failed, Complete) once none of its pods runs any more.
+Models the middle of ``syncJob`` and ``success_policy.go`` (pkg/controller/job). An outcome is final
+once decided. The Job first gets an interim condition (FailureTarget or SuccessCriteriaMet), and the
+terminal one (Failed or Complete) once none of its pods is running.
 """
 
 from __future__ import annotations
@@ -19,103 +19,104 @@ from wavetank.model.evolve import evolve
 FAILURE_TARGET, FAILED = "FailureTarget", "Failed"
 SUCCESS_CRITERIA_MET, COMPLETE = "SuccessCriteriaMet", "Complete"
 COMES_TO = {FAILURE_TARGET: FAILED, SUCCESS_CRITERIA_MET: COMPLETE}
-"""What a Job says at first when it is over, and what in the end."""
+"""The terminal condition type that follows each interim condition type."""
 
 TOO_OFTEN = "BackoffLimitExceeded", "Job has reached the specified backoff limit"
 TOO_LATE = "DeadlineExceeded", "Job was active longer than specified deadline"
 
 
 def is_true(job: Job, type: str) -> bool:
-    """Whether a condition of the Job is true."""
+    """Return whether the Job's condition of this type is True."""
     found = condition(job.status.conditions, type)
     return found is not None and found.status == "True"
 
 
 def is_finished(job: Job) -> bool:
-    """Whether the Job has come to its end."""
+    """Return whether the Job is Complete or Failed."""
     return is_true(job, COMPLETE) or is_true(job, FAILED)
 
 
 def verdict(job: Job, of: Tally, now: int) -> Condition | None:
-    """What the Job will come to, as a condition; None while it goes on.
+    """Return the interim condition that decides the Job's outcome, or None if undecided.
 
-    That all its completions are there is looked at later, once it is known what still runs.
+    The completion count is checked later, by :func:`completed`, once the number of active pods is
+    known.
     """
-    for known in COMES_TO:
-        if is_true(job, known):
-            return condition(job.status.conditions, known)
-    why = _failure(job, of, now)
-    if why is not None:
-        return Condition(FAILURE_TARGET, "True", now, *why)
+    for interim in COMES_TO:
+        if is_true(job, interim):
+            return condition(job.status.conditions, interim)
+    failure = _failure(job, of, now)
+    if failure is not None:
+        return Condition(FAILURE_TARGET, "True", now, *failure)
     met = _success_policy(job, of)
     return None if met is None else Condition(SUCCESS_CRITERIA_MET, "True", now, *met)
 
 
-def _failure(job: Job, of: Tally, now: int) -> tuple[str, str] | None:
-    """(reason, message) of a Job that has failed."""
+def _failure(job: Job, pod_tally: Tally, now: int) -> tuple[str, str] | None:
+    """Return (reason, message) if the Job has failed, otherwise None."""
     spec = job.spec
-    for pod in of.pods:
+    for pod in pod_tally.pods:
         rule = matched(job, pod) if has_failed(job, pod) else None
         if rule is not None and rule.action == "FailJob":
             return "PodFailurePolicy", rule.message
-    if past_backoff_limit(job, of):
+    if past_backoff_limit(job, pod_tally):
         return TOO_OFTEN
     if is_too_late(job, now):
         return TOO_LATE
-    failed = of.failed_indexes
+    failed = pod_tally.failed_indexes
     if failed:
         if spec.max_failed_indexes is not None and len(failed) > spec.max_failed_indexes:
-            what = "Job has exceeded the specified maximal number of failed indexes"
-            return "MaxFailedIndexesExceeded", what
-        if len(failed) + len(of.succeeded_indexes) >= len(indexes_of(job)):
+            message = "Job has exceeded the specified maximal number of failed indexes"
+            return "MaxFailedIndexesExceeded", message
+        if len(failed) + len(pod_tally.succeeded_indexes) >= len(indexes_of(job)):
             return "FailedIndexes", "Job has failed indexes"
     return None
 
 
 def past_backoff_limit(job: Job, of: Tally) -> bool:
-    """Whether more has failed than the Job stands."""
+    """Return whether pod failures or container restarts have exhausted backoffLimit."""
     return of.failed > job.spec.backoff_limit or past_restarts(job, of.pods)
 
 
 def is_too_late(job: Job, now: int) -> bool:
-    """Whether the Job has run for as long as it may."""
+    """Return whether the Job has reached its activeDeadlineSeconds."""
     return seconds_left(job, now) == 0
 
 
 def seconds_left(job: Job, now: int) -> int | None:
-    """How long the Job may still run, None for any time."""
+    """Return the seconds until the Job's active deadline, or None if none applies."""
     deadline, since = job.spec.active_deadline_seconds, job.status.start_time
     if deadline is None or since is None or job.spec.suspend:
         return None
     return max(0, since + deadline - now)
 
 
-def _success_policy(job: Job, of: Tally) -> tuple[str, str] | None:
+def _success_policy(job: Job, pod_tally: Tally) -> tuple[str, str] | None:
     policy = job.spec.success_policy
     if policy is None:
         return None
     for number, rule in enumerate(policy.rules):
-        named: Sequence[int] = indexes_of(job)
+        indexes: Sequence[int] = indexes_of(job)
         if rule.succeeded_indexes is not None:
-            named = parse_indexes(rule.succeeded_indexes, len(named))
-        enough = len(named) if rule.succeeded_count is None else rule.succeeded_count
-        if len(set(of.succeeded_indexes).intersection(named)) >= enough:
+            indexes = parse_indexes(rule.succeeded_indexes, len(indexes))
+        required = len(indexes) if rule.succeeded_count is None else rule.succeeded_count
+        if len(set(pod_tally.succeeded_indexes).intersection(indexes)) >= required:
             return "SuccessPolicy", f"Matched rules at index {number}"
     return None
 
 
 def completed(job: Job, of: Tally, active: int, now: int) -> Condition | None:
-    """That the Job has all its completions, and nothing of it runs any more."""
+    """Return SuccessCriteriaMet if the Job has all its completions and no active pods."""
     completions = job.spec.completions
     enough = of.succeeded > 0 if completions is None else of.succeeded >= completions
     if not enough or active:
         return None
-    what = "Reached expected number of succeeded pods"
-    return Condition(SUCCESS_CRITERIA_MET, "True", now, "CompletionsReached", what)
+    message = "Reached expected number of succeeded pods"
+    return Condition(SUCCESS_CRITERIA_MET, "True", now, "CompletionsReached", message)
 
 
 def with_told(status: JobStatus, told: Condition) -> JobStatus:
-    """The status with this condition told, in its place or at the end; not twice."""
+    """Return the status with the condition ``told`` added, or replaced if its status differs."""
     before = condition(status.conditions, told.type)
     if before is None:
         return evolve(status, conditions=(*status.conditions, told))
@@ -126,7 +127,7 @@ def with_told(status: JobStatus, told: Condition) -> JobStatus:
 
 
 def with_end(status: JobStatus, over: Condition, now: int) -> JobStatus:
-    """The status of a Job that has come to what ``over`` has said it would."""
+    """Return the status with the terminal condition that follows the interim condition ``over``."""
     final = evolve(over, type=COMES_TO[over.type], last_transition_time=now)
     status = with_told(status, final)
     return evolve(status, completion_time=now) if final.type == COMPLETE else status

@@ -1,1 +1,1 @@
-"""The StatefulSet controller: pods with names and volumes of their own, one after the other."""
+"""StatefulSet controller: manages ordered pods with stable names and their own volumes."""
