@@ -1,5 +1,5 @@
-"""The objects of Kubernetes as values, and how they are read, written, defaulted and validated.
+"""Kubernetes API types as immutable values, with their encoding, defaulting and validation.
 
-In every struct, ``rest`` carries as JSON whatever Kubernetes allows there and the model does not
-read, so that nothing is lost between decoding and encoding.
+In every struct, ``rest`` holds as JSON the fields that Kubernetes allows there but the model does
+not interpret, so decoding and encoding lose nothing.
 """

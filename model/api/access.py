@@ -1,7 +1,7 @@
-"""Roles and who has them: carried, for everybody may do everything here.
+"""RBAC types: Role, ClusterRole and their bindings, with defaulting and validation.
 
-Models ``Role``, ``ClusterRole`` and their bindings (rbac/v1), and ``pkg/apis/rbac/validation``.
-Rules of this file: manifests of operators bring them; nobody asks whether a request is allowed.
+Models rbac/v1 and ``pkg/apis/rbac/validation``. The objects are stored because operator manifests
+include them. They are not enforced: the model authorizes every request.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ GROUP = "rbac.authorization.k8s.io"
 
 @frozen
 class Role:
-    """What may be done in a namespace: ``metadata``; its rules are in ``rest``."""
+    """A Role: permissions in one namespace. Has ``metadata``; the rules are in ``rest``."""
 
     kind: ClassVar[str] = "Role"
 
@@ -36,7 +36,7 @@ class Role:
 
 @frozen
 class ClusterRole:
-    """What may be done anywhere: ``metadata``; its rules are in ``rest``."""
+    """A ClusterRole: cluster-wide permissions. Has ``metadata``; the rules are in ``rest``."""
 
     kind: ClassVar[str] = "ClusterRole"
 
@@ -46,7 +46,10 @@ class ClusterRole:
 
 @frozen
 class RoleBinding:
-    """Who has a role in a namespace: ``metadata``; role and subjects are in ``rest``."""
+    """A RoleBinding, which grants a role in one namespace.
+
+    Has ``metadata``; roleRef and subjects are in ``rest``.
+    """
 
     kind: ClassVar[str] = "RoleBinding"
 
@@ -56,7 +59,10 @@ class RoleBinding:
 
 @frozen
 class ClusterRoleBinding:
-    """Who has a role everywhere: ``metadata``; role and subjects are in ``rest``."""
+    """A ClusterRoleBinding, which grants a role cluster-wide.
+
+    Has ``metadata``; roleRef and subjects are in ``rest``.
+    """
 
     kind: ClassVar[str] = "ClusterRoleBinding"
 
@@ -69,25 +75,25 @@ Binding: TypeAlias = RoleBinding | ClusterRoleBinding
 
 
 def bound(obj: Any) -> Any:
-    """A binding's role, and its users and groups, are of the group of roles unless it says."""
+    """Default the apiGroup of a binding's roleRef and User and Group subjects to the RBAC group."""
     rest = obj.rest
     role = within(rest, "roleRef")
     if not role.get("apiGroup"):
         rest = rest.set("roleRef", role.set("apiGroup", GROUP))
     subjects = tuple(each for _, each in items_of(rest, "subjects"))
-    told = tuple(
+    defaulted = tuple(
         each.set("apiGroup", GROUP)
         if each.get("kind") in ("User", "Group") and not each.get("apiGroup")
         else each
         for each in subjects
     )
-    if told != subjects:
-        rest = rest.set("subjects", told)
+    if defaulted != subjects:
+        rest = rest.set("subjects", defaulted)
     return filled(obj if rest is obj.rest else evolve(obj, rest=rest))
 
 
 def role(obj: AnyRole) -> Causes:
-    """A Role or a ClusterRole."""
+    """Validate a Role or a ClusterRole."""
     for number, rule in items_of(obj.rest, "rules"):
         at = f"rules[{number}]"
         if not rule.get("verbs"):
@@ -107,12 +113,12 @@ def role(obj: AnyRole) -> Causes:
 
 
 def binding(obj: Binding) -> Causes:
-    """A RoleBinding or a ClusterRoleBinding."""
-    given, name = within(obj.rest, "roleRef"), text_of(within(obj.rest, "roleRef"), "name")
-    if text_of(given, "apiGroup") != GROUP:
+    """Validate a RoleBinding or a ClusterRoleBinding."""
+    role_ref, name = within(obj.rest, "roleRef"), text_of(within(obj.rest, "roleRef"), "name")
+    if text_of(role_ref, "apiGroup") != GROUP:
         yield Cause("roleRef.apiGroup", NOT_SUPPORTED, f"expected {GROUP}")
     kinds = ("ClusterRole",) if isinstance(obj, ClusterRoleBinding) else ("Role", "ClusterRole")
-    if text_of(given, "kind") not in kinds:
+    if text_of(role_ref, "kind") not in kinds:
         yield Cause("roleRef.kind", NOT_SUPPORTED, f"expected {' or '.join(kinds)}")
     if not name:
         yield Cause("roleRef.name", REQUIRED, "the field is missing")
@@ -123,7 +129,7 @@ def binding(obj: Binding) -> Causes:
 
 
 def _subject(subject: Rest, in_namespace: bool, path: str) -> Causes:
-    """Who is bound."""
+    """Validate one subject of a binding."""
     kind, name, group = (text_of(subject, key) for key in ("kind", "name", "apiGroup"))
     if not name:
         yield Cause(f"{path}.name", REQUIRED, "the field is missing")
@@ -144,6 +150,6 @@ def _subject(subject: Rest, in_namespace: bool, path: str) -> Causes:
 
 
 def binding_change(old: Binding, new: Binding) -> Causes:
-    """Another role takes another binding."""
+    """Validate an update of a binding: roleRef is immutable."""
     if old.rest.get("roleRef") != new.rest.get("roleRef"):
         yield Cause("roleRef", INVALID, "cannot change roleRef")

@@ -1,6 +1,6 @@
-"""ServiceAccounts: who a pod is to the API server.
+"""ServiceAccount type: the identity that a pod presents to the API server.
 
-Models ``ServiceAccount`` (core/v1). Rules of this file: carried, not read.
+Models ``ServiceAccount`` (core/v1). The objects are stored but not interpreted.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from wavetank.model.api.wire import NOTHING, Rest
 
 @frozen
 class ServiceAccount:
-    """A ServiceAccount: ``metadata``; its secrets are in ``rest``."""
+    """A ServiceAccount. Has ``metadata``; its secrets are in ``rest``."""
 
     kind: ClassVar[str] = "ServiceAccount"
 

@@ -1,7 +1,7 @@
-"""IPAddresses: each stands for one address of a Service that is given out.
+"""IPAddress type: records one allocated Service IP.
 
-Models ``IPAddress`` (networking/v1). Rules of this file: carried, not read. Its name is
-the address.
+Models ``IPAddress`` (networking/v1). The object's name is the address. The objects are stored but
+not interpreted.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from wavetank.model.api.wire import NOTHING, Rest
 
 @frozen
 class IPAddress:
-    """An IPAddress, of no namespace: ``metadata``, and whose address it is (``spec``)."""
+    """A cluster-scoped IPAddress with ``metadata``; ``spec`` names the address's owner."""
 
     kind: ClassVar[str] = "IPAddress"
 

@@ -1,7 +1,6 @@
-"""Where a pod wants to be: on which nodes, near which pods, away from which pods.
+"""Scheduling constraint types: node affinity, pod affinity and pod anti-affinity.
 
-Models ``Affinity`` (core/v1). Rules of this file: values only; what they mean for a node is the
-scheduler's to say.
+Models ``Affinity`` (core/v1). This module only defines the values; the scheduler evaluates them.
 """
 
 from __future__ import annotations
@@ -15,10 +14,11 @@ from wavetank.model.api.wire import NOTHING, Rest, wire
 
 @frozen
 class PodAffinityTerm:
-    """Other pods near which (or away from which) a pod wants to be.
+    """A set of pods that a pod should, or should not, be co-located with.
 
-    ``label_selector``: which pods, None for none. ``topology_key``: the node label whose equal
-    values make nodes near each other. ``namespaces``: of those pods, empty: the pod's own.
+    - ``label_selector``: selects the pods; None selects no pod.
+    - ``topology_key``: a node label; nodes with the same value count as co-located.
+    - ``namespaces``: the namespaces of the selected pods; empty means the pod's own.
     """
 
     label_selector: LabelSelector | None = None
@@ -33,9 +33,9 @@ _PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 
 @frozen
 class NodeSelector:
-    """Terms over nodes, of which one suffices.
+    """A node selector, which matches a node if any one of its terms does.
 
-    ``node_selector_terms``: each is about one node, and all that it says must hold.
+    ``node_selector_terms``: the terms; a term matches if all its requirements hold for the node.
     """
 
     node_selector_terms: tuple[NodeSelectorTerm, ...] = ()
@@ -44,7 +44,7 @@ class NodeSelector:
 
 @frozen
 class PreferredSchedulingTerm:
-    """Nodes that a pod would rather have: ``weight`` (1 to 100) where ``preference`` matches."""
+    """A soft node affinity term: nodes matching ``preference`` gain ``weight`` (1 to 100)."""
 
     weight: int = wire(1, absent=0)
     preference: NodeSelectorTerm = NodeSelectorTerm()
@@ -53,9 +53,10 @@ class PreferredSchedulingTerm:
 
 @frozen
 class NodeAffinity:
-    """Which nodes a pod wants when it is scheduled.
+    """Node affinity rules, applied when a pod is scheduled.
 
-    ``required``: what a node has to be, None: anything. ``preferred``: what counts for it.
+    ``required``: the selector that a node must match, or None for any node. ``preferred``: terms
+    that raise a node's score.
     """
 
     required: NodeSelector | None = wire(None, key=_REQUIRED)
@@ -65,8 +66,10 @@ class NodeAffinity:
 
 @frozen
 class WeightedPodAffinityTerm:
-    """Pods that a pod would rather be near to, or away from: ``weight`` (1 to 100) for each that
-    ``pod_affinity_term`` is about."""
+    """A soft pod affinity or anti-affinity term.
+
+    ``weight`` (1 to 100) counts once for each pod that ``pod_affinity_term`` selects.
+    """
 
     weight: int = wire(1, absent=0)
     pod_affinity_term: PodAffinityTerm = PodAffinityTerm()
@@ -75,9 +78,9 @@ class WeightedPodAffinityTerm:
 
 @frozen
 class PodAffinity:
-    """Near which pods, or away from which, a pod wants to be when it is scheduled.
+    """Inter-pod affinity or anti-affinity rules, applied when a pod is scheduled.
 
-    ``required``: terms that all have to hold. ``preferred``: terms that count for a node.
+    ``required``: terms that must all hold. ``preferred``: terms that affect a node's score.
     """
 
     required: tuple[PodAffinityTerm, ...] = wire((), key=_REQUIRED)
@@ -87,9 +90,9 @@ class PodAffinity:
 
 @frozen
 class Affinity:
-    """Where a pod wants to be: on which nodes, near which pods, away from which pods.
+    """A pod's affinity rules.
 
-    ``node_affinity``, ``pod_affinity``, ``pod_anti_affinity``: None where nothing is said.
+    ``node_affinity``, ``pod_affinity`` and ``pod_anti_affinity`` are each None if unset.
     """
 
     node_affinity: NodeAffinity | None = None
@@ -99,29 +102,29 @@ class Affinity:
 
     @property
     def node(self) -> tuple[NodeSelectorTerm, ...] | None:
-        """The required terms over nodes of which one suffices, None: any node will do."""
+        """The required node selector terms, of which one must match; None allows any node."""
         if self.node_affinity is None or self.node_affinity.required is None:
             return None
         return self.node_affinity.required.node_selector_terms
 
     @property
     def pod(self) -> tuple[PodAffinityTerm, ...]:
-        """The required terms about pods to be near to."""
+        """The required pod affinity terms."""
         return () if self.pod_affinity is None else self.pod_affinity.required
 
     @property
     def pod_anti(self) -> tuple[PodAffinityTerm, ...]:
-        """The required terms about pods to be away from."""
+        """The required pod anti-affinity terms."""
         return () if self.pod_anti_affinity is None else self.pod_anti_affinity.required
 
     @property
     def preferred_nodes(self) -> tuple[PreferredSchedulingTerm, ...]:
-        """The terms over nodes that count for a node."""
+        """The preferred node affinity terms."""
         return () if self.node_affinity is None else self.node_affinity.preferred
 
     @property
     def preferred_pods(self) -> tuple[tuple[int, PodAffinityTerm], ...]:
-        """(weight, term) about pods that it would rather be near to; below 0 away from."""
+        """The preferred inter-pod terms as (weight, term); anti-affinity weights are negative."""
         near = () if self.pod_affinity is None else self.pod_affinity.preferred
         away = () if self.pod_anti_affinity is None else self.pod_anti_affinity.preferred
         return (
@@ -131,17 +134,17 @@ class Affinity:
 
 
 def namespace_selector_of(term: PodAffinityTerm) -> LabelSelector | None:
-    """By which labels the term takes in further namespaces; None where it takes in none."""
+    """Return the term's namespaceSelector, which adds further namespaces, or None if unset."""
     return selector_in(term.rest, "namespaceSelector")
 
 
 def selector_in(carried: Rest, field: str) -> LabelSelector | None:
-    """The label selector that is carried in this field, None for none."""
+    """Return the label selector in an uninterpreted field, or None if the field is unset."""
     if carried.get(field) is None:
         return None
-    said = within(carried, field)
+    selector = within(carried, field)
     expressions = (
         Requirement(text_of(each, "key"), text_of(each, "operator"), each.get("values") or ())
-        for _, each in items_of(said, "matchExpressions")
+        for _, each in items_of(selector, "matchExpressions")
     )
-    return LabelSelector(within(said, "matchLabels"), tuple(expressions))
+    return LabelSelector(within(selector, "matchLabels"), tuple(expressions))

@@ -1,7 +1,7 @@
-"""Counts and percentages: what has to hold of fields that can be either.
+"""Validation of fields that hold either an integer or a percentage.
 
 Models ``ValidatePositiveIntOrPercent`` and ``IsNotMoreThan100Percent`` (pkg/apis/apps/validation).
-Rules of this file: as in ``validation``.
+Follows the conventions of ``validation``.
 """
 
 from __future__ import annotations
@@ -15,19 +15,19 @@ Causes = Iterator[Cause]
 
 
 def is_none(value: int | str | None) -> bool:
-    """Whether it is nothing at all, as a count or as a percentage."""
+    """Return whether the value is zero or unset, as an integer or as a percentage."""
     return not (percent_of(value) if isinstance(value, str) else value)
 
 
 def percent_of(value: int | str | None) -> int | None:
-    """The number before the ``%``, None for a count (or what is neither)."""
+    """Return the number before the ``%``, or None if the value is not a percentage."""
     if isinstance(value, str) and value.endswith("%") and value[:-1].isdecimal():
         return int(value[:-1]) if len(value) < 12 else 10**9
     return None
 
 
 def count_or_percent(value: int | str | None, path: str, most: int | None = None) -> Causes:
-    """A count of at least 0, or a percentage of at most ``most``."""
+    """Validate a non-negative integer, or a percentage of at most ``most``."""
     if value is None:
         return
     if isinstance(value, int):

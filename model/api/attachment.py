@@ -1,8 +1,8 @@
-"""Which volumes a node has, and which of them it uses, as its status tells it.
+"""Accessors for the attached and in-use volumes in a node's status, and for a pod's claims.
 
-Models ``volumesAttached`` and ``volumesInUse`` (core/v1 ``NodeStatus``), and which claims a pod
-names. Rules of this file: a volume is called by the name of its PersistentVolume. The first list is
-written by the attach/detach controller, the second by the node's kubelet.
+Models ``volumesAttached`` and ``volumesInUse`` (core/v1 ``NodeStatus``). The attach/detach
+controller writes the first list and the node's kubelet the second. A volume is identified by the
+name of its PersistentVolume.
 """
 
 from __future__ import annotations
@@ -17,34 +17,34 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def claims_of(pod: Pod) -> Iterator[str]:
-    """The keys of the claims in the pod's volumes."""
+    """Yield the keys of the PersistentVolumeClaims that the pod's volumes refer to."""
     for volume in (pod.spec.rest.get("volumes") or ()) if pod.spec.rest else ():
-        said = volume.get("persistentVolumeClaim")
-        if said:
-            yield f"{pod.metadata.namespace}/{said.get('claimName')}"
+        source = volume.get("persistentVolumeClaim")
+        if source:
+            yield f"{pod.metadata.namespace}/{source.get('claimName')}"
 
 
 def attached_to(node: Node) -> tuple[str, ...]:
-    """The volumes that are attached to the node."""
+    """Return the volumes that are attached to the node."""
     return tuple(each.get("name", "") for each in node.status.rest.get("volumesAttached") or ())
 
 
 def in_use_on(node: Node) -> tuple[str, ...]:
-    """The volumes that the node's kubelet has mounted, or is about to."""
+    """Return the volumes that the node's kubelet has mounted or is about to mount."""
     return tuple(node.status.rest.get("volumesInUse") or ())
 
 
 def with_attached(node: Node, volumes: Iterable[str]) -> Node:
-    """The node with these volumes attached."""
-    said = tuple(FrozenMap({"name": name, "devicePath": ""}) for name in sorted(volumes))
-    return _with(node, "volumesAttached", said)
+    """Return the node with ``volumesAttached`` set to these volumes."""
+    entries = tuple(FrozenMap({"name": name, "devicePath": ""}) for name in sorted(volumes))
+    return _with(node, "volumesAttached", entries)
 
 
 def with_in_use(node: Node, volumes: Iterable[str]) -> Node:
-    """The node with these volumes in use."""
+    """Return the node with ``volumesInUse`` set to these volumes."""
     return _with(node, "volumesInUse", tuple(sorted(volumes)))
 
 
-def _with(node: Node, field: str, said: Json) -> Node:
-    rest = node.status.rest.set(field, said) if said else node.status.rest.discard(field)
+def _with(node: Node, field: str, value: Json) -> Node:
+    rest = node.status.rest.set(field, value) if value else node.status.rest.discard(field)
     return evolve(node, status=evolve(node.status, rest=Rest(rest)))

@@ -1,7 +1,7 @@
-"""HorizontalPodAutoscalers: as many pods as the load asks for.
+"""HorizontalPodAutoscaler types.
 
-Models autoscaling/v2 ``types.go``. Rules of this file: metrics and behaviour are kept as the JSON
-that they are; ``controllers/autoscaling`` reads them.
+Models autoscaling/v2 ``types.go``. Metrics and behavior are stored as JSON, which
+``controllers/autoscaling`` interprets.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from wavetank.model.sorts import Since
 
 @frozen
 class ScaleTarget:
-    """What is scaled, in the same namespace: its ``kind``, ``name`` and ``api_version``."""
+    """The object to scale, in the same namespace: its ``kind``, ``name`` and ``api_version``."""
 
     kind: str = wire("", written=True)
     name: str = wire("", written=True)
@@ -27,17 +27,19 @@ class ScaleTarget:
 
 
 def cpu_at(percent: int) -> Rest:
-    """The metric that the pods use so much of the cpu that they request."""
+    """Return a MetricSpec that targets this average CPU utilization, in percent of requests."""
     target = FrozenMap({"type": "Utilization", "averageUtilization": percent})
     return FrozenMap({"type": "Resource", "resource": FrozenMap({"name": "cpu", "target": target})})
 
 
 @frozen
 class HorizontalPodAutoscalerSpec:
-    """Between ``min_replicas`` and ``max_replicas`` pods of ``scale_target_ref``.
+    """The desired behaviour of a HorizontalPodAutoscaler.
 
-    ``metrics``: what is looked at, each a MetricSpec as JSON; what asks for most pods decides.
-    ``behavior``: how fast it goes up and down, as JSON, None as it is by default.
+    - ``scale_target_ref``: the object to scale.
+    - ``min_replicas``, ``max_replicas``: bounds on the replica count.
+    - ``metrics``: MetricSpecs as JSON; the one that yields the most replicas wins.
+    - ``behavior``: scale-up and scale-down rate limits as JSON, or None for the defaults.
     """
 
     scale_target_ref: ScaleTarget = ScaleTarget()
@@ -50,11 +52,12 @@ class HorizontalPodAutoscalerSpec:
 
 @frozen
 class HorizontalPodAutoscalerStatus:
-    """What the autoscaler has seen and wants.
+    """The observed state of a HorizontalPodAutoscaler.
 
-    ``current_replicas``, ``desired_replicas``: pods. ``last_scale_time``: when it last changed
-    that, in seconds on its clock, None for never. ``current_metrics``: what it read, as JSON.
-    ``conditions``: AbleToScale, ScalingActive, ScalingLimited.
+    - ``current_replicas``, ``desired_replicas``: the observed and the computed replica count.
+    - ``last_scale_time``: when it last scaled, in seconds on the controller's clock; None if never.
+    - ``current_metrics``: the last metric readings, as JSON.
+    - ``conditions``: AbleToScale, ScalingActive and ScalingLimited.
     """
 
     current_replicas: int = 0

@@ -1,7 +1,7 @@
-"""What has to hold of HorizontalPodAutoscalers: their bounds, metrics and behaviour.
+"""Validation of HorizontalPodAutoscalers: replica bounds, metrics and scaling behavior.
 
-Models ``pkg/apis/autoscaling/validation/validation.go``. Rules of this file: as in ``validation``;
-an autoscaler of the first version has been converted by now.
+Models ``pkg/apis/autoscaling/validation/validation.go`` and follows the conventions of
+``validation``. An autoscaling/v1 object is converted to v2 before it is validated.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ Causes = Iterator[Cause]
 
 
 def autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
-    """A HorizontalPodAutoscaler."""
+    """Validate a HorizontalPodAutoscaler."""
     spec = obj.spec
-    if spec.min_replicas < 1:  # 0 takes the feature gate HPAScaleToZero, which is off
+    if spec.min_replicas < 1:  # 0 requires the HPAScaleToZero feature gate, which is off
         yield Cause("spec.minReplicas", INVALID, "must be greater than or equal to 1")
     if spec.max_replicas < 1:
         yield Cause("spec.maxReplicas", INVALID, "must be greater than 0")
@@ -30,11 +30,11 @@ def autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
     for field in ("kind", "name"):
         if not getattr(spec.scale_target_ref, field):
             yield Cause(f"spec.scaleTargetRef.{field}", REQUIRED, "the field is missing")
-    said: Rest = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
-    for number, metric in items_of(said, "metrics"):
+    raw_spec: Rest = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
+    for number, metric in items_of(raw_spec, "metrics"):
         yield from _metric(metric, f"spec.metrics[{number}]")
     for field in ("scaleUp", "scaleDown"):
-        rules = within(said, "behavior", field)
+        rules = within(raw_spec, "behavior", field)
         if rules:
             yield from _speed(rules, f"spec.behavior.{field}")
 
@@ -46,7 +46,7 @@ SOURCES = {
     "ContainerResource": "containerResource",
     "External": "external",
 }
-"""The types of metrics, each with the field that says more of it."""
+"""The MetricSpec field that holds the details of each metric source type."""
 
 
 def _metric(metric: Rest, path: str) -> Causes:
@@ -57,7 +57,7 @@ def _metric(metric: Rest, path: str) -> Causes:
         yield Cause(f"{path}.type", REQUIRED, "must specify a metric source type")
     if wanted is None:
         what = f"expected one of {', '.join(SOURCES)}, found {type!r}"
-        yield from [Cause(f"{path}.type", NOT_SUPPORTED, what)] * 2  # Kubernetes looks twice
+        yield from [Cause(f"{path}.type", NOT_SUPPORTED, what)] * 2  # Kubernetes checks this twice
     elif wanted not in given:
         what = "must populate information for the given metric source"
         yield Cause(f"{path}.{wanted}", REQUIRED, what)
@@ -76,12 +76,12 @@ def _source(source: Rest, path: str) -> Causes:
     elif not is_resource and not text_of(within(source, "metric"), "name"):
         yield Cause(f"{path}.metric.name", REQUIRED, "must specify a metric name")
     target, at = within(source, "target"), f"{path}.target"
-    type, share = text_of(target, "type"), target.get("averageUtilization")
+    type, utilization = text_of(target, "type"), target.get("averageUtilization")
     if not type:
         yield Cause(f"{at}.type", REQUIRED, "must specify a metric target type")
     if type not in ("Utilization", "Value", "AverageValue"):
         yield Cause(f"{at}.type", INVALID, "must be either Utilization, Value, or AverageValue")
-    if share is not None and share < 1:
+    if utilization is not None and utilization < 1:
         yield Cause(f"{at}.averageUtilization", INVALID, "must be greater than 0")
     for key in ("value", "averageValue"):
         if target.get(key) == "0" or text_of(target, key).startswith("-"):
@@ -90,16 +90,16 @@ def _source(source: Rest, path: str) -> Causes:
         yield Cause(f"{at}.averageValue", REQUIRED, "the field is missing")
     if not is_resource:
         return
-    if share is None and target.get("averageValue") is None:
+    if utilization is None and target.get("averageValue") is None:
         what = "must set either a target raw value or a target utilization"
         yield Cause(f"{at}.averageUtilization", REQUIRED, what)
-    elif share is not None and target.get("averageValue") is not None:
+    elif utilization is not None and target.get("averageValue") is not None:
         what = "may not set both a target raw value and a target utilization"
         yield Cause(f"{at}.averageValue", FORBIDDEN, what)
 
 
 def _speed(rules: Rest, path: str) -> Causes:
-    """How fast it goes one way."""
+    """Validate the scaling rules for one direction (scaleUp or scaleDown)."""
     window, choice = rules.get("stabilizationWindowSeconds"), rules.get("selectPolicy")
     if window is not None and not 0 <= window <= 3600:
         what = "must be greater than or equal to 0 and at most 3600"

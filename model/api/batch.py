@@ -1,7 +1,7 @@
-"""Jobs and CronJobs: pods that run to their end, once or by the clock.
+"""Job and CronJob types.
 
-Models batch/v1 ``types.go``. Rules of this file: as in ``pod``; times of a status are seconds on
-the controller's clock.
+Models batch/v1 ``types.go`` and follows the conventions of ``pod``. Times in a status are seconds
+on the controller's clock.
 """
 
 from __future__ import annotations
@@ -20,9 +20,11 @@ from wavetank.model.sorts import Moment, Seconds, Since, Uid
 
 @frozen
 class OnExitCodes:
-    """How a container has ended: its exit code is among ``values`` (``operator`` In) or is not.
+    """A pod failure policy requirement on a container's exit code.
 
-    ``container_name``: which container, None for any.
+    - ``operator``: In or NotIn.
+    - ``values``: the exit codes to compare with.
+    - ``container_name``: the container to check, or None for any.
     """
 
     operator: str = wire("In", absent="")
@@ -33,7 +35,7 @@ class OnExitCodes:
 
 @frozen
 class OnPodCondition:
-    """A condition that a failed pod has: its ``type``, and its ``status``."""
+    """A pattern that matches a failed pod's condition by ``type`` and ``status``."""
 
     type: str = ""
     status: str = "True"
@@ -42,9 +44,10 @@ class OnPodCondition:
 
 @frozen
 class PodFailurePolicyRule:
-    """``action`` for failed pods: FailJob, FailIndex, Ignore or Count.
+    """One rule of a pod failure policy.
 
-    ``on_exit_codes``, ``on_pod_conditions``: for which pods, by one of the two.
+    - ``action``: FailJob, FailIndex, Ignore or Count.
+    - ``on_exit_codes``, ``on_pod_conditions``: select the failed pods; a rule sets one of the two.
     """
 
     action: str = ""
@@ -55,7 +58,7 @@ class PodFailurePolicyRule:
 
 @frozen
 class PodFailurePolicy:
-    """``rules`` for failed pods, of which the first that fits counts."""
+    """A pod failure policy: the first of ``rules`` that matches a failed pod applies."""
 
     rules: tuple[PodFailurePolicyRule, ...] = ()
     rest: Rest = NOTHING
@@ -63,9 +66,10 @@ class PodFailurePolicy:
 
 @frozen
 class SuccessPolicyRule:
-    """An indexed Job has succeeded once ``succeeded_count`` of ``succeeded_indexes`` have.
+    """A rule that declares an Indexed Job successful.
 
-    ``succeeded_indexes``: as ``0,2-4``, None for all; ``succeeded_count``: None for all of them.
+    ``succeeded_indexes``: the indexes that count, such as ``0,2-4``, or None for all.
+    ``succeeded_count``: how many of them must succeed, or None for all.
     """
 
     succeeded_indexes: str | None = None
@@ -75,7 +79,7 @@ class SuccessPolicyRule:
 
 @frozen
 class SuccessPolicy:
-    """``rules`` of which one suffices."""
+    """A success policy: the Job succeeds once any one of ``rules`` is met."""
 
     rules: tuple[SuccessPolicyRule, ...] = ()
     rest: Rest = NOTHING
@@ -83,18 +87,23 @@ class SuccessPolicy:
 
 @frozen
 class JobSpec:
-    """Pods of ``template`` until ``completions`` of them have succeeded.
+    """The desired state of a Job.
 
-    ``parallelism``: how many at once. ``completions``: None for one that succeeds on behalf of
-    all. ``backoff_limit``: failures after which the Job has failed. ``selector``: finds the pods;
-    None until the API server has made one. ``active_deadline_seconds``: for how long it may run,
-    None for ever. ``ttl_seconds_after_finished``: when it is deleted once it has ended, None for
-    never. ``completion_mode``: NonIndexed, or Indexed: each pod has a number of its own.
-    ``backoff_limit_per_index``: failures after which an index has failed, None where they count for
-    the whole Job; ``max_failed_indexes``: so many of them it stands, None for any number.
-    ``suspend``: it has no pods for now. ``pod_failure_policy``, ``success_policy``: what else ends
-    it. ``pod_replacement_policy``: a pod is replaced once it has Failed, or as soon as it is
-    TerminatingOrFailed.
+    - ``parallelism``: the number of pods that run at once.
+    - ``completions``: the number of pods that must succeed; if None, one success counts for all.
+    - ``backoff_limit``: the number of pod failures after which the Job fails.
+    - ``selector``: selects the Job's pods; None until the API server generates it.
+    - ``template``: the pod template.
+    - ``active_deadline_seconds``: how long the Job may run; None for no limit.
+    - ``ttl_seconds_after_finished``: the delay before a finished Job is deleted; None to keep it.
+    - ``completion_mode``: NonIndexed, or Indexed, where each pod has a completion index.
+    - ``backoff_limit_per_index``: the number of failures after which an index fails; None if
+      failures count against the whole Job.
+    - ``max_failed_indexes``: the number of failed indexes that are tolerated; None for no limit.
+    - ``suspend``: if true, the Job runs no pods.
+    - ``pod_failure_policy``, ``success_policy``: further rules that finish the Job.
+    - ``pod_replacement_policy``: Failed replaces a pod once it has failed, TerminatingOrFailed as
+      soon as it is terminating.
     """
 
     parallelism: int | None = None
@@ -115,13 +124,13 @@ class JobSpec:
 
     @property
     def is_indexed(self) -> bool:
-        """Whether each of its pods has a number of its own."""
+        """Whether the completion mode is Indexed."""
         return self.completion_mode == "Indexed"
 
 
 @frozen
 class UncountedTerminatedPods:
-    """Uids of pods that have ended and are in no count yet: ``succeeded``, ``failed``."""
+    """UIDs of finished pods that the Job's status does not count yet: ``succeeded``, ``failed``."""
 
     succeeded: tuple[Uid, ...] = ()
     failed: tuple[Uid, ...] = ()
@@ -130,14 +139,16 @@ class UncountedTerminatedPods:
 
 @frozen
 class JobStatus:
-    """What the Job controller has counted.
+    """The observed state of a Job.
 
-    ``conditions``: Complete or Failed at its end, Suspended, FailureTarget and SuccessCriteriaMet
-    on the way. ``start_time``: since when it runs, ``completion_time``: when it was complete.
-    ``active``: pods that run or wait; ``ready``: so many of them are; ``terminating``: pods on
-    their way out, both None before they were first counted. ``succeeded``, ``failed``: pods that
-    have ended so. ``completed_indexes``, ``failed_indexes``: as ``0,2-4``.
-    ``uncounted_terminated_pods``: those that are about to be counted.
+    - ``conditions``: Complete or Failed once it finishes; before that Suspended, FailureTarget and
+      SuccessCriteriaMet.
+    - ``start_time``, ``completion_time``: when the Job started and completed.
+    - ``active``: the number of pending and running pods.
+    - ``ready``, ``terminating``: the numbers of ready and terminating pods; None until counted.
+    - ``succeeded``, ``failed``: the numbers of succeeded and failed pods.
+    - ``completed_indexes``, ``failed_indexes``: index ranges such as ``0,2-4``.
+    - ``uncounted_terminated_pods``: finished pods that are about to be counted.
     """
 
     conditions: tuple[Condition, ...] = ()
@@ -168,7 +179,7 @@ class Job:
 
 @frozen
 class JobTemplate:
-    """What a CronJob's Jobs are made from: their ``metadata`` and their ``spec``."""
+    """The template for a CronJob's Jobs: their ``metadata`` and ``spec``."""
 
     metadata: ObjectMeta = ObjectMeta(namespace="")
     spec: JobSpec = JobSpec()
@@ -177,12 +188,15 @@ class JobTemplate:
 
 @frozen
 class CronJobSpec:
-    """A Job of ``job_template`` whenever the clock is at ``schedule`` (cron's five fields).
+    """The desired behaviour of a CronJob.
 
-    ``time_zone``: whose clock, None for the controller's. ``starting_deadline_seconds``: how late a
-    Job may start, None for any time. ``concurrency_policy``: Allow, Forbid or Replace, where the
-    one before still runs. ``suspend``: none starts for now. ``successful_jobs_history_limit``,
-    ``failed_jobs_history_limit``: how many that have ended are kept.
+    - ``schedule``: when to start a Job, in the five-field cron format.
+    - ``job_template``: the template for the Jobs.
+    - ``time_zone``: the schedule's time zone, or None for the controller's.
+    - ``starting_deadline_seconds``: how late a Job may start; None for no limit.
+    - ``concurrency_policy``: Allow, Forbid or Replace; applies while the previous Job still runs.
+    - ``suspend``: if true, no new Job starts.
+    - ``successful_jobs_history_limit``, ``failed_jobs_history_limit``: finished Jobs to retain.
     """
 
     schedule: str = ""
@@ -198,10 +212,11 @@ class CronJobSpec:
 
 @frozen
 class CronJobStatus:
-    """What the CronJob controller knows of its Jobs.
+    """The observed state of a CronJob.
 
-    ``active``: those that run. ``last_schedule_time``: the time of the schedule at which one was
-    started last; ``last_successful_time``: when one has succeeded last; None for never.
+    - ``active``: references to the running Jobs.
+    - ``last_schedule_time``: the scheduled time of the last Job started; None if there was none.
+    - ``last_successful_time``: when a Job last succeeded; None if none has.
     """
 
     active: tuple[ObjectReference, ...] = ()

@@ -1,6 +1,6 @@
-"""What has to hold of Jobs and CronJobs, and of what they become.
+"""Validation of Jobs and CronJobs, on create and on update.
 
-Models ``pkg/apis/batch/validation/validation.go``. Rules of this file: as in ``validation``.
+Models ``pkg/apis/batch/validation/validation.go``. Follows the conventions of ``validation``.
 """
 
 from __future__ import annotations
@@ -31,17 +31,17 @@ _COUNTS = (
 
 
 _READ = ("parallelism", "completions", "backoffLimit", "selector", "template", "jobTemplate")
-"""Fields that are looked at by name; the others as what was said, in JSON."""
+"""Spec fields that are validated as attributes. The others are validated in their JSON form."""
 
 
 def _said(spec: JobSpec | CronJobSpec) -> Rest:
-    """The other fields of the struct, as JSON."""
-    said: Rest = freeze({key: each for key, each in encode(spec).items() if key not in _READ})
-    return said
+    """Return the spec's fields that are not in ``_READ``, as JSON."""
+    fields: Rest = freeze({key: each for key, each in encode(spec).items() if key not in _READ})
+    return fields
 
 
 def job(obj: Job) -> Causes:
-    """A Job."""
+    """Validate a Job."""
     yield from _job(obj.spec, "spec")
     if obj.spec.selector is None and obj.spec.rest.get("manualSelector") is True:
         yield Cause("spec.selector", REQUIRED, "the field is missing")
@@ -95,7 +95,7 @@ _ACTIONS = ("Count", "FailIndex", "FailJob", "Ignore")
 
 
 def _successes(policy: Rest, spec: JobSpec, path: str) -> Causes:
-    """When enough has succeeded."""
+    """Validate a Job's success policy."""
     if not policy.get("rules"):
         yield Cause(path, REQUIRED, "expected at least one rule")
     for number, rule in items_of(policy, "rules"):
@@ -108,7 +108,7 @@ def _successes(policy: Rest, spec: JobSpec, path: str) -> Causes:
 
 
 def _failures(policy: Rest, spec: JobSpec, path: str) -> Causes:
-    """What the failure of a pod means."""
+    """Validate a Job's pod failure policy."""
     pod = spec.template.spec
     names = (None, *(each.name for each in (*pod.containers, *pod.init_containers)))
     for number, rule in items_of(policy, "rules"):
@@ -142,7 +142,7 @@ def _failures(policy: Rest, spec: JobSpec, path: str) -> Causes:
 
 
 def cron_job(obj: CronJob) -> Causes:
-    """A CronJob."""
+    """Validate a CronJob."""
     spec, carried = obj.spec, _said(obj.spec)
     if not spec.schedule:
         yield Cause("spec.schedule", REQUIRED, "the field is missing")
@@ -155,11 +155,11 @@ def cron_job(obj: CronJob) -> Causes:
         what = "timeZone must be nil or the name of a time zone, like Europe/Amsterdam"
         yield Cause("spec.timeZone", INVALID, what)
     yield from carried_is_good(carried, "batch/v1/CronJobSpec", "spec")
-    made, at = spec.job_template.spec, "spec.jobTemplate.spec"
-    yield from _job(made, at)
-    if made.selector is not None:
+    job_spec, at = spec.job_template.spec, "spec.jobTemplate.spec"
+    yield from _job(job_spec, at)
+    if job_spec.selector is not None:
         yield Cause(f"{at}.selector", INVALID, "`selector` will be auto-generated")
-    if made.rest.get("manualSelector") is True:
+    if job_spec.rest.get("manualSelector") is True:
         yield Cause(f"{at}.manualSelector", NOT_SUPPORTED, "expected nothing or false")
 
 
@@ -175,35 +175,39 @@ _IMMUTABLE = (
 
 
 def job_spec_change(old: Job, new: Job) -> Causes:
-    """What a Job that exists keeps (``ValidateJobSpecUpdate``)."""
-    was, now, what = old.spec, new.spec, "field is immutable"
-    if was.completions != now.completions and not _grows(now):
+    """Validate that an update leaves a Job's immutable fields alone (``ValidateJobSpecUpdate``)."""
+    old_spec, new_spec, what = old.spec, new.spec, "field is immutable"
+    if old_spec.completions != new_spec.completions and not _grows(new_spec):
         yield Cause("spec.completions", INVALID, what)
-    if was.selector != now.selector:
+    if old_spec.selector != new_spec.selector:
         yield Cause("spec.selector", INVALID, what)
-    if was.template != now.template and not _is_only_placed(old, now.template):
+    if old_spec.template != new_spec.template and not _is_only_placed(old, new_spec.template):
         yield Cause("spec.template", INVALID, what)
-    before, after = _said(was), _said(now)
+    before, after = _said(old_spec), _said(new_spec)
     for key in _IMMUTABLE:
         if before.get(key) != after.get(key):
             yield Cause(f"spec.{key}", INVALID, what)
 
 
 def _grows(spec: JobSpec) -> bool:
-    """An indexed Job may change its completions together with its parallelism."""
+    """Return whether completions may change: the Job is Indexed and it equals parallelism."""
     return spec.is_indexed and spec.completions == spec.parallelism
 
 
-def _is_only_placed(old: Job, now: PodTemplate) -> bool:
-    """Whether only that changes which says where pods run, before any of them does."""
+def _is_only_placed(old: Job, new_template: PodTemplate) -> bool:
+    """Return whether only scheduling directives change, on a suspended Job that has not started."""
     if not old.spec.suspend or old.status.start_time is not None:
         return False
-    was = old.spec.template
+    old_template = old.spec.template
     placed = evolve(
-        was.spec,
-        node_selector=now.spec.node_selector,
-        tolerations=now.spec.tolerations,
-        affinity=now.spec.affinity,
+        old_template.spec,
+        node_selector=new_template.spec.node_selector,
+        tolerations=new_template.spec.tolerations,
+        affinity=new_template.spec.affinity,
     )
-    about = evolve(was.metadata, labels=now.metadata.labels, annotations=now.metadata.annotations)
-    return evolve(was, metadata=about, spec=placed) == now
+    metadata = evolve(
+        old_template.metadata,
+        labels=new_template.metadata.labels,
+        annotations=new_template.metadata.annotations,
+    )
+    return evolve(old_template, metadata=metadata, spec=placed) == new_template

@@ -1,8 +1,8 @@
-"""What an object carries unread: how it is looked into, and the defaults of the structs inside.
+"""Accessors and defaults for uninterpreted fields, which an object stores as JSON in ``rest``.
 
-Models the parts of ``pkg/apis/core/v1/defaults.go`` that are about fields nobody here reads. Rules
-of this file: the published schema says which struct stands where, so a default is written once, by
-its struct. null is absence. What is not of the type that the schema has is left alone.
+Models the parts of ``pkg/apis/core/v1/defaults.go`` that cover fields the model does not interpret.
+The OpenAPI schema gives each field's struct type, so each default is declared once, per struct. A
+null is treated as an absent field. A value whose type differs from the schema's is left unchanged.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _MODE: Rest = FrozenMap({"defaultMode": 0o644})
 
 
 def items_of(carried: Rest, key: str) -> Iterator[tuple[int, Rest]]:
-    """The objects of a list that is carried, each with its position; none where there is none."""
+    """Yield (index, object) for each object in a list field; yield nothing if there is no list."""
     found = carried.get(key)
     for position, item in enumerate(found if isinstance(found, tuple) else ()):
         if isinstance(item, FrozenMap):
@@ -28,7 +28,7 @@ def items_of(carried: Rest, key: str) -> Iterator[tuple[int, Rest]]:
 
 
 def within(carried: Rest, *keys: str) -> Rest:
-    """The object that is carried at these keys; an empty one where there is none."""
+    """Return the nested object at this path of keys, or an empty object if there is none."""
     for key in keys:
         found = carried.get(key)
         if not isinstance(found, FrozenMap):
@@ -38,23 +38,23 @@ def within(carried: Rest, *keys: str) -> Rest:
 
 
 def text_of(carried: Rest, key: str) -> str:
-    """A text that is carried, "" where there is none."""
+    """Return the value of a string field, or "" if there is none."""
     found = carried.get(key)
     return found if isinstance(found, str) else ""
 
 
 def completed(said: Rest, defaults: Mapping[str, Json]) -> Rest:
-    """The object with what it leaves out; itself where it leaves nothing out."""
+    """Add defaults for the missing keys. Return the same object if no key is missing."""
     return said.update({key: value for key, value in defaults.items() if key not in said})
 
 
 def _volume(volume: Rest) -> Rest:
-    """A volume of no source is an empty directory."""
+    """Default a volume without a source to emptyDir."""
     return volume if volume.discard("name") else volume.set("emptyDir", FrozenMap())
 
 
 def _limits(item: Rest) -> Rest:
-    """What containers are limited to by default is the most, what they request is that limit."""
+    """Default a Container LimitRangeItem: default from max, defaultRequest from default or min."""
     if item.get("type") != "Container":
         return item
     for field, sources in (("default", ("max",)), ("defaultRequest", ("default", "min"))):
@@ -80,17 +80,17 @@ _DOWN: Rest = FrozenMap({"policies": (_policy("Percent", 100),), "selectPolicy":
 
 
 def full_behavior(said: Rest) -> Rest:
-    """How fast an autoscaler goes up and down, once anything is said of it."""
+    """Fill in the default scaleUp and scaleDown rules of an autoscaler that sets ``behavior``."""
     up, down = (within(said, field) for field in ("scaleUp", "scaleDown"))
     return said.update({"scaleUp": completed(up, _UP), "scaleDown": completed(down, _DOWN)})
 
 
 def _debugging(container: Rest) -> Rest:
-    """An ephemeral container pulls its image and ends as others do."""
+    """Give an ephemeral container the usual image pull and termination message defaults."""
     _, _, tag = text_of(container, "image").rpartition("/")[2].partition(":")
     latest = "@" not in text_of(container, "image") and tag in ("", "latest")
-    said = FrozenMap({"imagePullPolicy": "Always" if latest else "IfNotPresent"})
-    return completed(container, said.update(_ENDS))
+    pull_policy = FrozenMap({"imagePullPolicy": "Always" if latest else "IfNotPresent"})
+    return completed(container, pull_policy.update(_ENDS))
 
 
 _ENDS: Rest = FrozenMap(
@@ -151,22 +151,22 @@ DEFAULTS: Mapping[str, _Defaults] = {
     "admissionregistration/v1/RuleWithOperations": FrozenMap({"scope": "*"}),
     "admissionregistration/v1/ServiceReference": FrozenMap({"port": 443}),
 }
-"""By struct: the fields that the API server writes where they are left out, or how it does."""
+"""Defaults by struct: the values of omitted fields, or a function that fills them in."""
 
 _NONE: Rest = FrozenMap()
 
 
 @lru_cache(maxsize=1024)
 def with_defaults(carried: Rest, struct: str) -> Rest:
-    """What an object of this struct carries, with the defaults of the structs inside."""
+    """Apply the defaults of nested structs to the uninterpreted fields of a ``struct`` object."""
     fields = openapi.struct(struct)
     for key, item in carried.items():
         if key in fields and (
             isinstance(item, FrozenMap | tuple) or fields[key].type == "quantity"
         ):
-            now = _filled(item, fields[key].type)
-            if now is not item:
-                carried = carried.set(key, now)
+            defaulted = _filled(item, fields[key].type)
+            if defaulted is not item:
+                carried = carried.set(key, defaulted)
     return carried
 
 
@@ -184,10 +184,10 @@ def _filled(item: Json, type: str) -> Json:
         return item if all(a is b for a, b in zip(items, item, strict=True)) else items
     if "/" not in type or type.startswith("{}") or not isinstance(item, FrozenMap):
         return item
-    said = item
+    fields = item
     for key, value in item.items():
         if value is None:
-            said = said.discard(key)
-    said = with_defaults(said, type)
+            fields = fields.discard(key)
+    fields = with_defaults(fields, type)
     defaults = DEFAULTS.get(type, _NONE)
-    return defaults(said) if callable(defaults) else completed(said, defaults)
+    return defaults(fields) if callable(defaults) else completed(fields, defaults)

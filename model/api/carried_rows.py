@@ -1,6 +1,6 @@
-"""The rows of kinds that manifests bring, and that hardly anything in the model looks at.
+"""Kind table entries for resources that manifests include but the model mostly just stores.
 
-Rules of this file: as in ``rows``, of which these are a part.
+These entries are part of the table in ``rows`` and follow its conventions.
 """
 
 from __future__ import annotations
@@ -118,4 +118,4 @@ CARRIED = (
         has_generation=True,
     ),
 )
-"""One row each."""
+"""One table entry per kind."""

@@ -1,7 +1,7 @@
-"""What is wrong with an object, as the API server tells it: field, reason, and what would be right.
+"""Validation errors as the API server reports them: field path, reason and message.
 
-Models ``metav1.StatusCause`` and the reasons of ``field.Error``. Rules of this file: a path is in
-JSON names (``spec.containers[0].name``).
+Models ``metav1.StatusCause`` and the reasons of ``field.Error``. Paths use JSON field names
+(``spec.containers[0].name``).
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ FORBIDDEN = "FieldValueForbidden"
 TYPE_INVALID = "FieldValueTypeInvalid"
 TOO_LONG = "FieldValueTooLong"
 UNKNOWN = "UnknownField"
-"""Strict decoding's complaint; it has no reason of its own in the API."""
+"""The reason for an unknown field under strict decoding. The real API defines none for it."""
 
 
 @frozen
 class Cause:
-    """One thing that is wrong: the path of the ``field``, the ``reason``, a ``message``."""
+    """One validation error: the ``field`` path, the ``reason`` and a ``message``."""
 
     field: str
     reason: str
@@ -34,12 +34,12 @@ class Cause:
 
 
 def join(path: str, key: str) -> str:
-    """The path of the field ``key`` of the object at ``path``."""
+    """Return the path of the field ``key`` of the object at ``path``."""
     return f"{path}.{key}" if path else key
 
 
 def words(value: Any) -> str:
-    """A JSON value as a complaint names it, short whatever it is."""
+    """Describe a JSON value briefly, for an error message."""
     if isinstance(value, dict):
         return "an object"
     if isinstance(value, list):
@@ -55,7 +55,7 @@ def words(value: Any) -> str:
 
 
 def nearest(word: str, known: Iterable[str]) -> str:
-    """``; did you mean 'spec'?`` for the known words nearest to ``word``, or nothing."""
+    """Return a hint such as ``; did you mean 'spec'?``, or "" if no known word is close."""
     lower = {each.lower(): each for each in known}
     close = get_close_matches(word[:100].lower(), sorted(lower), n=3, cutoff=0.6)
     if not close:

@@ -1,9 +1,9 @@
-"""What has to hold where an object becomes another one, beyond what never changes.
+"""Update validation that goes beyond simple immutable fields.
 
-Models ``ValidateUpdate`` of the strategies of apps/v1 and batch/v1 (pkg/registry) and
-``ValidateServiceClusterIPsRelatedFields``. Rules of this file: the real server validates the spec
-of some kinds as that of a new object and again as that of a changed one, and tells each cause
-twice; so does this one, for clients count them.
+Models ``ValidateUpdate`` of the apps/v1 and batch/v1 strategies (pkg/registry) and
+``ValidateServiceClusterIPsRelatedFields``. For some kinds the real API server validates the spec
+twice, as a new object and as an update, and reports each cause twice. The model does the same,
+because clients count the causes.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ from wavetank.model.evolve import evolve
 
 
 def node_change(old: Node, new: Node) -> Iterator[Cause]:
-    """A node is given its networks and its machine once."""
+    """Validate a Node update: podCIDRs and providerID cannot change once set."""
     for key in ("podCIDRs", "providerID"):
         if old.spec.rest.get(key) and old.spec.rest[key] != new.spec.rest.get(key):
             yield Cause(f"spec.{key}", FORBIDDEN, "may not change once it is set")
 
 
 def job_change(old: Job, new: Job) -> Iterator[Cause]:
-    """A Job that changes: by now it has a selector, and selects its pods."""
+    """Validate a Job update. The Job must have a selector that matches its template's labels."""
     yield from own_selector_is_good(new, old)
     yield from _selects(new)
     yield from batch_validation.job(new)
@@ -51,7 +51,7 @@ def _selects(job: Job) -> Iterator[Cause]:
 
 
 def service_change(old: Service, new: Service) -> Iterator[Cause]:
-    """A Service that changes: its addresses are said together, and the first stays."""
+    """Validate a Service update: clusterIP requires clusterIPs, and the primary IP stays."""
     yield from service_validation.service_change(old, new)
     spec = new.spec
     if "clusterIPs" in old.spec.rest and spec.cluster_ip and not spec.rest.get("clusterIPs"):
@@ -59,50 +59,51 @@ def service_change(old: Service, new: Service) -> Iterator[Cause]:
 
 
 def pod_change(old: Pod, new: Pod) -> Iterator[Cause]:
-    """Of a pod's spec only a few fields change, and most of those in one way.
+    """Validate a Pod update. Few spec fields are mutable, most in one direction only.
 
-    Images change, a grace below 0 is mended, a deadline comes nearer; tolerations are added and
-    gates taken away, and a pod that waits behind gates may ask for more labels of its node.
+    An update may change images, correct a negative grace period, shorten the active deadline, add
+    tolerations and remove scheduling gates. A pod that still has scheduling gates may also tighten
+    its node selector and node affinity.
     """
-    was, spec = old.spec, new.spec
+    old_spec, spec = old.spec, new.spec
     for field in ("containers", "init_containers"):
-        if len(getattr(was, field)) != len(getattr(spec, field)):
+        if len(getattr(old_spec, field)) != len(getattr(spec, field)):
             what = "pod updates may not add or remove containers"
             yield Cause(f"spec.{camel(field)}", FORBIDDEN, what)
             return
-    yield from _deadline(was.rest.get(_DEADLINE), spec.rest.get(_DEADLINE))
-    if not all(any(_still(each, now) for now in spec.tolerations) for each in was.tolerations):
+    yield from _deadline(old_spec.rest.get(_DEADLINE), spec.rest.get(_DEADLINE))
+    if not all(any(_still(each, now) for now in spec.tolerations) for each in old_spec.tolerations):
         what = "existing toleration can not be modified except its tolerationSeconds"
         yield Cause("spec.tolerations", FORBIDDEN, what)
 
-    elif spec.tolerations != was.tolerations:
+    elif spec.tolerations != old_spec.tolerations:
         for number, each in enumerate(spec.tolerations):
             yield from toleration_is_good(each, f"spec.tolerations[{number}]")
-    gates = was.rest.get(_GATES) or ()
+    gates = old_spec.rest.get(_GATES) or ()
     for number, gate in enumerate(spec.rest.get(_GATES) or ()):
         if gate not in gates:
             what = "only deletion is allowed, but found new scheduling gates"
             yield Cause(f"spec.{_GATES}[{number}].name", FORBIDDEN, what)
-    grace = was.termination_grace_period_seconds
+    grace = old_spec.termination_grace_period_seconds
     if grace < 0 and spec.termination_grace_period_seconds == 1:
         grace = 1
-    may_be = evolve(
-        was,
-        containers=_with_images(was.containers, spec.containers),
-        init_containers=_with_images(was.init_containers, spec.init_containers),
+    allowed = evolve(
+        old_spec,
+        containers=_with_images(old_spec.containers, spec.containers),
+        init_containers=_with_images(old_spec.init_containers, spec.init_containers),
         tolerations=spec.tolerations,
         termination_grace_period_seconds=grace,
-        rest=_but(was.rest),
+        rest=_but(old_spec.rest),
     )
     if gates:
-        yield from _narrowed(was, spec)
-        may_be = evolve(may_be, node_selector=spec.node_selector)
+        yield from _narrowed(old_spec, spec)
+        allowed = evolve(allowed, node_selector=spec.node_selector)
         before, after = (
-            evolve(each.affinity or Affinity(), node_affinity=None) for each in (was, spec)
+            evolve(each.affinity or Affinity(), node_affinity=None) for each in (old_spec, spec)
         )
         if before == after:
-            may_be = evolve(may_be, affinity=spec.affinity)
-    if may_be != evolve(spec, rest=_but(spec.rest)):
+            allowed = evolve(allowed, affinity=spec.affinity)
+    if allowed != evolve(spec, rest=_but(spec.rest)):
         what = "pod updates may not change fields other than images, and may add tolerations"
         yield Cause("spec", FORBIDDEN, what)
 
@@ -110,11 +111,11 @@ def pod_change(old: Pod, new: Pod) -> Iterator[Cause]:
 _DEADLINE, _GATES = "activeDeadlineSeconds", "schedulingGates"
 
 
-def _narrowed(was: PodSpec, now: PodSpec) -> Iterator[Cause]:
-    """A pod behind gates may ask more of its node, and nothing less."""
-    if not was.node_selector.items() <= now.node_selector.items():
+def _narrowed(old_spec: PodSpec, new_spec: PodSpec) -> Iterator[Cause]:
+    """Validate that a gated pod's node selector and node affinity only become stricter."""
+    if not old_spec.node_selector.items() <= new_spec.node_selector.items():
         yield Cause("spec.nodeSelector", INVALID, "labels may only be added")
-    before, after = ((each.affinity or Affinity()).node or () for each in (was, now))
+    before, after = ((each.affinity or Affinity()).node or () for each in (old_spec, new_spec))
     required = "requiredDuringSchedulingIgnoredDuringExecution"
     at = f"spec.affinity.nodeAffinity.{required}.nodeSelectorTerms"
     if before and len(before) != len(after):
@@ -127,25 +128,25 @@ def _narrowed(was: PodSpec, now: PodSpec) -> Iterator[Cause]:
 
 
 def _but(rest: Rest) -> Rest:
-    """What a pod's spec carries without the fields that may change."""
+    """Return a pod spec's uninterpreted fields without the mutable ones."""
     if _DEADLINE in rest or _GATES in rest:
         return rest.discard(_DEADLINE).discard(_GATES)
     return rest
 
 
-def _deadline(was: int | None, now: int | None) -> Iterator[Cause]:
-    if was is not None and (now is None or now > was):
-        what = "must be less than or equal to previous value" if now else "must not be taken away"
+def _deadline(old: int | None, new: int | None) -> Iterator[Cause]:
+    if old is not None and (new is None or new > old):
+        what = "must be less than or equal to previous value" if new else "must not be taken away"
         yield Cause(f"spec.{_DEADLINE}", INVALID, what)
 
 
 def _still(old: Toleration, new: Toleration) -> bool:
-    """Whether it is the same toleration, but for how long."""
+    """Return whether two tolerations are equal apart from tolerationSeconds."""
     return evolve(old, toleration_seconds=new.toleration_seconds, rest=new.rest) == new
 
 
 def _with_images(old: tuple[Container, ...], new: tuple[Container, ...]) -> tuple[Container, ...]:
-    """The old containers with the new images, and with the pull policy that the old ones gave."""
+    """Return the old containers with the new images, keeping the old pull policies."""
     return tuple(
         decode(Container, encode(each) | {"image": now.image})
         if now.rest != each.rest
@@ -155,21 +156,21 @@ def _with_images(old: tuple[Container, ...], new: tuple[Container, ...]) -> tupl
 
 
 def pod_status_change(old: Pod, new: Pod) -> Iterator[Cause]:
-    """A container that has ended for good does not run again; the pod's QoS class stays.
+    """Validate a Pod status update: finished containers stay terminated, and qosClass is fixed.
 
-    Models ``ValidatePodStatusUpdate`` and ``ValidateContainerStateTransition``.
-    The phase itself may go anywhere: that a pod at its end stays there is up to its kubelet.
+    Models ``ValidatePodStatusUpdate`` and ``ValidateContainerStateTransition``. Any phase
+    transition is accepted: it is the kubelet's job to keep a pod in a terminal phase.
     """
-    was, said = old.status.rest.get("qosClass"), new.status.rest.get("qosClass")
-    if was and said and was != said:
+    old_qos, new_qos = old.status.rest.get("qosClass"), new.status.rest.get("qosClass")
+    if old_qos and new_qos and old_qos != new_qos:
         yield Cause("status.qosClass", INVALID, "field is immutable")
     policy = old.spec.restart_policy
     if policy == "Always":
         return
-    now = {each.name: each.state.terminated for each in new.status.container_statuses}
+    terminated = {each.name: each.state.terminated for each in new.status.container_statuses}
     for number, each in enumerate(old.status.container_statuses):
         ended = each.state.terminated
-        if ended is None or now.get(each.name, ended) is not None:
+        if ended is None or terminated.get(each.name, ended) is not None:
             continue
         if policy == "Never" or ended.exit_code == 0:
             what = "may not be transitioned to non-terminated state"

@@ -1,7 +1,7 @@
-"""Which volumes suffice for a claim, and which nodes can have them.
+"""Matching of PersistentVolumeClaims to PersistentVolumes, and of volumes to nodes.
 
-Models what the volume controllers and the scheduler share (``component-helpers/storage/volume``).
-Rules of this file: objects in, answers out; nobody's view is asked.
+Models the helpers that the volume controllers and the scheduler share
+(``component-helpers/storage/volume``). The functions use only their arguments and read no cache.
 """
 
 from __future__ import annotations
@@ -23,30 +23,30 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
-"""An annotation of the StorageClass of claims that name none."""
+"""The annotation that marks the default StorageClass, used by claims that name no class."""
 
 CLASS = "volume.beta.kubernetes.io/storage-class"
-"""An annotation that names the class of a claim or volume: older than the field, and first."""
+"""The legacy annotation for a claim's or volume's class. It takes precedence over the field."""
 
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
-"""An annotation of a claim: the node of its first pod, for which the scheduler wants a volume."""
+"""The claim annotation in which the scheduler names the node of the claim's first pod."""
 
 BY_HAND = "kubernetes.io/no-provisioner"
-"""The provisioner of classes whose volumes an administrator makes."""
+"""The provisioner of classes whose volumes an administrator creates manually."""
 
 ZONE = "topology.kubernetes.io/zone"
 
 ONE_POD = "ReadWriteOncePod"
-"""The access mode of claims that one pod of the cluster may use."""
+"""The access mode that restricts a claim to a single pod in the cluster."""
 
 
 def class_name(obj: PersistentVolumeClaim | PersistentVolume) -> str | None:
-    """What the claim or volume names as its class; None for a claim of the default one."""
+    """Return the class that a claim or volume names, or None for a claim of the default class."""
     return obj.metadata.annotations.get(CLASS, obj.spec.storage_class_name)
 
 
 def class_of(claim: PersistentVolumeClaim, classes: Iterable[StorageClass]) -> StorageClass | None:
-    """The StorageClass that the claim names, or the default one."""
+    """Return the StorageClass that the claim names, or the default class if it names none."""
     name = class_name(claim)
     for each in classes:
         is_default = each.metadata.annotations.get(DEFAULT_CLASS) == "true"
@@ -56,38 +56,36 @@ def class_of(claim: PersistentVolumeClaim, classes: Iterable[StorageClass]) -> S
 
 
 def waits_for_a_pod(of: StorageClass | None) -> bool:
-    """Whether a claim of this class is bound only when a pod that uses it has a node in view."""
+    """Return whether the class delays binding until a node is chosen for a pod using the claim."""
     return of is not None and of.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
 
 
 def size_of(volume: PersistentVolume) -> int:
-    """Its capacity, in bytes."""
+    """Return the volume's capacity in bytes."""
     return volume.spec.capacity.get("storage", 0)
 
 
 def requested_by(claim: PersistentVolumeClaim) -> int:
-    """The bytes that it asks for."""
+    """Return the claim's storage request in bytes."""
     return claim.spec.resources.requests.get("storage", 0)
 
 
 def modes_of(obj: PersistentVolumeClaim | PersistentVolume) -> tuple[str, ...]:
-    """The access modes of a claim or a volume."""
+    """Return the access modes of a claim or a volume."""
     return tuple(obj.spec.rest.get("accessModes") or ())
 
 
 def claimant(volume: PersistentVolume) -> tuple[str, str]:
-    """Key and uid of the claim that the volume is for; "" for what it does not say."""
-    said = volume.spec.rest.get("claimRef")
-    return (
-        (f"{said.get('namespace')}/{said.get('name')}", said.get("uid", "")) if said else ("", "")
-    )
+    """Return the key and UID in the volume's claimRef, with "" for a part that is unset."""
+    ref = volume.spec.rest.get("claimRef")
+    return (f"{ref.get('namespace')}/{ref.get('name')}", ref.get("uid", "")) if ref else ("", "")
 
 
 def with_claim(volume: PersistentVolume, claim: PersistentVolumeClaim) -> PersistentVolume:
-    """The volume as it is the claim's."""
-    said = {name: str(getattr(claim.metadata, name)) for name in ("name", "namespace", "uid")}
+    """Return the volume with its claimRef set to the claim."""
+    ref = {name: str(getattr(claim.metadata, name)) for name in ("name", "namespace", "uid")}
     rest = volume.spec.rest.set(
-        "claimRef", FrozenMap({"apiVersion": "v1", "kind": claim.kind, **said})
+        "claimRef", FrozenMap({"apiVersion": "v1", "kind": claim.kind, **ref})
     )
     return evolve(volume, spec=evolve(volume.spec, rest=rest))
 
@@ -98,9 +96,10 @@ def volumes_for(
     volumes: Iterable[PersistentVolume],
     node: Node | None,
 ) -> list[PersistentVolume]:
-    """Those that a claim of this class can get, the smallest first (``FindMatchingVolume``).
+    """Return the volumes that the claim can bind to, smallest first (``FindMatchingVolume``).
 
-    If some name the claim no others count. ``node``: where it has to be, None for anywhere.
+    If any usable volume's claimRef names the claim, only such volumes count. ``of`` is the claim's
+    class. ``node`` is the node that must be able to use the volume, or None for no restriction.
     """
     spec, key = claim.spec, key_of(claim)
     usable = [
@@ -126,7 +125,7 @@ def volumes_for(
 
 
 def can_be_on(volume: PersistentVolume, node: Node) -> bool:
-    """Whether the node can have the volume, by the volume's node affinity."""
+    """Return whether the node satisfies the volume's node affinity."""
     required = (volume.spec.rest.get("nodeAffinity") or {}).get("required")
     if not required:
         return True
@@ -134,12 +133,16 @@ def can_be_on(volume: PersistentVolume, node: Node) -> bool:
     return node_affinity_matches({}, terms, node.metadata.labels, node.metadata.name)
 
 
-def _terms(said: Iterable[Mapping[str, Any]]) -> Iterator[NodeSelectorTerm]:
-    for each in said:
+def _terms(raw_terms: Iterable[Mapping[str, Any]]) -> Iterator[NodeSelectorTerm]:
+    for each in raw_terms:
         labels, fields = (
             tuple(
-                Requirement(one["key"], one["operator"], tuple(one.get("values") or ()))
-                for one in each.get(name) or ()
+                Requirement(
+                    requirement["key"],
+                    requirement["operator"],
+                    tuple(requirement.get("values") or ()),
+                )
+                for requirement in each.get(name) or ()
             )
             for name in ("matchExpressions", "matchFields")
         )
@@ -147,12 +150,15 @@ def _terms(said: Iterable[Mapping[str, Any]]) -> Iterator[NodeSelectorTerm]:
 
 
 def can_be_made_for(of: StorageClass | None, node: Node) -> bool:
-    """Whether the class makes volumes that the node can have (``allowedTopologies``)."""
+    """Return whether the class can provision a volume for the node (``allowedTopologies``)."""
     if of is None or of.provisioner == BY_HAND:
         return False
     allowed = of.rest.get("allowedTopologies") or ()
     labels = node.metadata.labels
     return not allowed or any(
-        all(labels.get(one["key"]) in one["values"] for one in each["matchLabelExpressions"])
+        all(
+            labels.get(requirement["key"]) in requirement["values"]
+            for requirement in each["matchLabelExpressions"]
+        )
         for each in allowed
     )

@@ -1,10 +1,10 @@
-"""API objects to JSON data and back, by the annotations of their classes; nothing is lost.
+"""Lossless JSON codec for API objects of all kinds, driven by their classes' annotations.
 
-Rules of this file: one codec for all kinds. ``decode`` raises :class:`Undecodable` with the path,
-Kubernetes' reason and what would be right; it looks at shapes only (whether a field is known, in
-range or required is for ``schema`` and ``validation``). ``encode(decode(data)) == data`` for all
-data that decodes, and ``decode(encode(obj)) == obj`` for all objects. Where a field was changed
-after decoding, the way it was once spelled (in ``rest``) is passed over.
+``decode`` raises :class:`Undecodable` with the field path, the Kubernetes reason and the expected
+form. It checks only types; ``schema`` and ``validation`` check for unknown, out-of-range and
+required fields. ``encode(decode(data)) == data`` for all data that decodes, and
+``decode(encode(obj)) == obj`` for all objects. If a field changes after decoding, its original
+spelling (kept in ``rest``) is ignored.
 """
 
 from __future__ import annotations
@@ -42,10 +42,11 @@ T = TypeVar("T")
 
 
 class Undecodable(ValueError):
-    """The data is no object of the class.
+    """Raised when JSON data cannot be decoded as the requested class.
 
-    ``path``: of the field (``spec.containers[0].name``). ``reason``: Kubernetes' name for it.
-    ``message``: what is wrong and what would be right.
+    - ``path``: the field path (``spec.containers[0].name``).
+    - ``reason``: the Kubernetes reason for the error.
+    - ``message``: the problem and the expected form.
     """
 
     def __init__(self, path: str, reason: str, message: str) -> None:
@@ -59,12 +60,14 @@ Encode = Callable[[Any, bool], Any]
 
 @frozen
 class Slot:
-    """One field of a class: ``name`` in Python, ``key`` in JSON, how it is read and written.
+    """The encoding of one field of a class.
 
-    ``absent``: what absence means (``attrs.NOTHING``: it has to be there). ``written``: whether it
-    is written although it has that value. ``plain``: its value carries no ``rest`` of its own, so
-    how it was spelled is kept in that of the object around it. ``filled``: see ``Wire``.
-    ``decode``, ``encode``: from JSON and to it.
+    - ``name``, ``key``: the field's name in Python and in JSON.
+    - ``decode``, ``encode``: convert the value from and to JSON.
+    - ``absent``: the value of an omitted field; ``attrs.NOTHING`` if the field is required.
+    - ``written``: whether the field is encoded even when it equals ``absent``.
+    - ``plain``: the value has no ``rest``, so the enclosing object's keeps its original spelling.
+    - ``filled``: see ``Wire``.
     """
 
     name: str
@@ -79,7 +82,7 @@ class Slot:
 
 @cache
 def layout(cls: Hashable) -> tuple[Slot, ...]:
-    """The fields of a class, without ``rest``."""
+    """Return a :class:`Slot` for each field of the class except ``rest``."""
     assert isinstance(cls, type)
     hints = typing.get_type_hints(cls)
     slots = []
@@ -115,18 +118,18 @@ def _is_empty(value: Any) -> bool:
     return value is attrs.NOTHING or value is None or (not attrs.has(type(value)) and not value)
 
 
-# -- reading ------------------------------------------------------------------------------------
+# -- decoding -----------------------------------------------------------------------------------
 
 
 def decode(cls: type[T], data: Any, path: str = "") -> T:
-    """An object of the class from JSON data. Raises :class:`Undecodable`."""
+    """Decode JSON data into an instance of the class, or raise :class:`Undecodable`."""
     if not isinstance(data, dict):
         raise Undecodable(path, TYPE_INVALID, f"expected an object, found {words(data)}")
-    of: Any = cls
+    any_cls: Any = cls
     values: dict[str, Any] = {}
     rest: dict[str, Any] = {}
     known = set()
-    for slot in layout(of):
+    for slot in layout(any_cls):
         known.add(slot.key)
         given = data.get(slot.key, ABSENT)
         if given is ABSENT or given is None:
@@ -141,20 +144,20 @@ def decode(cls: type[T], data: Any, path: str = "") -> T:
         if spelled_out or (slot.plain and not same_json(slot.encode(value, False), given)):
             rest[slot.key] = freeze(given)
     rest.update((key, freeze(item)) for key, item in data.items() if key not in known)
-    made: T = of(**values, rest=FrozenMap(rest) if rest else NOTHING)
-    for key, item in implied_by(made).items():
+    obj: T = any_cls(**values, rest=FrozenMap(rest) if rest else NOTHING)
+    for key, item in implied_by(obj).items():
         if key not in rest:
             rest[key] = ABSENT
         elif rest[key] == item and type(rest[key]) is type(item):
             del rest[key]
-    if rest == dict(made.rest):  # type: ignore[attr-defined]
-        return made
-    again: T = of(**values, rest=FrozenMap(rest) if rest else NOTHING)
-    return again
+    if rest == dict(obj.rest):  # type: ignore[attr-defined]
+        return obj
+    rebuilt: T = any_cls(**values, rest=FrozenMap(rest) if rest else NOTHING)
+    return rebuilt
 
 
 def same_json(left: Any, right: Any) -> bool:
-    """Equal as JSON: 1, 1.0 and true are three values."""
+    """Return whether two JSON values are equal, treating 1, 1.0 and true as distinct."""
     if type(left) is not type(right):
         return False
     if isinstance(left, dict):
@@ -164,13 +167,13 @@ def same_json(left: Any, right: Any) -> bool:
     return bool(left == right)
 
 
-# -- writing ------------------------------------------------------------------------------------
+# -- encoding -----------------------------------------------------------------------------------
 
 
 def encode(value: Any, terse: bool = False) -> dict[str, Any]:
-    """The JSON data of an object.
+    """Encode an object as JSON data.
 
-    ``terse``: what is by default is left out; :func:`filled` then brings it back.
+    With ``terse``, default values are omitted; :func:`filled` restores them.
     """
     out: dict[str, Any] = {}
     if not terse:
@@ -179,12 +182,12 @@ def encode(value: Any, terse: bool = False) -> dict[str, Any]:
     known = set()
     for slot in layout(value.__class__):
         known.add(slot.key)
-        has = getattr(value, slot.name)
-        if slot.key in rest and _still_means(slot, rest[slot.key], has):
+        current = getattr(value, slot.name)
+        if slot.key in rest and _still_means(slot, rest[slot.key], current):
             if rest[slot.key] is not ABSENT:
                 out[slot.key] = thaw(rest[slot.key])
-        elif (slot.written and not (terse and slot.filled)) or has != slot.absent:
-            out[slot.key] = slot.encode(has, terse)
+        elif (slot.written and not (terse and slot.filled)) or current != slot.absent:
+            out[slot.key] = slot.encode(current, terse)
     for key, item in rest.items():
         if key in known:
             continue
@@ -195,23 +198,23 @@ def encode(value: Any, terse: bool = False) -> dict[str, Any]:
     return out
 
 
-def _still_means(slot: Slot, said: Any, value: Any) -> bool:
-    """Whether what the JSON once said of the field is what it holds now."""
-    if said is ABSENT or said is None:
+def _still_means(slot: Slot, original: Any, value: Any) -> bool:
+    """Return whether a field's original JSON spelling still decodes to its current value."""
+    if original is ABSENT or original is None:
         return bool(value == slot.absent)
-    return bool(slot.decode(thaw(said), slot.key) == value)
+    return bool(slot.decode(thaw(original), slot.key) == value)
 
 
 @cache
 def _inside(of: Hashable) -> tuple[str, ...]:
-    """The names of the fields of a class whose values carry a ``rest`` of their own."""
+    """Return the names of the class's fields whose values have their own ``rest``."""
     return tuple(slot.name for slot in layout(of) if not slot.plain)
 
 
 def filled(value: Any) -> Any:
-    """The object with nothing left out and nothing null: its defaults are written from now on.
+    """Return the object without omitted or null fields, so that its defaults are encoded.
 
-    How a field was once spelled that has changed since is forgotten.
+    Also drops the original spelling of any field that has changed since decoding.
     """
     if isinstance(value, tuple):
         items = tuple(map(filled, value))
@@ -220,9 +223,9 @@ def filled(value: Any) -> Any:
         return value
     changes: dict[str, Any] = {}
     for name in _inside(value.__class__):
-        was = getattr(value, name)
-        if was and (now := filled(was)) is not was:
-            changes[name] = now
+        old = getattr(value, name)
+        if old and (new := filled(old)) is not old:
+            changes[name] = new
     if value.rest:
         kept = _still_said(value)
         if kept != dict(value.rest):
@@ -231,39 +234,39 @@ def filled(value: Any) -> Any:
 
 
 def _still_said(value: Any) -> dict[str, Any]:
-    """Of an object's ``rest`` what is to be written again once its defaults are filled in."""
+    """Return the entries of an object's ``rest`` that are still encoded after defaulting."""
     kept = dict(value.rest)
     for key, item in value.rest.items():
         if item is ABSENT or item is None:
             del kept[key]
     for slot in layout(value.__class__):
-        said = value.rest.get(slot.key, ABSENT)
+        original = value.rest.get(slot.key, ABSENT)
         if not slot.filled and slot.key in value.rest:
-            kept[slot.key] = said
-        if slot.key in kept and not _still_means(slot, said, getattr(value, slot.name)):
+            kept[slot.key] = original
+        if slot.key in kept and not _still_means(slot, original, getattr(value, slot.name)):
             del kept[slot.key]
         elif slot.encode is _amounts and kept.get(slot.key):
-            spelled = {name: canonical(amount) for name, amount in thaw(said).items()}
+            spelled = {name: canonical(amount) for name, amount in thaw(original).items()}
             kept[slot.key] = FrozenMap(spelled)
             if spelled == _amounts(getattr(value, slot.name), False):
                 del kept[slot.key]
     return kept
 
 
-# -- the ways of each annotation ----------------------------------------------------------------
+# -- codecs by type annotation ------------------------------------------------------------------
 
 
 def _ways(hint: Any, how: Wire) -> tuple[Decode, Encode, bool]:
-    """(reader, writer, whether the value carries no ``rest``) of an annotation."""
+    """Return (decoder, encoder, whether the value has no ``rest``) for a type annotation."""
     if how.format:
         return (*_FORMATS[how.format], True)
     hint = without_sort(hint)
     origin, inner = typing.get_origin(hint), typing.get_args(hint)
     if origin in (typing.Union, types.UnionType):
-        some = [without_sort(each) for each in inner if each is not type(None)]
-        if len(some) == 1:
-            return _ways(some[0], how)
-        return _scalar(*some), _as_it_is, True
+        members = [without_sort(each) for each in inner if each is not type(None)]
+        if len(members) == 1:
+            return _ways(members[0], how)
+        return _scalar(*members), _as_it_is, True
     if origin is tuple:
         read, write, plain = _ways(inner[0], Wire())
         return _list(read), lambda value, terse: [write(item, terse) for item in value], plain
@@ -356,7 +359,7 @@ _FORMATS: Mapping[str, tuple[Decode, Encode]] = {
 
 
 def unread(value: Any, path: str = "") -> Iterator[str]:
-    """The paths of the fields that the object carries and the model does not read."""
+    """Yield the paths of the object's fields that the model does not interpret."""
     if isinstance(value, tuple):
         for item in value:
             yield from unread(item, path)

@@ -1,6 +1,6 @@
-"""ConfigMaps and Secrets: configuration that pods are given.
+"""ConfigMap and Secret types.
 
-Models ``ConfigMap`` and ``Secret`` (core/v1). Rules of this file: values are text.
+Models ``ConfigMap`` and ``Secret`` (core/v1). All values are strings.
 """
 
 from __future__ import annotations
@@ -16,9 +16,12 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class ConfigMap:
-    """A ConfigMap: ``data``, text by key; ``immutable``: it can only be deleted.
+    """A ConfigMap.
 
-    ``metadata``: as of every object. ``rest``: the binary data, among others.
+    - ``metadata``: standard object metadata.
+    - ``data``: string values by key.
+    - ``immutable``: if true, the data cannot change and the object can only be deleted.
+    - ``rest``: the other fields, including binaryData.
     """
 
     kind: ClassVar[str] = "ConfigMap"
@@ -31,9 +34,13 @@ class ConfigMap:
 
 @frozen
 class Secret:
-    """A Secret: ``data`` (base64 text by key), of a ``type``; ``immutable`` as of a ConfigMap.
+    """A Secret.
 
-    ``metadata``: as of every object. ``rest``: what else its JSON says.
+    - ``metadata``: standard object metadata.
+    - ``data``: base64-encoded values by key.
+    - ``immutable``: as for a ConfigMap.
+    - ``type``: the type of the Secret, such as Opaque.
+    - ``rest``: the other fields, as JSON.
     """
 
     kind: ClassVar[str] = "Secret"

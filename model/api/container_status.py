@@ -1,7 +1,7 @@
-"""What a kubelet says of the containers of a pod, one by one.
+"""Container status types: the per-container state that the kubelet reports for a pod.
 
-Models ``ContainerStatus`` and ``ContainerState`` (core/v1 ``types.go``). Rules of this file: times
-are seconds on the kubelet's clock.
+Models ``ContainerStatus`` and ``ContainerState`` (core/v1 ``types.go``). Times are seconds on the
+kubelet's clock.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from wavetank.model.sorts import Mark
 
 @frozen
 class Waiting:
-    """A container is not started yet, or not again: ``reason``, CrashLoopBackOff say."""
+    """The state of a container waiting to start or restart. ``reason``: e.g. CrashLoopBackOff."""
 
     reason: str = ""
     rest: Rest = NOTHING
@@ -26,7 +26,7 @@ class Waiting:
 
 @frozen
 class Running:
-    """A container runs since ``started_at``, in seconds on its kubelet's clock."""
+    """The state of a running container. ``started_at`` is in seconds on the kubelet's clock."""
 
     started_at: Mark | None = wire(None, format="time")
     rest: Rest = NOTHING
@@ -34,9 +34,11 @@ class Running:
 
 @frozen
 class Terminated:
-    """A container has ended with ``exit_code``, 0 when all went well.
+    """The state of a container that has exited.
 
-    ``reason``: Completed or Error. ``started_at``, ``finished_at``: as of :class:`Running`.
+    - ``exit_code``: 0 on success.
+    - ``reason``: Completed or Error.
+    - ``started_at``, ``finished_at``: in seconds on the kubelet's clock.
     """
 
     exit_code: int = wire(0, written=True)
@@ -48,7 +50,7 @@ class Terminated:
 
 @frozen
 class ContainerState:
-    """One of the three: ``waiting``, ``running``, ``terminated``; none when nothing is known."""
+    """A container's state: one of ``waiting``, ``running``, ``terminated``, or none if unknown."""
 
     waiting: Waiting | None = None
     running: Running | None = None
@@ -61,11 +63,13 @@ UNKNOWN_STATE = ContainerState()
 
 @frozen
 class ContainerStatus:
-    """What the kubelet says of one container.
+    """The status that the kubelet reports for one container.
 
-    ``name``: which. ``ready``: it may be sent requests. ``restart_count``: how often it was
-    started again. ``image``: what it runs. ``state``: what it does; ``last_state``: how it ended
-    the last time.
+    - ``name``, ``image``: the container's name and the image that it runs.
+    - ``ready``: whether it may receive requests.
+    - ``restart_count``: the number of restarts.
+    - ``state``: the current state.
+    - ``last_state``: the last termination state.
     """
 
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap({"imageID": ""})

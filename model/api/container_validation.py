@@ -1,7 +1,7 @@
-"""What has to hold of a container: its ports, its resources, its probes.
+"""Validation of a container: ports, volume mounts, resources and probes.
 
 Models ``validateContainerCommon``, ``validateInitContainers`` and ``ValidateResourceRequirements``
-(pkg/apis/core/validation/validation.go). Rules of this file: as in ``pod_validation``.
+(pkg/apis/core/validation/validation.go). Follows the conventions of ``pod_validation``.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ Causes = Iterator[Cause]
 def container_is_good(
     container: Container, volumes: Collection[str] | None, path: str, *, first: bool = False
 ) -> Causes:
-    """One container; ``first``: it runs to its end before the others, unless it is a sidecar.
+    """Validate one container.
 
-    ``volumes``: the names of those that there are; None where more will be added.
+    ``first`` marks an init container, which may be a sidecar. ``volumes`` holds the names of the
+    pod's volumes, or is None if more will be added later.
     """
     if not container.name:
         yield Cause(f"{path}.name", REQUIRED, "the field is missing")
@@ -66,7 +67,7 @@ def _probes(container: Container) -> tuple[tuple[str, Probe | None], ...]:
 
 
 def _asked_nothing(container: Container, path: str) -> Causes:
-    """A container that runs to its end is not asked how it is."""
+    """Reject probes and lifecycle hooks on an init container that is not a sidecar."""
     given = [name for name, probe in _probes(container) if probe is not None]
     given += [name for name in ("lifecycle", "startupProbe") if container.rest.get(name)]
     for name in given:
@@ -95,20 +96,24 @@ def _ports(ports: tuple[ContainerPort, ...], path: str) -> Causes:
 
 
 def port_is_good(port: int, path: str) -> Causes:
-    """A port's number."""
+    """Validate a port number."""
     if not 1 <= port <= 65535:
         yield Cause(path, INVALID, f"expected a port between 1 and 65535, found {port}")
 
 
 def _mounts(container: Container, volumes: Collection[str] | None, path: str) -> Causes:
-    places: set[str] = set()
+    mount_paths: set[str] = set()
     for number, mount in items_of(container.rest, "volumeMounts"):
-        at, name, place = f"{path}[{number}]", text_of(mount, "name"), text_of(mount, "mountPath")
+        at, name, mount_path = (
+            f"{path}[{number}]",
+            text_of(mount, "name"),
+            text_of(mount, "mountPath"),
+        )
         if volumes is not None and name not in volumes:
             yield Cause(f"{at}.name", NOT_FOUND, f"the pod has no volume {name!r}")
-        if place in places:
-            yield Cause(f"{at}.mountPath", INVALID, f"{place!r}: must be unique")
-        places.add(place)
+        if mount_path in mount_paths:
+            yield Cause(f"{at}.mountPath", INVALID, f"{mount_path!r}: must be unique")
+        mount_paths.add(mount_path)
 
 
 def _probe(probe: Probe, path: str, *, live: bool) -> Causes:
@@ -138,9 +143,9 @@ def _resources(container: Container, path: str) -> Causes:
     for field, amounts in (("limits", limits), ("requests", requests)):
         for name, amount in amounts.items():
             yield from resource_is_good(name, amount, f"{path}.{field}[{name}]")
-        for name, said in within(container.resources.rest, field).items():
-            if "/" in name and parse_quantity(str(said), 1000) % 1000:
-                yield Cause(f"{path}.{field}[{name}]", INVALID, f"{said}: must be an integer")
+        for name, raw_amount in within(container.resources.rest, field).items():
+            if "/" in name and parse_quantity(str(raw_amount), 1000) % 1000:
+                yield Cause(f"{path}.{field}[{name}]", INVALID, f"{raw_amount}: must be an integer")
     for name, amount in requests.items():
         limit = limits.get(name)
         if limit is None:
@@ -151,8 +156,8 @@ def _resources(container: Container, path: str) -> Causes:
             what = f"must be equal to {name} limit of {format_amount(name, limit)}"
             yield Cause(f"{path}.requests", INVALID, what)
         elif amount > limit:
-            asked, most = format_amount(name, amount), format_amount(name, limit)
-            what = f"requests more {name} ({asked}) than its limit of {most}"
+            request_text, limit_text = format_amount(name, amount), format_amount(name, limit)
+            what = f"requests more {name} ({request_text}) than its limit of {limit_text}"
             yield Cause(f"{path}.requests", INVALID, what)
     names = {*limits, *requests}
     if any(map(_is_huge, names)) and not names & {"cpu", "memory"}:
@@ -160,11 +165,11 @@ def _resources(container: Container, path: str) -> Causes:
 
 
 OF_CONTAINERS = ("cpu", "memory", "ephemeral-storage")
-"""Resources that Kubernetes itself knows, besides huge pages; others have a domain."""
+"""The standard container resources, apart from huge pages. Other names need a domain prefix."""
 
 
 def resource_is_good(name: str, amount: int, path: str) -> Causes:
-    """A resource that a container can have, and an amount of it."""
+    """Validate the name and the amount of a container resource."""
     if (why := not_a_qualified_name(name)) is not None:
         yield Cause(path, INVALID, f"{name!r}: {why}")
     elif "/" not in name and name not in OF_CONTAINERS and not _is_huge(name):
@@ -180,7 +185,7 @@ def _is_huge(resource: str) -> bool:
 
 
 def may_be_overcommitted(resource: str) -> bool:
-    """Whether containers may be let use more of it than was set aside for them."""
+    """Return whether containers may use more of the resource than they request."""
     if "/" in resource:
         return "kubernetes.io/" in resource
     return not _is_huge(resource)

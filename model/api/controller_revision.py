@@ -1,7 +1,7 @@
-"""ControllerRevisions: earlier and current versions of a StatefulSet's or DaemonSet's pods.
+"""ControllerRevision type: the pod template history of a StatefulSet or DaemonSet.
 
-Models ``ControllerRevision`` (apps/v1 ``types.go``). Rules of this file: the data is a patch that
-brings the version back, as ``kubectl rollout undo`` applies it; it never changes.
+Models ``ControllerRevision`` (apps/v1 ``types.go``). The data is immutable. It is a patch that
+restores the revision, in the form that ``kubectl rollout undo`` applies.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from wavetank.model.api.wire import NOTHING, Rest, wire
 
 @frozen
 class ControllerRevision:
-    """A version: its ``metadata``, the ``data`` as JSON, and its number (``revision``).
+    """A ControllerRevision: ``metadata``, ``data`` as JSON, and the ``revision`` number.
 
-    The highest number is that of the version that is wanted.
+    The revision with the highest number is the desired one.
     """
 
     kind: ClassVar[str] = "ControllerRevision"

@@ -1,8 +1,8 @@
-"""Objects in other versions than the one that they are kept in, as JSON data.
+"""Conversion of JSON objects between the storage version and other served API versions.
 
-Models ``pkg/apis/autoscaling/v1/conversion.go`` and ``pkg/apis/core/v1`` with
-``pkg/apis/events/v1`` for Events. Rules of this file: data in, data out, and nothing is lost on the
-way there and back: what an older version has no field for stands in annotations.
+Models ``pkg/apis/autoscaling/v1/conversion.go``, and ``pkg/apis/core/v1`` with
+``pkg/apis/events/v1`` for Events. A round trip is lossless: fields that an older version lacks are
+kept in annotations.
 """
 
 from __future__ import annotations
@@ -17,15 +17,15 @@ Convert: TypeAlias = Callable[[Data], Data]
 
 
 def to_kept(data: Data, api_version: str) -> Data:
-    """The data of an object in the version that it is kept in, which is ``api_version``."""
-    ways = _WAYS.get((str(data.get("apiVersion")), str(data.get("kind"))))
-    return data if ways is None else {**ways[0](data), "apiVersion": api_version}
+    """Convert an object's data to its storage version, ``api_version``."""
+    converters = _WAYS.get((str(data.get("apiVersion")), str(data.get("kind"))))
+    return data if converters is None else {**converters[0](data), "apiVersion": api_version}
 
 
 def told_in(data: Data, api_version: str) -> Data:
-    """The data of an object that is kept, in the version that a client asks for."""
-    ways = _WAYS.get((api_version, str(data.get("kind"))))
-    return {**(data if ways is None else ways[1](data)), "apiVersion": api_version}
+    """Convert a stored object's data to the version that a client requested."""
+    converters = _WAYS.get((api_version, str(data.get("kind"))))
+    return {**(data if converters is None else converters[1](data)), "apiVersion": api_version}
 
 
 # -- Events ---------------------------------------------------------------------------------------
@@ -39,7 +39,7 @@ _OF_EVENTS = {
     "deprecatedLastTimestamp": "lastTimestamp",
     "deprecatedCount": "count",
 }
-"""What events.k8s.io calls the fields of the core group's Events."""
+"""Event field names in events.k8s.io, mapped to their names in the core group."""
 
 
 def _renamed(names: Mapping[str, str]) -> Convert:
@@ -83,13 +83,13 @@ _OLD_NAMES: Mapping[str, Mapping[str, str]] = {
         "current.averageValue": "currentAverageValue",
     },
 }
-"""By source of a metric: its fields in autoscaling/v2, and what the first version calls them."""
+"""For each metric source, its autoscaling/v2 field paths mapped to their autoscaling/v1 names."""
 _OF_CONTAINERS = {**_OLD_NAMES["resource"], "container": "container"}
 _OLD_NAMES = {**_OLD_NAMES, "containerResource": _OF_CONTAINERS}
 
 
 def _old_metric(metric: Data) -> Data:
-    """A metric as annotations of the first version have it."""
+    """Convert an autoscaling/v2 metric to the form used in autoscaling/v1 annotations."""
     out: Data = {"type": metric.get("type")}
     for source, names in _OLD_NAMES.items():
         if isinstance(metric.get(source), dict):
@@ -99,24 +99,24 @@ def _old_metric(metric: Data) -> Data:
 
 
 def _new_metric(metric: Data) -> Data:
-    """A metric of an annotation as autoscaling/v2 has it."""
+    """Convert a metric from an autoscaling/v1 annotation to autoscaling/v2."""
     out: Data = {"type": metric.get("type")}
     for source, names in _OLD_NAMES.items():
-        said = metric.get(source)
-        if not isinstance(said, dict):
+        old_source = metric.get(source)
+        if not isinstance(old_source, dict):
             continue
-        made: Data = {}
+        new_source: Data = {}
         for path, old in names.items():
-            if said.get(old) is not None:
+            if old_source.get(old) is not None:
                 first, _, inner = path.partition(".")
                 if inner:
-                    made.setdefault(first, {})[inner] = said[old]
+                    new_source.setdefault(first, {})[inner] = old_source[old]
                 else:
-                    made[first] = said[old]
-        target = made.get("target")
+                    new_source[first] = old_source[old]
+        target = new_source.get("target")
         if isinstance(target, dict):
             target["type"] = _target_type(target)
-        out[source] = made
+        out[source] = new_source
     return out
 
 
@@ -133,7 +133,7 @@ def _at(data: Data, path: str) -> Any:
 
 
 def _is_cpu(metric: Data) -> bool:
-    """Whether the first version has a field for this metric: the share of the cpu that is used."""
+    """Return whether the metric is CPU utilization, for which autoscaling/v1 has a field."""
     resource = metric.get("resource")
     if metric.get("type") != "Resource" or not isinstance(resource, dict):
         return False
@@ -142,7 +142,7 @@ def _is_cpu(metric: Data) -> bool:
 
 
 def _as_first_version(data: Data) -> Data:
-    """An autoscaler of autoscaling/v2 in v1."""
+    """Convert a HorizontalPodAutoscaler from autoscaling/v2 to v1."""
     spec, status = dict(data.get("spec") or {}), dict(data.get("status") or {})
     notes: Data = {}
     for part, key, field, what in (
@@ -168,7 +168,7 @@ def _as_first_version(data: Data) -> Data:
 
 
 def _from_first_version(data: Data) -> Data:
-    """An autoscaler of autoscaling/v1 in v2."""
+    """Convert a HorizontalPodAutoscaler from autoscaling/v1 to v2."""
     spec, metadata = dict(data.get("spec") or {}), dict(data.get("metadata") or {})
     annotations = dict(metadata.get("annotations") or {})
     notes = {
@@ -194,8 +194,8 @@ def _from_first_version(data: Data) -> Data:
     return out
 
 
-def _status_from_first(said: Data, notes: Data) -> Data:
-    status = dict(said)
+def _status_from_first(v1_status: Data, notes: Data) -> Data:
+    status = dict(v1_status)
     metrics = [
         _new_metric(each) for each in notes["current-metrics"] or [] if isinstance(each, dict)
     ]
@@ -211,7 +211,7 @@ def _status_from_first(said: Data, notes: Data) -> Data:
 
 
 def _list_or_object(text: Any) -> Any:
-    """What an annotation says as JSON, None where it says nothing that can be read."""
+    """Parse an annotation value as JSON. Return None if it is missing or malformed."""
     if not isinstance(text, str):
         return None
     found = json_object(f'{{"it": {text}}}')
@@ -225,4 +225,4 @@ _WAYS: Mapping[tuple[str, str], tuple[Convert, Convert]] = {
         _renamed({kept: name for name, kept in _OF_EVENTS.items()}),
     ),
 }
-"""By apiVersion and kind: to the version that is kept, and back."""
+"""Converters to and from the storage version, by (apiVersion, kind)."""

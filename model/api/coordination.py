@@ -1,8 +1,7 @@
-"""Leases: who is alive, and who leads.
+"""Lease type, used for node heartbeats and leader election.
 
-Models ``Lease`` (coordination/v1). A kubelet renews the lease named as its node in the namespace
-``kube-node-lease``; that is its heartbeat. Rules of this file: times are seconds on the clock of
-the holder.
+Models ``Lease`` (coordination/v1). A kubelet's heartbeat is the renewal of the Lease named after
+its node in the ``kube-node-lease`` namespace. Times are seconds on the holder's clock.
 """
 
 from __future__ import annotations
@@ -16,17 +15,18 @@ from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.sorts import Mark, Moment, Unread
 
 NODE_LEASES = "kube-node-lease"
-"""The namespace of the nodes' leases."""
+"""The namespace that holds node Leases."""
 
 
 @frozen
 class LeaseSpec:
-    """Who holds the lease.
+    """The holder and timing of a Lease.
 
-    ``holder_identity``: who, "" for nobody. ``renew_time``, ``acquire_time``: when the holder
-    last renewed and first got it, in seconds on its clock. ``lease_duration_seconds``: for how
-    long it holds without renewal, None when not said. ``lease_transitions``: how often the holder
-    has changed.
+    - ``holder_identity``: the current holder, or "" if there is none.
+    - ``renew_time``, ``acquire_time``: when the holder last renewed and first acquired the Lease,
+      in seconds on its clock.
+    - ``lease_duration_seconds``: how long the Lease is valid without renewal; None if unset.
+    - ``lease_transitions``: the number of times the holder has changed.
     """
 
     holder_identity: str = ""
@@ -39,7 +39,7 @@ class LeaseSpec:
 
 @frozen
 class Lease:
-    """A lease: ``metadata`` as of every object, ``spec`` who holds it."""
+    """A Lease: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "Lease"
 

@@ -1,7 +1,7 @@
-"""Custom resources: kinds that a user's own controller brings along, and what defines them.
+"""Custom resource and CustomResourceDefinition types.
 
-Models objects of a CustomResourceDefinition (apiextensions/v1). Rules of this file: ``spec`` and
-``status`` are frozen JSON; what the definition's own schema says of them is in its ``rest``.
+Models apiextensions/v1 and the objects that a definition introduces. A custom resource's ``spec``
+and ``status`` are frozen JSON. Their schema is in the definition's ``rest``.
 """
 
 from __future__ import annotations
@@ -19,11 +19,12 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class CustomResource:
-    """An object of the user's own kind.
+    """An object of a custom kind.
 
-    ``custom_kind``: the kind's name within its group. ``metadata``: as of every object. ``spec``,
-    ``status``: JSON by field name, or what else their definition lets them be. ``api_version``:
-    group and version, "" for no group at all.
+    - ``custom_kind``: the name of the kind within its group.
+    - ``metadata``: standard object metadata.
+    - ``spec``, ``status``: JSON objects, or any other JSON value that the definition allows.
+    - ``api_version``: the group and version, or "" for a kind without a group.
     """
 
     custom_kind: str
@@ -35,20 +36,20 @@ class CustomResource:
 
     @property
     def kind(self) -> str:
-        """What every API object has; with its group, so that it is never taken for a core kind."""
+        """The kind, qualified with its group so that it cannot collide with a built-in kind."""
         group, slash, _ = self.api_version.rpartition("/")
         return f"{self.custom_kind}.{group}" if slash else self.custom_kind
 
     def with_status(self, status: Mapping[str, Any]) -> CustomResource:
-        """The object with another status: JSON by field name."""
+        """Return a copy with the status replaced by this JSON object."""
         return evolve(self, status=freeze(dict(status)))
 
 
 @frozen
 class CustomKind:
-    """A kind of the user's own, for programs that work with its objects.
+    """A custom kind, for use by programs that work with its objects.
 
-    ``api_version``, ``custom_kind``: as manifests write them, ``example.com/v1`` and ``Website``.
+    ``api_version``, ``custom_kind``: as in a manifest, e.g. ``example.com/v1`` and ``Website``.
     """
 
     api_version: str
@@ -56,13 +57,15 @@ class CustomKind:
 
     @property
     def kind(self) -> str:
-        """What its objects call themselves inside a world: ``Website.example.com``."""
+        """The group-qualified kind that the model uses, such as ``Website.example.com``."""
         return self.new("").kind
 
     def new(
         self, name: str, spec: Mapping[str, Any] = NOTHING, *, namespace: str = "default"
     ) -> CustomResource:
-        """An object of the kind. ``spec``: JSON; ``namespace``: "" where the kind has none."""
+        """Create an object of this kind. ``spec`` is JSON; ``namespace`` is "" if
+        cluster-scoped.
+        """
         metadata = ObjectMeta(name, namespace)
         return CustomResource(
             self.custom_kind, metadata, freeze(dict(spec)), api_version=self.api_version
@@ -71,9 +74,9 @@ class CustomKind:
 
 @frozen
 class CustomResourceNames:
-    """How objects of a custom kind are called.
+    """The names of a custom kind.
 
-    ``kind``, ``plural``, ``singular``, ``short_names``: as in commands and addresses.
+    ``kind``, ``plural``, ``singular``, ``short_names``: as used in commands and URLs.
     """
 
     kind: str = ""
@@ -85,8 +88,12 @@ class CustomResourceNames:
 
 @frozen
 class CustomResourceVersion:
-    """One version of a custom kind: its ``name``, whether it is ``served`` and the one in
-    ``storage``, and its ``subresources`` (unread; a key ``status`` when it has a status)."""
+    """One version of a custom kind.
+
+    - ``name``: the version name.
+    - ``served``, ``storage``: whether the version is served, and whether it is the storage version.
+    - ``subresources``: uninterpreted JSON; has the key ``status`` if that subresource is enabled.
+    """
 
     name: str = ""
     served: bool = wire(True, absent=False, written=True)
@@ -97,8 +104,11 @@ class CustomResourceVersion:
 
 @frozen
 class CustomResourceDefinitionSpec:
-    """What a definition defines: ``group``, ``names``, ``scope`` (Namespaced or Cluster) and
-    ``versions``."""
+    """The spec of a CustomResourceDefinition.
+
+    - ``group``, ``names``, ``versions``: the API group, names and versions of the custom kind.
+    - ``scope``: Namespaced or Cluster.
+    """
 
     group: str = ""
     names: CustomResourceNames = CustomResourceNames()
@@ -109,7 +119,7 @@ class CustomResourceDefinitionSpec:
 
 @frozen
 class CustomResourceDefinition:
-    """A CustomResourceDefinition: ``metadata``, what it defines (``spec``), its ``status``."""
+    """A CustomResourceDefinition: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "CustomResourceDefinition"
 

@@ -1,7 +1,7 @@
-"""DaemonSets: a pod on every node.
+"""DaemonSet types.
 
-Models apps/v1 ``types.go``. Rules of this file: ``max_surge`` and ``max_unavailable`` are integers
-or percentages such as ``"25%"``, of the nodes that should have a pod.
+Models apps/v1 ``types.go``. ``max_surge`` and ``max_unavailable`` are integers, or percentages such
+as ``"25%"`` of the nodes that should run a pod.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from wavetank.model.sorts import Generation, Steady
 
 @frozen
 class NodeByNode:
-    """On how many nodes pods are replaced at once.
+    """Limits on the number of nodes whose pods a rolling update replaces at once.
 
-    ``max_surge``: where the new pod comes before the old one goes; ``max_unavailable``: where the
-    old one goes first. One of them is 0.
+    ``max_surge``: nodes where the new pod is created before the old one is deleted.
+    ``max_unavailable``: nodes where the old pod is deleted first. One of the two is 0.
     """
 
     max_surge: int | str = wire(0, written=True)
@@ -32,7 +32,10 @@ class NodeByNode:
 
 @frozen
 class DaemonSetUpdateStrategy:
-    """``type``: RollingUpdate, as ``rolling_update`` says, or OnDelete: users delete the pods."""
+    """The update strategy of a DaemonSet.
+
+    ``type``: RollingUpdate, configured by ``rolling_update``, or OnDelete (users delete the pods).
+    """
 
     type: str = "RollingUpdate"
     rolling_update: NodeByNode | None = None
@@ -41,10 +44,12 @@ class DaemonSetUpdateStrategy:
 
 @frozen
 class DaemonSetSpec:
-    """One pod of ``template`` on each node that it fits on, found by ``selector``.
+    """The desired state of a DaemonSet: one pod on each eligible node.
 
-    ``update_strategy``: how they are replaced. ``min_ready_seconds``: for how long a pod has to be
-    ready to be available. ``revision_history_limit``: old versions that are kept.
+    - ``selector``, ``template``: the selector and the template of the pods.
+    - ``update_strategy``: how pods are replaced.
+    - ``min_ready_seconds``: how long a pod must be ready before it counts as available.
+    - ``revision_history_limit``: the number of old revisions to retain.
     """
 
     selector: LabelSelector = wire(LabelSelector(), filled=False)
@@ -57,14 +62,17 @@ class DaemonSetSpec:
 
 @frozen
 class DaemonSetStatus:
-    """What the DaemonSet controller has counted, all of them nodes.
+    """The observed state of a DaemonSet. The pod counters count nodes.
 
-    ``desired_number_scheduled``: that should have a pod; ``current_number_scheduled``: of these,
-    that have one; ``number_misscheduled``: that have one and should not. ``number_ready``,
-    ``number_available``, ``number_unavailable``: whose pod is, or is not;
-    ``updated_number_scheduled``: whose pod is of the current template. ``observed_generation``: of
-    the spec that was counted by. ``collision_count``: how often the name of a version was taken.
-    ``conditions``: none are told.
+    - ``desired_number_scheduled``: nodes that should run a pod.
+    - ``current_number_scheduled``: nodes that should run a pod and do.
+    - ``number_misscheduled``: nodes that run a pod but should not.
+    - ``number_ready``, ``number_available``: nodes whose pod is ready, or available.
+    - ``number_unavailable``: nodes without an available pod.
+    - ``updated_number_scheduled``: nodes whose pod has the current template.
+    - ``observed_generation``: the generation of the spec that the counts refer to.
+    - ``collision_count``: the number of revision name collisions.
+    - ``conditions``: the controller sets none.
     """
 
     current_number_scheduled: int = wire(0, written=True)

@@ -1,9 +1,8 @@
-"""What the API server fills in.
+"""API server defaulting: the defaults that depend on other fields.
 
-Models ``pkg/apis/*/v1/defaults.go``. Rules of this file: the default of a field is that of its
-attribute, or stands in the class's ``IMPLIED``; :func:`filled` makes it said. What is inside fields
-that nobody reads has its defaults in ``carried``. Here is only what depends on other fields.
-Idempotent, and the same object where nothing is missing.
+Models ``pkg/apis/*/v1/defaults.go``. A constant default is the attribute's default or an entry in
+the class's ``IMPLIED``, and :func:`filled` makes it explicit. Defaults inside uninterpreted fields
+are in ``carried``. Each function is idempotent and returns the same object if nothing is missing.
 """
 
 from __future__ import annotations
@@ -43,12 +42,12 @@ Workload = TypeVar("Workload", Deployment, ReplicaSet, StatefulSet, DaemonSet, J
 
 
 def nothing_more(obj: T) -> T:
-    """Kinds without a default that depends on another field."""
+    """Apply only the constant defaults, for kinds that have no others."""
     return _filled(obj)
 
 
 def pod(obj: Pod) -> Pod:
-    """A pod requests what it is limited to, where it does not say; its class follows."""
+    """Default a Pod: missing requests take the value of the limits, and the QoS class is set."""
     spec = pod_spec(obj.spec)
     for field in ("containers", "init_containers"):
         if any(each.resources.limits for each in getattr(spec, field)):
@@ -65,7 +64,7 @@ def pod(obj: Pod) -> Pod:
 
 
 def _on_the_nodes_network(container: Container) -> Container:
-    """What a container listens on there is a port of the node."""
+    """Default each hostPort to its containerPort, for a pod on the host network."""
     ports = tuple(
         port if port.host_port else evolve(port, host_port=port.container_port)
         for port in container.ports
@@ -80,17 +79,20 @@ _QOS: Mapping[str, Rest] = {
 
 
 def qos_class(spec: PodSpec) -> str:
-    """Guaranteed where all containers are limited to what they request, else Burstable, or
-    BestEffort where none says anything (pkg/apis/core/v1/helper/qos). What is asked for the pod as
-    a whole stands for what its containers ask."""
-    every = [each.resources for each in (*spec.init_containers, *spec.containers)]
+    """Return the pod's QoS class (pkg/apis/core/v1/helper/qos).
+
+    The class is Guaranteed if every container's limits equal its requests, BestEffort if no
+    container has requests or limits, and Burstable otherwise. Pod-level resources, if set, replace
+    those of the containers.
+    """
+    resources = [each.resources for each in (*spec.init_containers, *spec.containers)]
     if spec.resources is not None:
-        every = [spec.resources]
-    if not any(each.requests.get(n) or each.limits.get(n) for each in every for n in _COMPUTE):
+        resources = [spec.resources]
+    if not any(each.requests.get(n) or each.limits.get(n) for each in resources for n in _COMPUTE):
         return "BestEffort"
     if all(
         each.limits.get(n) and each.limits.get(n) == each.requests.get(n, each.limits.get(n))
-        for each in every
+        for each in resources
         for n in _COMPUTE
     ):
         return "Guaranteed"
@@ -101,11 +103,11 @@ _COMPUTE = ("cpu", "memory")
 
 
 def pod_spec(spec: PodSpec) -> PodSpec:
-    """The spec of a pod."""
+    """Default a pod spec."""
     containers = tuple(map(_container, spec.containers))
     init_containers = tuple(map(_container, spec.init_containers))
     spec = _with(spec, containers=containers, init_containers=init_containers)
-    if spec.rest.get("serviceAccount"):  # its older name
+    if spec.rest.get("serviceAccount"):  # the legacy name of serviceAccountName
         account = spec.rest.get("serviceAccountName") or spec.rest["serviceAccount"]
         spec = evolve(
             spec, rest=spec.rest.discard("serviceAccount").set("serviceAccountName", account)
@@ -114,7 +116,7 @@ def pod_spec(spec: PodSpec) -> PodSpec:
 
 
 def _carrying(value: T, struct: str) -> T:
-    """The value with the defaults inside of what it carries unread."""
+    """Return the value with defaults applied inside its uninterpreted fields."""
     rest: Rest = value.rest  # type: ignore[attr-defined]
     return _with(value, rest=with_defaults(rest, struct)) if rest else value
 
@@ -130,17 +132,17 @@ def _container(container: Container) -> Container:
 
 
 def _requesting(container: Container) -> Container:
-    """A limit without a request is also the request; in pods, and not in their templates."""
+    """Default a container's missing requests to its limits. Applies to pods, not to templates."""
     resources = container.resources
     if container.requests is resources.requests:
         return container
-    said = encode(resources)
-    said["requests"] = said["limits"] | (said.get("requests") or {})
-    return evolve(container, resources=decode(type(resources), said))
+    data = encode(resources)
+    data["requests"] = data["limits"] | (data.get("requests") or {})
+    return evolve(container, resources=decode(type(resources), data))
 
 
 def workload(obj: Workload) -> Workload:
-    """What is made from a template has the defaults of pods in it."""
+    """Default a workload, applying the pod spec defaults to its template."""
     spec = _with(obj.spec, template=_template(obj.spec.template))
     return _filled(_with(obj, spec=_carrying(spec, _SPECS[obj.kind])))
 
@@ -159,7 +161,7 @@ def _template(template: PodTemplate) -> PodTemplate:
 
 
 def replication_controller(obj: ReplicationController) -> ReplicationController:
-    """It bears and selects the labels of its template, unless it says others."""
+    """Default a ReplicationController: its labels and selector default to the template's labels."""
     template = _template(obj.spec.template)
     spec = _with(obj.spec, template=template, labels=obj.spec.labels or template.labels)
     metadata = _with(obj.metadata, labels=obj.metadata.labels or template.labels)
@@ -167,7 +169,7 @@ def replication_controller(obj: ReplicationController) -> ReplicationController:
 
 
 def deployment(obj: Deployment) -> Deployment:
-    """A rolling update has bounds; with Recreate there are none."""
+    """Default a Deployment: RollingUpdate gets its default limits, and Recreate gets none."""
     strategy = obj.spec.strategy
     if strategy.type == "RollingUpdate" and strategy.rolling_update is None:
         strategy = evolve(strategy, rolling_update=RollingUpdate())
@@ -176,20 +178,20 @@ def deployment(obj: Deployment) -> Deployment:
 
 
 def stateful_set(obj: StatefulSet) -> StatefulSet:
-    """A rolling update has a partition; claims have the defaults of claims."""
+    """Default a StatefulSet, including its rolling update partition and volume claim templates."""
     spec = obj.spec
     strategy = spec.update_strategy
     if strategy.type == "RollingUpdate" and strategy.rolling_update is None:
         strategy = evolve(strategy, rolling_update=PartitionedUpdate())
-    said: Rest = FrozenMap({"volumeClaimTemplates": spec.volume_claim_templates})
-    claims = with_defaults(said, _SPECS[obj.kind])["volumeClaimTemplates"]
+    raw_claims: Rest = FrozenMap({"volumeClaimTemplates": spec.volume_claim_templates})
+    claims = with_defaults(raw_claims, _SPECS[obj.kind])["volumeClaimTemplates"]
     return workload(
         _with(obj, spec=_with(spec, update_strategy=strategy, volume_claim_templates=claims))
     )
 
 
 def daemon_set(obj: DaemonSet) -> DaemonSet:
-    """A rolling update has bounds."""
+    """Default a DaemonSet, including its rolling update limits."""
     strategy = obj.spec.update_strategy
     if strategy.type == "RollingUpdate" and strategy.rolling_update is None:
         strategy = evolve(strategy, rolling_update=NodeByNode())
@@ -197,13 +199,13 @@ def daemon_set(obj: DaemonSet) -> DaemonSet:
 
 
 def job(obj: Job) -> Job:
-    """One pod that has to succeed; or as many at once as there have to be, one."""
+    """Default a Job: parallelism defaults to 1, and so does completions if both are unset."""
     spec = obj.spec
     if spec.completions is None and spec.parallelism is None:
         spec = evolve(spec, completions=1, parallelism=1)
     elif spec.parallelism is None:
         spec = evolve(spec, parallelism=1)
-    left_out = {key for key, said in spec.rest.items() if said in (ABSENT, None)}
+    left_out = {key for key, value in spec.rest.items() if value in (ABSENT, None)}
     if spec.backoff_limit_per_index is not None and "backoffLimit" in left_out:
         spec = evolve(spec, backoff_limit=2**31 - 1, rest=spec.rest.discard("backoffLimit"))
     if spec.pod_failure_policy is not None and "podReplacementPolicy" in left_out:
@@ -213,14 +215,14 @@ def job(obj: Job) -> Job:
 
 
 def cron_job(obj: CronJob) -> CronJob:
-    """The template of its Jobs has the defaults of pods in it."""
-    made = obj.spec.job_template
-    spec = _with(made.spec, template=_template(made.spec.template))
-    return _filled(_with(obj, spec=_with(obj.spec, job_template=_with(made, spec=spec))))
+    """Default a CronJob, applying the pod spec defaults inside its Job template."""
+    job_template = obj.spec.job_template
+    spec = _with(job_template.spec, template=_template(job_template.spec.template))
+    return _filled(_with(obj, spec=_with(obj.spec, job_template=_with(job_template, spec=spec))))
 
 
 def service(obj: Service) -> Service:
-    """A port leads to the same number where it does not say."""
+    """Default a Service. An unset targetPort takes the value of its port."""
     ports = tuple(
         evolve(port, target_port=port.port) if port.target_port in (0, "") else port
         for port in obj.spec.ports
@@ -245,7 +247,7 @@ _THREE_HOURS: Rest = FrozenMap({"clientIP": FrozenMap({"timeoutSeconds": 10800})
 
 
 def namespace(obj: Namespace) -> Namespace:
-    """A label names it, so that selectors of namespaces can."""
+    """Default a Namespace: label it with its name, so that namespace selectors can match it."""
     labels = obj.metadata.labels.set("kubernetes.io/metadata.name", obj.metadata.name)
     if not obj.metadata.name or labels == obj.metadata.labels:
         return _filled(obj)
@@ -253,7 +255,7 @@ def namespace(obj: Namespace) -> Namespace:
 
 
 def secret(obj: Secret) -> Secret:
-    """What is given as text is kept like the rest of its data, in base64."""
+    """Default a Secret: move stringData into data, base64-encoded."""
     texts = obj.rest.get("stringData", ABSENT)
     if texts is ABSENT:
         return _filled(obj)
@@ -264,22 +266,22 @@ def secret(obj: Secret) -> Secret:
 
 
 def limit_range(obj: LimitRange) -> LimitRange:
-    """Bounds of containers are also defaults."""
+    """Default a LimitRange: container bounds also serve as default limits and requests."""
     return _filled(_with(obj, spec=_carrying(obj.spec, "core/v1/LimitRangeSpec")))
 
 
 def ingress_class(obj: Any) -> Any:
-    """Its parameters are of the cluster, where it does not say."""
+    """Default an IngressClass: the scope of its parameters defaults to Cluster."""
     return _filled(_with(obj, spec=_carrying(obj.spec, "networking/v1/IngressClassSpec")))
 
 
 def webhooks(obj: WebhookConfiguration) -> WebhookConfiguration:
-    """A webhook says what happens when it does not answer, and how long it has."""
+    """Default a webhook configuration, including each webhook's failure policy and timeout."""
     return _filled(_carrying(obj, f"admissionregistration/v1/{obj.kind}"))
 
 
 def definition(obj: CustomResourceDefinition) -> CustomResourceDefinition:
-    """A custom kind has all its names, and its versions differ in nothing but their name."""
+    """Default a CustomResourceDefinition: singular name, listKind and conversion strategy None."""
     names = obj.spec.names
     rest = completed(names.rest, {"listKind": names.kind and f"{names.kind}List"})
     names = _with(names, singular=names.singular or names.kind.lower(), rest=rest)
@@ -291,7 +293,7 @@ _NO_CONVERSION: Rest = FrozenMap({"conversion": FrozenMap({"strategy": "None"})}
 
 
 def autoscaler(obj: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
-    """It looks at the cpu unless it is told otherwise; autoscaling/v1 knows nothing else."""
+    """Default a HorizontalPodAutoscaler. The default metric is CPU, the only one that v1 has."""
     spec = obj.spec
     percent = spec.rest.get(_TARGET_OF_V1, ABSENT)
     if percent is not ABSENT:
@@ -299,9 +301,9 @@ def autoscaler(obj: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
         spec = evolve(spec, rest=rest or NOTHING)
         if isinstance(percent, int):
             spec = evolve(spec, metrics=(cpu_at(percent),))
-    said: Rest = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
-    said = with_defaults(said, "autoscaling/v2/HorizontalPodAutoscalerSpec")
-    spec = _with(spec, metrics=said["metrics"], behavior=said["behavior"])
+    raw_spec: Rest = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
+    raw_spec = with_defaults(raw_spec, "autoscaling/v2/HorizontalPodAutoscalerSpec")
+    spec = _with(spec, metrics=raw_spec["metrics"], behavior=raw_spec["behavior"])
     return _filled(_with(obj, spec=spec))
 
 
@@ -309,16 +311,16 @@ _TARGET_OF_V1 = "targetCPUUtilizationPercentage"
 
 
 def volume(obj: PersistentVolume) -> PersistentVolume:
-    """Its source has the defaults that it has in a pod."""
+    """Default a PersistentVolume. Its source gets the same defaults as in a pod."""
     return _filled(_with(obj, spec=_carrying(obj.spec, "core/v1/PersistentVolumeSpec")))
 
 
 def node(obj: Node) -> Node:
-    """All that there is may be allocated, where it does not say."""
-    first, every = obj.spec.rest.get("podCIDR"), obj.spec.rest.get("podCIDRs") or ()
-    if first or every:  # the older field is the first of the newer, and wins
-        every = (first,) if first and every[:1] != (first,) else every
-        rest = obj.spec.rest.update({"podCIDR": next(iter(every)), "podCIDRs": every})
+    """Default a Node: align podCIDR with podCIDRs, and default allocatable to capacity."""
+    first, cidrs = obj.spec.rest.get("podCIDR"), obj.spec.rest.get("podCIDRs") or ()
+    if first or cidrs:  # the legacy podCIDR is the first of podCIDRs, and wins a conflict
+        cidrs = (first,) if first and cidrs[:1] != (first,) else cidrs
+        rest = obj.spec.rest.update({"podCIDR": next(iter(cidrs)), "podCIDRs": cidrs})
         obj = _with(obj, spec=_with(obj.spec, rest=rest))
     status = obj.status
     if not status.allocatable and status.capacity:
@@ -332,7 +334,7 @@ def _filled(obj: T) -> T:
 
 
 def _with(value: T, **changes: Any) -> T:
-    """The value with fields changed; itself where they are equal already."""
+    """Return the value with these fields changed, or the same object if they are already equal."""
     if all(getattr(value, name) == new for name, new in changes.items()):
         return value
     changed: T = evolve(value, **changes)

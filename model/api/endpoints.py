@@ -1,7 +1,7 @@
-"""Endpoints: all addresses behind a Service in one object, as it was before EndpointSlices.
+"""Endpoints type and validation: the legacy list of a Service's addresses in one object.
 
-Models ``Endpoints`` (core/v1) and ``ValidateEndpoints``. Rules of this file: carried; proxies read
-slices.
+Models ``Endpoints`` (core/v1) and ``ValidateEndpoints``. The objects are only stored; proxies read
+EndpointSlices.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from wavetank.model.evolve import evolve
 
 @frozen
 class Endpoints:
-    """``metadata``: its name is its Service's. It carries ``subsets`` of addresses and ports."""
+    """An Endpoints object. ``metadata`` has the Service's name; ``subsets`` is in ``rest``."""
 
     kind: ClassVar[str] = "Endpoints"
 
@@ -37,12 +37,12 @@ class Endpoints:
 
 
 def with_protocols(obj: Endpoints) -> Endpoints:
-    """A port is of TCP unless it says otherwise."""
+    """Default the protocol of each port to TCP."""
     return evolve(obj, rest=with_defaults(obj.rest, "core/v1/Endpoints"))
 
 
 def endpoints(obj: Endpoints) -> Iterator[Cause]:
-    """What has to hold of them."""
+    """Validate an Endpoints object."""
     for number, subset in items_of(obj.rest, "subsets"):
         at, lists = f"subsets[{number}]", ("addresses", "notReadyAddresses")
         if not any(map(subset.get, lists)):

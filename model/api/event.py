@@ -1,6 +1,6 @@
-"""Events: what somebody saw happen to an object, for people to read.
+"""Event type: a human-readable report of something that happened to an object.
 
-Models ``Event`` (core/v1). Rules of this file: carried, not read; nothing depends on an Event.
+Models ``Event`` (core/v1). Events are only stored; nothing in the model depends on them.
 """
 
 from __future__ import annotations
@@ -18,9 +18,11 @@ from wavetank.model.api.wire import NOTHING, Rest
 class Event:
     """An Event.
 
-    ``metadata``: as of every object. ``involved_object``: what it is about. ``type``: Normal or
-    Warning. ``reason``: a word for programs. ``message``: a sentence for people. ``count``: how
-    often it was seen, 0 when not said.
+    - ``metadata``: standard object metadata.
+    - ``involved_object``: the object that the event is about.
+    - ``type``: Normal or Warning.
+    - ``reason``, ``message``: a machine-readable word and a human-readable sentence.
+    - ``count``: the number of occurrences; 0 if unset.
     """
 
     kind: ClassVar[str] = "Event"

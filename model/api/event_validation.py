@@ -1,6 +1,6 @@
-"""What has to hold of Events; ``events.k8s.io/v1`` asks for more than ``v1`` does.
+"""Validation of Events, which is stricter in ``events.k8s.io/v1`` than in ``v1``.
 
-Models ``pkg/apis/core/validation/events.go``. Rules of this file: as in ``validation``.
+Models ``pkg/apis/core/validation/events.go``. Follows the conventions of ``validation``.
 """
 
 from __future__ import annotations
@@ -13,37 +13,45 @@ from wavetank.model.api.event import Event
 from wavetank.model.api.label_validation import key_is_good
 
 STRICT = "events.k8s.io/v1"
-"""The version in which :func:`strictly` holds too."""
+"""The API version to which :func:`strictly` also applies."""
 
 
 def event(obj: Event) -> Iterator[Cause]:
-    """An Event is in the namespace of what it is about; one with an eventTime says who tells."""
-    own, about = obj.metadata.namespace, obj.involved_object.namespace
+    """Validate an Event's namespace against its object's, and its reporter if eventTime is set."""
+    namespace, object_namespace = obj.metadata.namespace, obj.involved_object.namespace
     is_timed = bool(obj.rest.get("eventTime"))
-    homes = ("", "default", "kube-system") if is_timed else ("", "default")
-    if (own != about and not is_timed) if about else own not in homes:
+    allowed = ("", "default", "kube-system") if is_timed else ("", "default")
+    if (
+        (namespace != object_namespace and not is_timed)
+        if object_namespace
+        else namespace not in allowed
+    ):
         yield Cause("involvedObject.namespace", INVALID, "does not match event.namespace")
     if is_timed:
-        said = encode(obj)
-        yield from key_is_good(said.get("reportingComponent", ""), "reportingComponent")
+        data = encode(obj)
+        yield from key_is_good(data.get("reportingComponent", ""), "reportingComponent")
         for key in ("reportingComponent", "reportingInstance", "action", "reason"):
-            if not said.get(key):
+            if not data.get(key):
                 yield Cause(key, REQUIRED, "the field is missing")
 
 
 def strictly(old: Event | None, new: Event) -> Iterator[Cause]:
-    """A new Event (``old`` is None) has none of the old fields; later only its series changes."""
-    said = encode(new)
+    """Apply the additional validation of ``events.k8s.io/v1``.
+
+    A new Event (``old`` is None) must not set deprecated fields. An update may change only the
+    series and the metadata.
+    """
+    data = encode(new)
     if old is not None:
-        was = encode(old)
-        for key in was | said:
-            if key not in ("metadata", "series") and was.get(key) != said.get(key):
+        old_data = encode(old)
+        for key in old_data | data:
+            if key not in ("metadata", "series") and old_data.get(key) != data.get(key):
                 yield Cause(key, INVALID, "field is immutable")
         return
-    if not said.get("eventTime"):
+    if not data.get("eventTime"):
         yield Cause("eventTime", REQUIRED, "the field is missing")
     if new.type not in ("Normal", "Warning"):
         yield Cause("type", INVALID, f"expected Normal or Warning, found {new.type!r}")
     for key in ("firstTimestamp", "lastTimestamp", "count", "source"):
-        if said.get(key):
+        if data.get(key):
             yield Cause(key, INVALID, "is deprecated, and has to be left out")

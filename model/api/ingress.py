@@ -1,6 +1,6 @@
-"""Ingresses: which requests from outside reach which Service.
+"""Ingress type: rules that route external requests to Services.
 
-Models ``Ingress`` (networking/v1). Rules of this file: carried, not read.
+Models ``Ingress`` (networking/v1). The spec is stored as uninterpreted JSON.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from wavetank.model.api.wire import NOTHING, Rest
 
 @frozen
 class Ingress:
-    """An Ingress: ``metadata``, its rules (``spec``) and its addresses (``status``)."""
+    """An Ingress: ``metadata``, routing rules (``spec``) and addresses (``status``)."""
 
     kind: ClassVar[str] = "Ingress"
 

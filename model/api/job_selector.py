@@ -1,7 +1,7 @@
-"""The selector that the API server makes for a Job, of the Job's own uid.
+"""Generation and validation of the selector that the API server derives from a Job's UID.
 
 Models ``generateSelector`` (pkg/registry/batch/job/strategy.go) and ``ValidateGeneratedSelector``
-(pkg/apis/batch/validation). Rules of this file: with ``manualSelector: true`` the user minds it.
+(pkg/apis/batch/validation). With ``manualSelector: true`` the user manages the selector.
 """
 
 from __future__ import annotations
@@ -19,38 +19,38 @@ _UID, _NAME = "controller-uid", "job-name"
 
 
 def with_own_selector(job: Job, prefixes: tuple[str, ...]) -> Job:
-    """The Job with labels of its uid and name on its pods, and a selector of the uid.
+    """Add UID and name labels to the Job's pod template, and a selector on the UID.
 
-    ``prefixes``: before the labels, each written; the selector uses the first. What the user has
-    said there stays.
+    The labels are added once for each of ``prefixes``, and the selector uses the first prefix.
+    Values that the user has set are kept.
     """
     if job.spec.rest.get("manualSelector") is True:
         labelled: Job = as_read(job)
         return labelled
-    spec, own = job.spec, {}
+    spec, generated = job.spec, {}
     for prefix in prefixes:
-        own.update({prefix + _UID: job.metadata.uid, prefix + _NAME: job.metadata.name})
+        generated.update({prefix + _UID: job.metadata.uid, prefix + _NAME: job.metadata.name})
     labels = spec.template.labels
-    about = evolve(spec.template.metadata, labels=FrozenMap(own).update(labels))
-    template = evolve(spec.template, metadata=about)
+    template_metadata = evolve(spec.template.metadata, labels=FrozenMap(generated).update(labels))
+    template = evolve(spec.template, metadata=template_metadata)
     selector = spec.selector or LabelSelector()
-    chosen = FrozenMap[str, str]({prefixes[0] + _UID: job.metadata.uid}).update(
+    match_labels = FrozenMap[str, str]({prefixes[0] + _UID: job.metadata.uid}).update(
         selector.match_labels
     )
-    selector = evolve(selector, match_labels=chosen)
+    selector = evolve(selector, match_labels=match_labels)
     metadata = job.metadata
     if labels and not metadata.labels:
-        metadata = evolve(metadata, labels=about.labels)
+        metadata = evolve(metadata, labels=template_metadata.labels)
     spec = evolve(spec, template=template, selector=selector)
     return evolve(job, metadata=metadata, spec=spec)
 
 
 def as_read(obj: Any) -> Any:
-    """An object as it is decoded: a Job without labels of its own has those of its pods.
+    """Apply decode-time defaulting: a Job without labels gets those of its pod template.
 
-    That is so whoever decodes it (``SetDefaults_Job``), a client's request or what the store has. A
-    new Job gets its pods' labels later, so the store does not have them among its own until it is
-    written again, and that is a change.
+    ``SetDefaults_Job`` runs on every decode, of a client's request or of a stored object. A new
+    Job's template labels are generated after decoding, so the stored Job lacks them until its next
+    write, which therefore counts as a change.
     """
     if not isinstance(obj, Job) or obj.metadata.labels or not obj.spec.template.labels:
         return obj
@@ -58,7 +58,7 @@ def as_read(obj: Any) -> Any:
 
 
 def new_selector_is_good(job: Job) -> Iterator[Cause]:
-    """A Job that is created selects its own pods, whoever has made the selector."""
+    """Validate that a new Job's selector, generated or manual, matches its template's labels."""
     yield from own_selector_is_good(job)
     selector, labels = job.spec.selector, job.spec.template.labels
     if selector is not None and not matches(selector, labels):
@@ -67,18 +67,23 @@ def new_selector_is_good(job: Job) -> Iterator[Cause]:
 
 
 def own_selector_is_good(job: Job, old: Job | None = None) -> Iterator[Cause]:
-    """A Job that exists selects its own pods, and no others; ``old``: what it was before."""
+    """Validate that a Job's generated selector matches only the Job's own pods.
+
+    On an update, ``old`` is the previous version of the Job.
+    """
     spec = job.spec
     if spec.rest.get("manualSelector") is True or spec.selector is None:
         return
     labels, at = spec.template.labels, "spec.template.metadata.labels"
     expected = {_UID: job.metadata.uid, _NAME: job.metadata.name}
-    modern = {f"batch.kubernetes.io/{key}": value for key, value in expected.items()}
-    had = (old or job).spec.template.labels
-    for key, value in (expected | {key: modern[key] for key in modern if key in had}).items():
+    prefixed = {f"batch.kubernetes.io/{key}": value for key, value in expected.items()}
+    old_labels = (old or job).spec.template.labels
+    for key, value in (
+        expected | {key: prefixed[key] for key in prefixed if key in old_labels}
+    ).items():
         if key not in labels:
             yield Cause(f"{at}[{key}]", REQUIRED, f"must be {value!r}")
         elif labels[key] != value:
             yield Cause(f"{at}[{key}]", INVALID, f"must be {value!r}")
-    if not matches(spec.selector, expected | modern):
+    if not matches(spec.selector, expected | prefixed):
         yield Cause("spec.selector", INVALID, "`selector` not auto-generated")

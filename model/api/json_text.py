@@ -1,7 +1,7 @@
-"""JSON as text: the body of a request, kubectl's annotation, the keys of field paths.
+"""JSON parsing and serialization for request bodies, kubectl's annotation and field path keys.
 
-Rules of this file: it is the only one of the model that knows the text, and reads no files. Equal
-values have one text, as the API server writes it: keys in order, no blanks.
+This is the only module of the model that handles JSON text, and it reads no files. Output is
+canonical, as the API server writes it: sorted keys and no whitespace.
 """
 
 from __future__ import annotations
@@ -12,12 +12,12 @@ from typing import Any
 
 
 def json_text(value: Any) -> str:
-    """The value as JSON."""
+    """Serialize the value as canonical JSON."""
     return json.dumps(value, ensure_ascii=False, separators=(",", ":"), sort_keys=True)
 
 
 def json_value(text: str) -> Any:
-    """The data that a text says. Raises ``ValueError`` with what is wrong."""
+    """Parse JSON text, or raise ``ValueError`` with a description of the problem."""
     try:
         return json.loads(text, parse_constant=_no_constant)
     except RecursionError:
@@ -25,11 +25,11 @@ def json_value(text: str) -> Any:
 
 
 class _Pairs(tuple[tuple[str, Any], ...]):
-    """An object as it was written, each key as often as it was given."""
+    """A JSON object as (key, value) pairs in source order, including duplicate keys."""
 
 
 def repeated_keys(text: str) -> Iterator[str]:
-    """Where a JSON text gives a key again in the same object: ``data.a``."""
+    """Yield the path of each duplicate key in JSON text, such as ``data.a``."""
     yield from _repeated(json.loads(text, object_pairs_hook=_Pairs), "")
 
 
@@ -52,7 +52,7 @@ def _no_constant(text: str) -> Any:
 
 
 def json_object(text: str) -> dict[str, Any] | None:
-    """The object that a text says, None when it says none."""
+    """Parse JSON text. Return None if it is malformed or not an object."""
     try:
         value = json.loads(text)
     except (ValueError, RecursionError):

@@ -1,6 +1,6 @@
-"""What is known of a kind, as one value: how its objects are called, kept, looked at and deleted.
+"""The :class:`Kind` record: naming, storage, validation and deletion settings of one resource.
 
-Rules of this file: data and functions of objects; which kinds there are is in ``rows``.
+It holds only data and functions of objects. The table of built-in kinds is in ``rows``.
 """
 
 from __future__ import annotations
@@ -19,29 +19,36 @@ from wavetank.model.evolve import evolve
 
 @frozen
 class Kind:
-    """A row.
+    """The description of one resource kind: an entry of the kind table.
 
-    ``group``: "" for the core group. ``version``: the one that objects are kept in. ``kind``: its
-    name within the group. ``plural``: its name in addresses and keys. ``cls``: the class of its
-    objects. ``short_names``: for people who type. ``namespaced``: its objects are in namespaces.
-    ``subresources``: parts that are written on their own; ``status`` is one. ``has_generation``:
-    changes of its spec are counted. ``owners``: kinds whose objects own objects of this one.
-    ``served``: further versions that a current server takes; ``gone``: that older ones took.
-    ``defaults``: fills in what is left out. ``validate``: what has to hold of an object beyond
-    its metadata; ``validate_new``: besides, of a new one; ``validate_name``: of its name;
-    ``validate_change``: of an object and what it becomes; ``validate_status``: of a status and what
-    it becomes. ``immutable``: attributes that never change (``spec.selector``).
-    ``node_of``: the node that an object is of, None for kinds
-    that have nothing to do with nodes. ``grace``: seconds that a deletion leaves an object to end,
-    None where it ends at once. ``acted_on``: something in the model acts on its objects; else they
-    are stored and nothing more. ``keeps_status``: an object may be created with its status.
-    ``singular``: its name for people, the kind in lower case unless given. ``conditional``: an
-    update has to say on which version it is based. ``made_by_update``: an update makes the object
-    where there is none. ``returns_deleted``: the answer to its deletion is the object, not a
-    Status. ``orphans``: what it owns stays when it is deleted, unless the request says otherwise.
-    ``uncollected``: the garbage collector has nothing to do with its objects.
-    ``counts_annotations``: their changes count as changes of the spec. ``schema``: what a
-    custom kind's definition says of its objects, None where the model itself knows them.
+    - ``group``, ``version``: the API group ("" for the core group) and the storage version.
+    - ``kind``: the name of the kind within its group.
+    - ``plural``: the resource name in URLs and storage keys.
+    - ``singular``, ``short_names``: names for users; the singular defaults to the lowercase kind.
+    - ``cls``: the class of its objects.
+    - ``namespaced``: whether its objects are namespaced.
+    - ``subresources``: the parts that are written separately, such as ``status``.
+    - ``has_generation``: whether spec changes increment the generation.
+    - ``counts_annotations``: whether annotation changes count as spec changes.
+    - ``owners``: the kinds whose objects own objects of this kind.
+    - ``served``, ``gone``: other versions that a current server accepts, and removed versions.
+    - ``defaults``: the defaulting function.
+    - ``validate``: validates an object, apart from its metadata.
+    - ``validate_new``: additional validation on create.
+    - ``validate_name``: validates the object's name.
+    - ``validate_change``, ``validate_status``: validate an update and a status update.
+    - ``immutable``: the paths of immutable attributes, such as ``spec.selector``.
+    - ``node_of``: returns the node that an object belongs to; None for kinds unrelated to nodes.
+    - ``grace``: returns an object's deletion grace period in seconds; None for immediate deletion.
+    - ``acted_on``: whether a component of the model acts on the objects, rather than just storing
+      them.
+    - ``keeps_status``: whether a create request may set the status.
+    - ``conditional``: whether an update must give a resourceVersion.
+    - ``made_by_update``: whether an update of a missing object creates it.
+    - ``returns_deleted``: whether a delete responds with the object instead of a Status.
+    - ``orphans``: whether a delete orphans the dependents unless the request says otherwise.
+    - ``uncollected``: whether the garbage collector ignores the objects.
+    - ``schema``: the schema from a custom kind's definition; None for a built-in kind.
     """
 
     group: str
@@ -78,22 +85,22 @@ class Kind:
 
     @property
     def api_version(self) -> str:
-        """``apps/v1``; ``v1`` in the core group."""
+        """The apiVersion, such as ``apps/v1``, or ``v1`` in the core group."""
         return f"{self.group}/{self.version}" if self.group else self.version
 
     def in_version(self, api_version: str) -> Kind:
-        """The row as another version that is served would have it."""
+        """Return a copy with the group and version of another served apiVersion."""
         group, _, version = api_version.rpartition("/")
         return evolve(self, group=group, version=version)
 
     @property
     def name(self) -> str:
-        """What it is called inside a world: the ``kind`` of its objects."""
+        """The kind's name in the model, which equals the ``kind`` attribute of its objects."""
         is_custom = self.cls is CustomResource and self.group
         return f"{self.kind}.{self.group}" if is_custom else self.kind
 
     def new(self, obj: Any) -> Any:
-        """The object as it is created: what it says of its own status counts for nothing."""
+        """Prepare an object for creation: reset the status that the client supplied."""
         if not self.has_status or self.keeps_status:
             return obj
         status = attrs.fields_dict(self.cls)["status"].default
@@ -101,7 +108,7 @@ class Kind:
 
     @property
     def has_status(self) -> bool:
-        """Whether its objects have a status that is written on its own."""
+        """Whether the kind has a status subresource."""
         return "status" in self.subresources
 
 
@@ -119,7 +126,7 @@ def row(
     immutable: str = "",
     **others: Any,
 ) -> Kind:
-    """A row of a built-in kind; several words stand in one string."""
+    """Build the table entry of a built-in kind. Lists are given as space-separated strings."""
     return Kind(
         group,
         version,

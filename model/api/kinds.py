@@ -1,10 +1,12 @@
-"""Kinds: how the row of an object is found, and where the object is in the store.
+"""Kind lookup, etcd storage keys, and validation dispatch by kind.
 
-Rules of this file: a kind is looked up by group, version and kind. Inside a world it is named by
-its kind, a custom one by kind and group (``Website.example.com``). A key in the store is
-``/registry/<plural>/<namespace>/<name>``, without namespace for kinds of the cluster, and with the
-group before it for custom kinds, as the API server lays out etcd
-(staging/src/k8s.io/apiserver/pkg/storage/etcd3/store.go).
+A kind is looked up by group, version and kind. The model names a built-in kind by its kind alone
+and a custom kind by kind and group (``Website.example.com``).
+
+Storage keys follow the API server's etcd layout
+(staging/src/k8s.io/apiserver/pkg/storage/etcd3/store.go):
+``/registry/<plural>/<namespace>/<name>``. Cluster-scoped kinds omit the namespace, and custom kinds
+have the group before the plural.
 """
 
 from __future__ import annotations
@@ -28,10 +30,10 @@ _BY_VERSION: Mapping[tuple[str, str], Kind] = {
 
 
 def kind_named(name: str) -> Kind:
-    """The row of the kind that objects call themselves; one made up for an undefined custom kind.
+    """Return the :class:`Kind` with this name, or a default one for an undefined custom kind.
 
-    What is made up is what a definition without a word of its own would say: namespaced, with a
-    status, the plural with an s.
+    The default corresponds to a minimal definition: namespaced, with a status subresource, and with
+    a plural formed by appending "s".
     """
     row = KINDS.get(name)
     if row is not None:
@@ -53,16 +55,16 @@ def kind_named(name: str) -> Kind:
 def find_kind(
     api_version: str, kind: str, defined: Mapping[tuple[str, str], Kind] | None = None
 ) -> Kind | None:
-    """The row of a kind by group and version (``apps/v1``) and kind, None when there is none.
+    """Return the :class:`Kind` for an apiVersion (``apps/v1``) and kind, or None if unknown.
 
-    ``defined``: the custom kinds that are defined there, as :func:`defined_kinds` gives them.
+    ``defined`` holds the custom kinds to search as well, as :func:`defined_kinds` returns them.
     """
     row = _BY_VERSION.get((api_version, kind))
     return row if row is not None or defined is None else defined.get((api_version, kind))
 
 
 def defined_kinds(definition: CustomResourceDefinition) -> Iterator[tuple[tuple[str, str], Kind]]:
-    """The rows that a definition adds: (its apiVersion, kind) and the row, for each version."""
+    """Yield ((apiVersion, kind), :class:`Kind`) for each served version of a definition."""
     return iter(_defined(Same(definition)))
 
 
@@ -70,7 +72,7 @@ def defined_kinds(definition: CustomResourceDefinition) -> Iterator[tuple[tuple[
 def _defined(
     definition: Same[CustomResourceDefinition],
 ) -> tuple[tuple[tuple[str, str], Kind], ...]:
-    """The rows of this very definition, made once: its schema is compared by identity."""
+    """Build a definition's kinds once per object, because schemas are compared by identity."""
     spec = definition.it.spec
     names = spec.names
     rows = (
@@ -96,20 +98,20 @@ def _defined(
 
 
 def owner_of(obj: KubeObject) -> OwnerReference:
-    """The reference by which this object is the controller of what it makes."""
+    """Return the controller owner reference that the object puts on its dependents."""
     metadata = obj.metadata
     row = kind_named(obj.kind)
     return OwnerReference(row.kind, metadata.name, metadata.uid, api_version=row.api_version)
 
 
 def is_owner(kind: str) -> bool:
-    """Whether objects of the kind own others."""
+    """Return whether objects of the kind own other objects."""
     return any(kind in row.owners for row in ROWS)
 
 
 @cache
 def store_prefix(kind: str) -> str:
-    """What the keys of a kind's objects start with."""
+    """Return the prefix of the storage keys of a kind's objects."""
     row = kind_named(kind)
     if row.cls is CustomResource and row.group:
         return f"/registry/{row.group}/{row.plural}/"
@@ -117,30 +119,30 @@ def store_prefix(kind: str) -> str:
 
 
 def store_key(kind: str, key: str) -> str:
-    """The key in the store of the object of this kind that work queues call ``key``."""
+    """Return the storage key of the object with this kind and work queue key."""
     return f"{store_prefix(kind)}{key}"
 
 
 def store_key_of(obj: KubeObject) -> str:
-    """The key in the store of this object."""
+    """Return the object's storage key."""
     return store_key(obj.kind, key_of(obj))
 
 
 def causes_of(obj: KubeObject) -> Iterator[Cause]:
-    """What is wrong with the object in itself, its defaults filled in."""
+    """Yield the validation errors of a defaulted object."""
     row = kind_named(obj.kind)
     yield from validation.metadata_is_good(obj, row.validate_name)
     yield from row.validate(obj)
 
 
 def causes_of_new(obj: KubeObject) -> Iterator[Cause]:
-    """What is wrong with an object that is to be created, its defaults filled in."""
+    """Yield the validation errors of a defaulted object that is about to be created."""
     yield from causes_of(obj)
     yield from kind_named(obj.kind).validate_new(obj)
 
 
 def causes_of_change(old: KubeObject, new: KubeObject) -> Iterator[Cause]:
-    """What is wrong with the object becoming the new one; what never changes is compared."""
+    """Yield the validation errors of an update, including changes to immutable fields."""
     yield from causes_of(new)
     row = kind_named(old.kind)
     yield from row.validate_change(old, new)
@@ -148,7 +150,7 @@ def causes_of_change(old: KubeObject, new: KubeObject) -> Iterator[Cause]:
 
 
 def owners_kind(owner: OwnerReference) -> str:
-    """The kind of an owner, as its objects are named inside a world."""
+    """Return the model's name for the kind in an owner reference."""
     group, slash, _ = owner.api_version.rpartition("/")
     if not slash or find_kind(owner.api_version, owner.kind) is not None:
         return owner.kind

@@ -1,7 +1,7 @@
-"""What has to hold of labels, and of selectors of them, wherever they stand.
+"""Validation of labels and label selectors, and generic field validators.
 
-Models ``apimachinery/pkg/apis/meta/v1/validation``. Rules of this file: each function yields
-causes; the cause of a bad label names the map that it is in.
+Models ``apimachinery/pkg/apis/meta/v1/validation``. Each function yields causes. The cause for an
+invalid label has the path of the map that contains the label.
 """
 
 from __future__ import annotations
@@ -18,30 +18,30 @@ Causes = Iterator[Cause]
 
 
 def not_negative(value: int | None, path: str) -> Causes:
-    """A count or a number of seconds."""
+    """Validate that a count or a number of seconds is not negative."""
     if value is not None and value < 0:
         yield Cause(path, INVALID, f"expected at least 0, found {value}")
 
 
 def is_supported(value: str, struct: str, field: str, path: str) -> Causes:
-    """A word is one of those that the struct's field may be."""
+    """Validate that the value is one of the schema's enum values for the struct's field."""
     return among(value, openapi.struct(struct)[field].values, path)
 
 
 def among(value: str | None, known: tuple[str, ...], path: str) -> Causes:
-    """A word is one of these, unless it is not given (None)."""
+    """Validate that the value is one of ``known``. None means unset and is accepted."""
     if value is not None and value not in known:
         yield Cause(path, NOT_SUPPORTED, f"expected one of {', '.join(known)}, found {value!r}")
 
 
 def named(text: str | None, wrong: Callable[[str], str | None], path: str) -> Causes:
-    """A text has a form of ``names``, unless it is not given (None)."""
+    """Validate a string with a format check from ``names``. None means unset and is accepted."""
     if isinstance(text, str) and (why := wrong(text)) is not None:
         yield Cause(path, INVALID, f"{text!r}: {why}")
 
 
 def needed(text: str, path: str, wrong: Callable[[str], str | None] | None = None) -> Causes:
-    """A text is there, and has that form."""
+    """Validate that a required string is set and passes the optional format check."""
     if not text:
         yield Cause(path, REQUIRED, "the field is missing")
     elif wrong is not None:
@@ -49,7 +49,7 @@ def needed(text: str, path: str, wrong: Callable[[str], str | None] | None = Non
 
 
 def key_is_good(key: str, path: str) -> Causes:
-    """The key of a label."""
+    """Validate a label key."""
     if (why := not_a_key(key)) is not None:
         yield Cause(path, INVALID, f"{key!r}: {why}")
         if not key.rpartition("/")[2]:
@@ -57,7 +57,7 @@ def key_is_good(key: str, path: str) -> Causes:
 
 
 def labels_are_good(labels: Mapping[str, str], path: str) -> Causes:
-    """Keys and values of labels."""
+    """Validate the keys and values of labels."""
     for key, value in labels.items():
         yield from key_is_good(key, path)
         if (why := not_a_label_value(value)) is not None:
@@ -65,7 +65,7 @@ def labels_are_good(labels: Mapping[str, str], path: str) -> Causes:
 
 
 def selector_is_good(selector: LabelSelector, path: str) -> Causes:
-    """A label selector makes sense in itself."""
+    """Validate a label selector."""
     yield from labels_are_good(selector.match_labels, f"{path}.matchLabels")
     yield from requirements_are_good(selector.match_expressions, f"{path}.matchExpressions")
 
@@ -73,7 +73,7 @@ def selector_is_good(selector: LabelSelector, path: str) -> Causes:
 def requirements_are_good(
     given: Iterable[Requirement], path: str, *, numbers: bool = False
 ) -> Causes:
-    """Expressions over labels; ``numbers``: they may be compared with Gt and Lt."""
+    """Validate selector requirements. ``numbers`` also allows the operators Gt and Lt."""
     for number, each in enumerate(given):
         at = f"{path}[{number}]"
         if each.operator in ("In", "NotIn"):

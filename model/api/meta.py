@@ -1,9 +1,11 @@
-"""What every API object has: its name, its identity, its owners, its way out.
+"""Object metadata: ObjectMeta, owner references, conditions and object keys.
 
-Models ``ObjectMeta`` (apimachinery ``meta/v1/types.go``). Rules of this file: fields are named as
-in Kubernetes, in snake_case; times are seconds on the clock of whoever wrote them. The
-resourceVersion is *not* a field: it is the ``mod_revision`` of the object's key in the store, and
-clients get it beside the object. In ``rest`` it is what a client once sent; managed fields too.
+Models ``ObjectMeta`` (apimachinery ``meta/v1/types.go``). Fields have their Kubernetes names in
+snake_case. Times are seconds on the writer's clock.
+
+The resourceVersion is *not* a field. It is the ``mod_revision`` of the object's key in the store,
+and clients receive it alongside the object. A resourceVersion or managedFields in ``rest`` is only
+the value that a client sent.
 """
 
 from __future__ import annotations
@@ -21,13 +23,14 @@ from wavetank.model.sorts import Generation, Moment, Namespace, ObjectName, Sinc
 
 @frozen
 class OwnerReference:
-    """The object depends on this owner.
+    """A reference from a dependent object to its owner.
 
-    ``kind``, ``name``, ``uid``: which; an owner is its uid, and in the same namespace or in none.
-    ``controller``: it manages the object; at most one owner does. ``block_owner_deletion``: a
-    foreground deletion of the owner waits for the object. ``api_version``: the owner's group and
-    version, which clients have to say. ``rest``: as in every struct, the JSON that the model does
-    not read.
+    - ``kind``, ``name``, ``uid``: the owner, which is identified by its UID. It is in the same
+      namespace or cluster-scoped.
+    - ``controller``: whether this owner manages the object; true for at most one owner.
+    - ``block_owner_deletion``: whether foreground deletion of the owner waits for the object.
+    - ``api_version``: the owner's group and version, which clients must set.
+    - ``rest``: as in every struct, the JSON that the model does not interpret.
     """
 
     kind: str = wire(absent="")
@@ -41,17 +44,19 @@ class OwnerReference:
 
 @frozen(slots=False)
 class ObjectMeta:
-    """An object's metadata.
+    """Standard object metadata.
 
-    ``namespace`` is "" for objects of the cluster (nodes, namespaces). ``uid`` is given by the API
-    server, once, and never again to another object; "" before creation. ``generation`` grows when
-    the spec changes. ``generate_name``: with an empty ``name``, the prefix that the API server
-    completes. ``deletion_timestamp``: when the object may go at the earliest, None while nobody has
-    asked for its deletion. ``deletion_grace_period_seconds``: how long a pod was given to stop,
-    None while nobody has asked. ``creation_timestamp``: seconds, by the API server's clock.
-    ``labels``: what selectors look at; ``annotations``: what they do not. ``owner_references``: the
-    objects whose end is this one's. ``finalizers``: who has to let it go first, as names; an object
-    with any is not removed.
+    - ``name``: the object's name.
+    - ``generate_name``: the prefix from which the API server generates a name if ``name`` is empty.
+    - ``namespace``: "" for cluster-scoped objects such as nodes and namespaces.
+    - ``uid``: assigned once by the API server and never reused; "" before creation.
+    - ``generation``: incremented when the spec changes.
+    - ``labels``, ``annotations``: key-value pairs; selectors match only labels.
+    - ``owner_references``: the owners, whose deletion also deletes this object.
+    - ``finalizers``: the object is not removed until this list is empty.
+    - ``deletion_timestamp``: the earliest time of removal; None until deletion is requested.
+    - ``deletion_grace_period_seconds``: a pod's time to stop; None until deletion is requested.
+    - ``creation_timestamp``: in seconds on the API server's clock.
     """
 
     name: ObjectName = ""
@@ -71,11 +76,12 @@ class ObjectMeta:
 
 @frozen
 class Condition:
-    """Something that is so, is not so, or nobody knows: ``metav1.Condition`` and its relatives.
+    """A status condition: ``metav1.Condition`` and the similar per-kind types.
 
-    ``type``: what is told, unique in a list of conditions. ``status``: "True", "False" or
-    "Unknown". ``last_transition_time``: since when, in seconds on the writer's clock, None when
-    it was never told. ``reason``: a word for programs. ``message``: a sentence for people.
+    - ``type``: the condition type, unique within a list of conditions.
+    - ``status``: "True", "False" or "Unknown".
+    - ``last_transition_time``: the last status change, in seconds on the writer's clock, or None.
+    - ``reason``, ``message``: a machine-readable word and a human-readable sentence.
     """
 
     type: str = wire(absent="")
@@ -87,7 +93,7 @@ class Condition:
 
 
 def condition(conditions: Iterable[Condition], type: str) -> Condition | None:
-    """The condition of this type, None when nothing is told of it."""
+    """Return the condition of this type, or None if there is none."""
     for each in conditions:
         if each.type == type:
             return each
@@ -97,27 +103,27 @@ def condition(conditions: Iterable[Condition], type: str) -> Condition | None:
 def with_condition(
     conditions: tuple[Condition, ...], type: str, status: str, since: int | None
 ) -> tuple[Condition, ...]:
-    """The conditions with this one told: in its place when it was there, else at the end."""
+    """Return the conditions with this one updated in place, or appended if it is new."""
     for position, each in enumerate(conditions):
         if each.type == type:
             if each.status == status and each.last_transition_time == since:
                 return conditions
-            told = evolve(each, status=status, last_transition_time=since)
-            return (*conditions[:position], told, *conditions[position + 1 :])
+            updated = evolve(each, status=status, last_transition_time=since)
+            return (*conditions[:position], updated, *conditions[position + 1 :])
     return (*conditions, Condition(type, status, since))
 
 
 @frozen
 class Unread:
-    """A struct of which the model reads nothing: all of it is in ``rest``."""
+    """A struct that the model does not interpret. All its fields are in ``rest``."""
 
     rest: Rest = NOTHING
 
 
 class KubeObject(Protocol):
-    """Any API object: it says its kind, and has metadata.
+    """The protocol of all API objects: each has a kind and metadata.
 
-    Most also have ``spec`` and ``status``, each a frozen value of its own; ``kinds`` knows.
+    Most also have a ``spec`` and a ``status``, each a frozen value; ``kinds`` records which do.
     """
 
     @property
@@ -131,19 +137,19 @@ class KubeObject(Protocol):
 
 
 def key_of(obj: KubeObject) -> str:
-    """``default/web-1``, or ``n1`` for an object without namespace: what work queues hold."""
+    """Return the object's work queue key: ``default/web-1``, or ``n1`` if cluster-scoped."""
     metadata = obj.metadata
     return f"{metadata.namespace}/{metadata.name}" if metadata.namespace else metadata.name
 
 
 def names_in_key(key: str) -> tuple[str, str]:
-    """(namespace, name) of a key; the namespace is "" for an object of the cluster."""
+    """Split a key into (namespace, name). The namespace is "" for a cluster-scoped object."""
     namespace, _, name = key.rpartition("/")
     return namespace, name
 
 
 def controller_of(obj: KubeObject) -> OwnerReference | None:
-    """The owner that manages the object, None for an orphan."""
+    """Return the object's controller owner reference, or None for an orphan."""
     for owner in obj.metadata.owner_references:
         if owner.controller:
             return owner
@@ -151,7 +157,7 @@ def controller_of(obj: KubeObject) -> OwnerReference | None:
 
 
 def owned_by(objects: Iterator[KubeObject], uid: str) -> Iterator[KubeObject]:
-    """Those of the objects whose controller has this uid."""
+    """Yield the objects whose controller has this UID."""
     for obj in objects:
         owner = controller_of(obj)
         if owner is not None and owner.uid == uid:
@@ -159,5 +165,5 @@ def owned_by(objects: Iterator[KubeObject], uid: str) -> Iterator[KubeObject]:
 
 
 def is_deleting(obj: KubeObject) -> bool:
-    """True once somebody has asked for the object's deletion."""
+    """Return whether the object has a deletion timestamp."""
     return obj.metadata.deletion_timestamp is not None

@@ -1,7 +1,8 @@
-"""Names, labels and annotations: which texts they may be.
+"""Format checks for names, label keys and values, IP addresses and paths.
 
 Models apimachinery ``pkg/util/validation`` (RFC 1123 and 1035 names, qualified names, label
-values). Rules of this file: each function gives None, or what the text has to be instead.
+values). Each function returns None for a valid string, and otherwise a message that describes the
+required format.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ _PORT_NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?\Z")
 
 
 def not_a_subdomain(text: str, most: int = 253) -> str | None:
-    """The name of most objects: a lowercase RFC 1123 subdomain."""
+    """Check for a lowercase RFC 1123 subdomain, the format of most object names."""
     if len(text) > most:
         return f"must be no more than {most} characters"
     if _SUBDOMAIN.match(text):
@@ -31,7 +32,7 @@ def not_a_subdomain(text: str, most: int = 253) -> str | None:
 
 
 def not_a_label(text: str, most: int = 63) -> str | None:
-    """The name of namespaces and containers: a lowercase RFC 1123 label."""
+    """Check for a lowercase RFC 1123 label, the format of namespace and container names."""
     if len(text) > most:
         return f"must be no more than {most} characters"
     if _DNS_LABEL.match(text):
@@ -43,7 +44,7 @@ def not_a_label(text: str, most: int = 63) -> str | None:
 
 
 def not_a_1035_label(text: str) -> str | None:
-    """The name of Services: an RFC 1035 label, which starts with a letter."""
+    """Check for an RFC 1035 label, which starts with a letter: the format of Service names."""
     if len(text) > 63:
         return "must be no more than 63 characters"
     if _DNS_1035.match(text):
@@ -55,7 +56,7 @@ def not_a_1035_label(text: str) -> str | None:
 
 
 def not_a_qualified_name(text: str) -> str | None:
-    """The key of a label or annotation: ``name`` or ``example.com/name``."""
+    """Check a label or annotation key: ``name`` or ``example.com/name``."""
     prefix, slash, name = text.rpartition("/")
     if slash and not_a_subdomain(prefix):
         return f"prefix part {not_a_subdomain(prefix)}"
@@ -72,7 +73,7 @@ def not_a_qualified_name(text: str) -> str | None:
 
 
 def not_a_label_value(text: str) -> str | None:
-    """The value of a label."""
+    """Check a label value."""
     if len(text) > 63:
         return "must be no more than 63 characters"
     if not text or _QUALIFIED.match(text):
@@ -84,7 +85,7 @@ def not_a_label_value(text: str) -> str | None:
 
 
 def not_a_config_key(text: str) -> str | None:
-    """A key of a ConfigMap or Secret."""
+    """Check a ConfigMap or Secret key."""
     if len(text) > 253:
         return "must be no more than 253 characters"
     if text in (".", "..") or text.startswith(".."):
@@ -95,7 +96,7 @@ def not_a_config_key(text: str) -> str | None:
 
 
 def not_a_port_name(text: str) -> str | None:
-    """The name of a container's port (IANA service name)."""
+    """Check a container port name (an IANA service name)."""
     if len(text) > 15:
         return "must be no more than 15 characters"
     if not _PORT_NAME.match(text) or "--" in text:
@@ -107,14 +108,14 @@ def not_a_port_name(text: str) -> str | None:
 
 
 def not_a_variable(text: str) -> str | None:
-    """The name of an environment variable; since 1.32 most characters do."""
+    """Check an environment variable name. Since Kubernetes 1.32 most characters are allowed."""
     if text and all(" " <= each <= "~" and each != "=" for each in text):
         return None
     return "must consist only of printable ASCII characters other than '='"
 
 
 def not_an_address(text: str) -> str | None:
-    """An IP address of either family."""
+    """Check for an IPv4 or IPv6 address."""
     try:
         ip_address(text)
     except ValueError:
@@ -123,7 +124,7 @@ def not_an_address(text: str) -> str | None:
 
 
 def not_a_network(text: str) -> str | None:
-    """A network with its length; what is behind that is free."""
+    """Check for a CIDR with a prefix length. Host bits may be set."""
     try:
         ip_network(text if "/" in text else "", strict=False)
     except ValueError:
@@ -132,7 +133,7 @@ def not_a_network(text: str) -> str | None:
 
 
 def not_a_path_inside(text: str) -> str | None:
-    """A path that leads nowhere but further inside."""
+    """Check for a relative path without ``..`` elements."""
     if text.startswith("/"):
         return "must be a relative path"
     return "must not contain '..'" if ".." in text.split("/") else None

@@ -1,7 +1,7 @@
-"""Namespaces: names are unique within one, and what is in one goes with it.
+"""Namespace types. A namespace scopes object names, and its deletion deletes its contents.
 
-Models ``Namespace`` (core/v1). How one ends is in ``apiserver/namespaces.py`` and, for what is in
-it, in ``controllers/namespace.py``.
+Models ``Namespace`` (core/v1). Deletion of the namespace is in ``apiserver/namespaces.py``, and
+deletion of its contents in ``controllers/namespace.py``.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from wavetank.model.api.wire import NOTHING, Rest
 
 @frozen
 class NamespaceSpec:
-    """``finalizers``: who has to have cleaned up before the namespace goes."""
+    """The spec of a Namespace. ``finalizers`` must be empty before the namespace is removed."""
 
     finalizers: tuple[str, ...] = ("kubernetes",)
     rest: Rest = NOTHING
@@ -24,7 +24,10 @@ class NamespaceSpec:
 
 @frozen
 class NamespaceStatus:
-    """``phase``: Active or Terminating. ``conditions``: what still holds its deletion up."""
+    """The status of a Namespace.
+
+    ``phase``: Active or Terminating. ``conditions``: the reasons why its deletion is blocked.
+    """
 
     phase: str = "Active"
     conditions: tuple[Condition, ...] = ()
@@ -33,10 +36,7 @@ class NamespaceStatus:
 
 @frozen
 class Namespace:
-    """A namespace; its ``metadata`` have no namespace themselves.
-
-    ``spec``: its finalizers. ``status``: its phase.
-    """
+    """A Namespace, which is cluster-scoped: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "Namespace"
 
@@ -47,5 +47,5 @@ class Namespace:
 
     @property
     def phase(self) -> str:
-        """Active or Terminating."""
+        """The namespace's phase: Active or Terminating."""
         return self.status.phase

@@ -1,8 +1,7 @@
-"""Network policies, and classes of Ingresses: carried.
+"""NetworkPolicy and IngressClass types, with defaulting and validation.
 
-Models ``NetworkPolicy`` and ``IngressClass`` (networking/v1) and their validation. Rules of this
-file: nobody here holds a connection back; manifests bring them, and what is wrong with them is
-told.
+Models ``NetworkPolicy`` and ``IngressClass`` (networking/v1). The objects are validated and stored
+because manifests include them. Policies are not enforced: the model blocks no connection.
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ Causes = Iterator[Cause]
 
 @frozen
 class NetworkPolicy:
-    """Who may talk to some pods, and to whom they may: ``metadata`` and ``spec``."""
+    """A NetworkPolicy, the allowed traffic to and from some pods: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "NetworkPolicy"
 
@@ -40,7 +39,7 @@ class NetworkPolicy:
 
 @frozen
 class IngressClass:
-    """Who serves the Ingresses that name it: ``metadata`` and ``spec``."""
+    """An IngressClass, which names the controller for its Ingresses: ``metadata`` and ``spec``."""
 
     kind: ClassVar[str] = "IngressClass"
 
@@ -53,15 +52,15 @@ _WAYS = (("ingress", "from"), ("egress", "to"))
 
 
 def with_directions(obj: NetworkPolicy) -> NetworkPolicy:
-    """It is about what comes in, and about what goes out if it says anything of that."""
+    """Default a NetworkPolicy. policyTypes is Ingress, plus Egress if there are egress rules."""
     spec = obj.spec.rest
     if not spec.get("policyTypes"):
         types = ("Ingress", "Egress") if spec.get("egress") else ("Ingress",)
         spec = spec.set("policyTypes", types)
-    for way, _ in _WAYS:
-        rules = tuple(_with_protocols(each) for _, each in items_of(spec, way))
-        if rules and rules != spec[way]:
-            spec = spec.set(way, rules)
+    for direction, _ in _WAYS:
+        rules = tuple(_with_protocols(each) for _, each in items_of(spec, direction))
+        if rules and rules != spec[direction]:
+            spec = spec.set(direction, rules)
     if "podSelector" not in spec:
         spec = spec.set("podSelector", FrozenMap())
     done: NetworkPolicy = filled(evolve(obj, spec=evolve(obj.spec, rest=spec)))
@@ -77,12 +76,12 @@ def _with_protocols(rule: Rest) -> Rest:
 
 
 def network_policy(obj: NetworkPolicy) -> Causes:
-    """A NetworkPolicy."""
+    """Validate a NetworkPolicy."""
     spec = obj.spec.rest
     yield from _selector(spec, "podSelector", "spec")
-    for way, peers in _WAYS:
-        for number, rule in items_of(spec, way):
-            at = f"spec.{way}[{number}]"
+    for direction, peers in _WAYS:
+        for number, rule in items_of(spec, direction):
+            at = f"spec.{direction}[{number}]"
             for place, port in items_of(rule, "ports"):
                 yield from _port(port, f"{at}.ports[{place}]")
             for place, peer in items_of(rule, peers):
@@ -97,29 +96,29 @@ def network_policy(obj: NetworkPolicy) -> Causes:
             yield Cause(f"spec.policyTypes[{number}]", NOT_SUPPORTED, what)
 
 
-def _selector(said: Rest, key: str, path: str) -> Causes:
-    yield from selector_is_good(decode(LabelSelector, thaw(within(said, key))), f"{path}.{key}")
+def _selector(parent: Rest, key: str, path: str) -> Causes:
+    yield from selector_is_good(decode(LabelSelector, thaw(within(parent, key))), f"{path}.{key}")
 
 
-def _port(said: Rest, path: str) -> Causes:
-    port, last = said.get("port"), said.get("endPort")
-    if said.get("protocol") not in (None, "TCP", "UDP", "SCTP"):
+def _port(entry: Rest, path: str) -> Causes:
+    port, end_port = entry.get("port"), entry.get("endPort")
+    if entry.get("protocol") not in (None, "TCP", "UDP", "SCTP"):
         yield Cause(f"{path}.protocol", NOT_SUPPORTED, "expected TCP, UDP or SCTP")
     if isinstance(port, str) and (why := not_a_port_name(port)) is not None:
         yield Cause(f"{path}.port", INVALID, f"{port!r}: {why}")
     elif isinstance(port, int) and not 1 <= port <= 65535:
         yield Cause(f"{path}.port", INVALID, "must be between 1 and 65535, inclusive")
-    if last is not None and not isinstance(port, int):
+    if end_port is not None and not isinstance(port, int):
         yield Cause(f"{path}.endPort", INVALID, "may only be specified with a numeric `port`")
-    elif last is not None:
-        if last < port:
+    elif end_port is not None:
+        if end_port < port:
             yield Cause(f"{path}.endPort", INVALID, "must not be below `port`")
-        if not 1 <= last <= 65535:
+        if not 1 <= end_port <= 65535:
             yield Cause(f"{path}.endPort", INVALID, "must be between 1 and 65535, inclusive")
 
 
 def _peer(peer: Rest, path: str) -> Causes:
-    """Who is meant: pods, namespaces, both together, or addresses."""
+    """Validate a peer: a pod selector, a namespace selector, both, or an IP block."""
     given = [key for key in ("podSelector", "namespaceSelector") if peer.get(key) is not None]
     for key in given:
         yield from _selector(peer, key, path)
@@ -158,7 +157,7 @@ def _network(text: str) -> IPv4Network | IPv6Network | None:
 
 
 def ingress_class(obj: IngressClass) -> Causes:
-    """An IngressClass says who serves it, as a domain and a path."""
+    """Validate an IngressClass. Its controller must be a domain-prefixed path."""
     controller = text_of(obj.spec.rest, "controller")
     domain, slash, place = controller.partition("/")
     if not controller:
@@ -169,14 +168,14 @@ def ingress_class(obj: IngressClass) -> Causes:
         what = 'must be a domain-prefixed path (such as "acme.io/foo")'
         yield Cause("spec.controller", INVALID, what)
 
-    given = obj.spec.rest.get("parameters")
-    if given is not None:
-        for key in ("kind", "name", *["namespace"] * (given.get("scope") == "Namespace")):
-            yield from needed(text_of(given, key), f"spec.parameters.{key}")
-        yield from among(given.get("scope"), ("Cluster", "Namespace"), "spec.parameters.scope")
+    parameters = obj.spec.rest.get("parameters")
+    if parameters is not None:
+        for key in ("kind", "name", *["namespace"] * (parameters.get("scope") == "Namespace")):
+            yield from needed(text_of(parameters, key), f"spec.parameters.{key}")
+        yield from among(parameters.get("scope"), ("Cluster", "Namespace"), "spec.parameters.scope")
 
 
 def ingress_class_change(old: IngressClass, new: IngressClass) -> Causes:
-    """Who serves it stays."""
+    """Validate an IngressClass update: the controller is immutable."""
     if old.spec.rest.get("controller") != new.spec.rest.get("controller"):
         yield Cause("spec.controller", INVALID, "field is immutable")

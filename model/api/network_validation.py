@@ -1,7 +1,7 @@
-"""What has to hold of Ingresses, EndpointSlices and IPAddresses.
+"""Validation of Ingresses, EndpointSlices and IPAddresses.
 
 Models ``ValidateIngress`` (pkg/apis/networking/validation) and ``ValidateEndpointSlice``
-(pkg/apis/discovery/validation). Rules of this file: as in ``validation``.
+(pkg/apis/discovery/validation). Follows the conventions of ``validation``.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ Causes = Iterator[Cause]
 
 
 def ingress(obj: Ingress) -> Causes:
-    """An Ingress."""
+    """Validate an Ingress."""
     spec = obj.spec.rest
     if not spec.get("rules") and spec.get("defaultBackend") is None:
         what = "either `defaultBackend` or `rules` must be specified"
@@ -42,13 +42,13 @@ def ingress(obj: Ingress) -> Causes:
             continue
         if not within(rule, "http").get("paths"):
             yield Cause(f"{at}.http.paths", REQUIRED, "the field is missing")
-        for position, way in items_of(within(rule, "http"), "paths"):
-            yield from _way(way, f"{at}.http.paths[{position}]")
+        for position, http_path in items_of(within(rule, "http"), "paths"):
+            yield from _way(http_path, f"{at}.http.paths[{position}]")
     yield from named(spec.get("ingressClassName"), not_a_subdomain, "spec.ingressClassName")
-    for number, secured in items_of(spec, "tls"):
+    for number, tls in items_of(spec, "tls"):
         at = f"spec.tls[{number}]"
-        yield from named(secured.get("secretName") or None, not_a_subdomain, f"{at}.secretName")
-        for place, host in enumerate(secured.get("hosts") or ()):
+        yield from named(tls.get("secretName") or None, not_a_subdomain, f"{at}.secretName")
+        for place, host in enumerate(tls.get("hosts") or ()):
             yield from named(str(host).removeprefix("*."), not_a_subdomain, f"{at}.hosts[{place}]")
 
 
@@ -62,26 +62,26 @@ def _host(host: str, path: str) -> Causes:
 _NOT_IN_PATHS = ("//", "/./", "/../", "%2f", "%2F")
 
 
-def _way(way: Rest, path: str) -> Causes:
-    """Which requests go where."""
-    type, place = text_of(way, "pathType"), text_of(way, "path")
-    if way.get("pathType") is None:
+def _way(http_path: Rest, path: str) -> Causes:
+    """Validate one HTTP path of an Ingress rule: its type, path and backend."""
+    type, url_path = text_of(http_path, "pathType"), text_of(http_path, "path")
+    if http_path.get("pathType") is None:
         yield Cause(f"{path}.pathType", REQUIRED, "pathType must be specified")
         return
     if type not in ("Exact", "Prefix", "ImplementationSpecific"):
         what = f"expected Exact, Prefix or ImplementationSpecific, found {type!r}"
         yield Cause(f"{path}.pathType", NOT_SUPPORTED, what)
-    is_plain = type in ("Exact", "Prefix")
-    if not place.startswith("/") and (place or is_plain):
-        yield Cause(f"{path}.path", INVALID, f"must be an absolute path, found {place!r}")
-    for part in _NOT_IN_PATHS if is_plain else ():
-        if part in place:
+    is_standard_type = type in ("Exact", "Prefix")
+    if not url_path.startswith("/") and (url_path or is_standard_type):
+        yield Cause(f"{path}.path", INVALID, f"must be an absolute path, found {url_path!r}")
+    for part in _NOT_IN_PATHS if is_standard_type else ():
+        if part in url_path:
             yield Cause(f"{path}.path", INVALID, f"must not contain {part!r}")
-    yield from _backend(within(way, "backend"), f"{path}.backend")
+    yield from _backend(within(http_path, "backend"), f"{path}.backend")
 
 
 def _backend(backend: Rest, path: str) -> Causes:
-    """Where requests go: to a port of a Service, or to something else."""
+    """Validate an Ingress backend, which is either a Service port or a resource."""
     service, port = within(backend, "service"), within(backend, "service", "port")
     if backend.get("service") is None:
         if backend.get("resource") is None:
@@ -90,23 +90,23 @@ def _backend(backend: Rest, path: str) -> Causes:
     if backend.get("resource") is not None:
         yield Cause(path, INVALID, "cannot set both resource and service backends")
         return
-    name, number, of_port = text_of(service, "name"), port.get("number"), text_of(port, "name")
+    name, number, port_name = text_of(service, "name"), port.get("number"), text_of(port, "name")
     if not name:
         yield Cause(f"{path}.service.name", REQUIRED, "the field is missing")
     elif (why := not_a_1035_label(name)) is not None:
         yield Cause(f"{path}.service.name", INVALID, f"{name!r}: {why}")
-    if of_port and number:
+    if port_name and number:
         yield Cause(path, INVALID, "cannot set both port name & port number")
-    elif of_port and (why := not_a_port_name(of_port)) is not None:
-        yield Cause(f"{path}.service.port.name", INVALID, f"{of_port!r}: {why}")
+    elif port_name and (why := not_a_port_name(port_name)) is not None:
+        yield Cause(f"{path}.service.port.name", INVALID, f"{port_name!r}: {why}")
     elif number:
         yield from port_is_good(number, f"{path}.service.port.number")
-    elif not of_port:
+    elif not port_name:
         yield Cause(path, REQUIRED, "port name or number is required")
 
 
 def ip_address(obj: IPAddress) -> Causes:
-    """An IPAddress says whose it is."""
+    """Validate an IPAddress. Its parentRef must name a resource and an object."""
     parent = within(obj.spec.rest, "parentRef")
     if not parent:
         yield Cause("spec.parentRef", REQUIRED, "the field is missing")
@@ -117,7 +117,10 @@ def ip_address(obj: IPAddress) -> Causes:
 
 
 def endpoint_slice(obj: EndpointSlice) -> Causes:
-    """An EndpointSlice: at most 1,000 endpoints, each of the slice's own family."""
+    """Validate an EndpointSlice: its ports, and that addresses match its addressType.
+
+    The limit of 1,000 endpoints per slice is not checked here.
+    """
     at, type = "discovery/v1/EndpointSlice", obj.address_type
     yield from (
         is_supported(type, at, "addressType", "addressType") if type else needed("", "addressType")
@@ -135,10 +138,10 @@ def endpoint_slice(obj: EndpointSlice) -> Causes:
         if not endpoint.addresses:
             yield Cause(path, REQUIRED, "must contain at least 1 address")
         for place, address in enumerate(endpoint.addresses):
-            wrong = not_a_subdomain if type == "FQDN" else not_an_address
+            check_format = not_a_subdomain if type == "FQDN" else not_an_address
             if type == "IPv4" and ":" in address:
                 yield Cause(f"{path}[{place}]", INVALID, f"{address!r}: must be an IPv4 address")
             elif type == "IPv6" and "." in address and ":" not in address:
                 yield Cause(f"{path}[{place}]", INVALID, f"{address!r}: must be an IPv6 address")
-            elif (why := wrong(address)) is not None:
+            elif (why := check_format(address)) is not None:
                 yield Cause(f"{path}[{place}]", INVALID, f"{address!r}: {why}")

@@ -1,7 +1,7 @@
-"""Nodes: the machines that pods run on, as the API knows them.
+"""Node types: the API's representation of a machine that runs pods.
 
-Models ``Node`` (core/v1 ``types.go``). Rules of this file: ``allocatable`` is in integers
-(millicores, bytes, pods). A node's heartbeat is not here but in its lease (``coordination.py``).
+Models ``Node`` (core/v1 ``types.go``). ``allocatable`` holds integers (millicores, bytes, pods). A
+node's heartbeat is in its Lease (``coordination.py``).
 """
 
 from __future__ import annotations
@@ -16,14 +16,18 @@ from wavetank.model.api.wire import NOTHING, Rest, wire
 from wavetank.model.frozen_map import FrozenMap
 
 READY = "Ready"
-"""The condition that a node can take pods."""
+"""The condition type that indicates that a node can accept pods."""
 
 IS_READY = Condition(READY)
 
 
 @frozen
 class NodeSpec:
-    """``unschedulable``: cordoned, no new pods. ``taints``: what pods have to tolerate here."""
+    """The spec of a Node.
+
+    ``unschedulable``: the node is cordoned and gets no new pods. ``taints``: the taints that pods
+    must tolerate.
+    """
 
     unschedulable: bool = False
     taints: tuple[Taint, ...] = ()
@@ -32,7 +36,7 @@ class NodeSpec:
 
 @frozen
 class ContainerImage:
-    """An image that a node has: under which ``names``, and its ``size_bytes``."""
+    """An image present on a node: its ``names`` and ``size_bytes``."""
 
     names: tuple[str, ...] = ()
     size_bytes: int = wire(0, absent=0)
@@ -41,10 +45,12 @@ class ContainerImage:
 
 @frozen
 class NodeStatus:
-    """What a node has, and how it is.
+    """The observed state of a Node.
 
-    ``allocatable``: what pods may request in all, by resource; ``capacity``: what there is, the
-    system's share included. ``conditions``: Ready among them. ``images``: what it has pulled.
+    - ``allocatable``: the total that pods may request, by resource.
+    - ``capacity``: the total resources, including the system's share.
+    - ``conditions``: the node's conditions, including Ready.
+    - ``images``: the images that the node has pulled.
     """
 
     allocatable: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
@@ -55,14 +61,14 @@ class NodeStatus:
 
     @property
     def ready(self) -> str:
-        """ "True", "False", or "Unknown" while nobody has heard of the node."""
+        """The status of the Ready condition: "True", "False", or "Unknown" if not reported."""
         found = condition(self.conditions, READY)
         return "Unknown" if found is None else found.status
 
 
 @frozen
 class Node:
-    """A node: ``metadata`` with its labels, ``spec`` what is asked, ``status`` what is."""
+    """A Node: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "Node"
 

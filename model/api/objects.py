@@ -1,7 +1,7 @@
-"""Whole API objects, with their apiVersion and kind, to JSON data and back.
+"""Encoding and decoding of whole API objects, including their apiVersion and kind.
 
-Rules of this file: the row of the kind says which class; ``codec`` does the rest. Another version
-of the kind than the row's is kept in ``rest``, and written again.
+The kind table selects the class, and ``codec`` converts the fields. An apiVersion other than the
+storage version is kept in ``rest`` and written back on encoding.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ _HEAD = ("apiVersion", "kind")
 
 
 def row_of(data: Any, defined: Defined | None = None, *, undefined: bool = False) -> Kind:
-    """The row of the kind that the JSON data says it is of. Raises :class:`Undecodable`.
+    """Return the :class:`Kind` that the JSON data declares, or raise :class:`Undecodable`.
 
-    ``undefined``: custom kinds that nobody has defined are taken too: those of a group that is a
-    domain, and those that say that they have no group (``apiVersion: ""``).
+    With ``undefined``, a custom kind without a definition is also accepted if its group is a domain
+    name or it declares no group (``apiVersion: ""``).
     """
     if not isinstance(data, dict):
         raise Undecodable("", TYPE_INVALID, "expected an object with apiVersion, kind and metadata")
-    said: list[str] = []
+    values: list[str] = []
     if undefined and data.get("apiVersion") == "" and isinstance(data.get("kind"), str):
         return kind_named(data["kind"])
     for key, example in zip(_HEAD, ("v1", "Deployment"), strict=True):
@@ -40,8 +40,8 @@ def row_of(data: Any, defined: Defined | None = None, *, undefined: bool = False
             raise Undecodable(
                 key, REQUIRED, f"the field {key} is missing; expected one like {example}"
             )
-        said.append(value)
-    api_version, kind = said
+        values.append(value)
+    api_version, kind = values
     row = find_kind(api_version, kind, defined)
     if row is None and undefined and "." in api_version.partition("/")[0]:
         row = kind_named(f"{kind}.{api_version.partition('/')[0]}")
@@ -51,7 +51,7 @@ def row_of(data: Any, defined: Defined | None = None, *, undefined: bool = False
 
 
 def _unknown(api_version: str, kind: str) -> str:
-    """What is wrong with the kind, and what it may have been meant to be."""
+    """Return the error message for an unknown kind, with a suggested correction."""
     known = KINDS.get(kind)
     if known is not None:
         return f"there is no {kind} in {api_version!r}; did you mean {known.api_version!r}?"
@@ -65,10 +65,10 @@ def decode_object(
     *,
     undefined: bool = False,
 ) -> Any:
-    """An API object from JSON data. Raises :class:`Undecodable`.
+    """Decode an API object from JSON data, or raise :class:`Undecodable`.
 
-    ``defined``: custom kinds, by (apiVersion, kind). ``row``: the kind, where the data does not
-    say it (the items of a typed list do not). ``undefined``: see :func:`row_of`.
+    ``defined`` holds custom kinds by (apiVersion, kind). ``row`` gives the kind for data that does
+    not declare one, such as the items of a typed list. For ``undefined``, see :func:`row_of`.
     """
     if row is None:
         row = row_of(data, defined, undefined=undefined)
@@ -81,16 +81,16 @@ def decode_object(
         if api_version != "":
             body["apiVersion"] = row.api_version if api_version is ABSENT else api_version
     obj = decode(row.cls, body)
-    said = {}
+    overrides = {}
     if api_version is ABSENT or (row.cls is not CustomResource and api_version != row.api_version):
-        said["apiVersion"] = api_version
+        overrides["apiVersion"] = api_version
     if "kind" not in data:
-        said["kind"] = ABSENT
-    return evolve(obj, rest=obj.rest.update(said)) if said else obj
+        overrides["kind"] = ABSENT
+    return evolve(obj, rest=obj.rest.update(overrides)) if overrides else obj
 
 
 def encode_object(obj: KubeObject, *, terse: bool = False) -> dict[str, Any]:
-    """The JSON data of an API object. ``terse``: what is by default is left out."""
+    """Encode an API object as JSON data. With ``terse``, default values are omitted."""
     row = kind_named(obj.kind)
     head: dict[str, Any] = {"apiVersion": row.api_version, "kind": row.kind}
     body = encode(obj, terse)
@@ -99,12 +99,12 @@ def encode_object(obj: KubeObject, *, terse: bool = False) -> dict[str, Any]:
         head["apiVersion"] = obj.api_version
         body.pop("apiVersion", None)
     for key in _HEAD:
-        said = obj.rest.get(key)
-        if said is ABSENT:
+        override = obj.rest.get(key)
+        if override is ABSENT:
             del head[key]
             body.pop(key, None)
-        elif said is not None:
-            head[key] = said
+        elif override is not None:
+            head[key] = override
     return head | body
 
 
@@ -112,12 +112,14 @@ _SERVERS_OWN = ("resourceVersion", "selfLink")
 
 
 def as_stored(obj: Any) -> Any:
-    """The object as a server keeps it: in the kind's own version, with its defaults, without
-    what the server says itself of every object."""
+    """Return the object as the API server stores it.
+
+    The result is in the storage version, is defaulted, and has no resourceVersion or selfLink.
+    """
     rest = _without(obj.rest, _HEAD)
-    about = _without(obj.metadata.rest, _SERVERS_OWN)
-    if rest is not obj.rest or about is not obj.metadata.rest:
-        obj = evolve(obj, rest=rest, metadata=evolve(obj.metadata, rest=about))
+    metadata_rest = _without(obj.metadata.rest, _SERVERS_OWN)
+    if rest is not obj.rest or metadata_rest is not obj.metadata.rest:
+        obj = evolve(obj, rest=rest, metadata=evolve(obj.metadata, rest=metadata_rest))
     return kind_named(obj.kind).defaults(obj)
 
 

@@ -1,7 +1,7 @@
-"""What has to hold of what a pod says of where it may run: tolerations, spread, affinity.
+"""Validation of a pod's scheduling constraints: tolerations, topology spread and affinity.
 
 Models ``ValidateTolerations``, ``validateTopologySpreadConstraints`` and ``validateAffinity``
-(pkg/apis/core/validation/validation.go). Rules of this file: as in ``pod_validation``.
+(pkg/apis/core/validation/validation.go). Follows the conventions of ``pod_validation``.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ Causes = Iterator[Cause]
 
 
 def toleration_is_good(toleration: Toleration, path: str) -> Causes:
-    """One toleration."""
+    """Validate one toleration."""
     if toleration.key:
         yield from key_is_good(toleration.key, f"{path}.key")
     elif toleration.operator != "Exists":
@@ -47,11 +47,11 @@ def toleration_is_good(toleration: Toleration, path: str) -> Causes:
 
 
 def spreads_are_good(constraints: Iterable[TopologySpreadConstraint], path: str) -> Causes:
-    """How evenly pods have to spread."""
-    every = tuple(constraints)
-    keys = [(each.topology_key, each.when_unsatisfiable) for each in every]
+    """Validate a pod's topology spread constraints."""
+    items = tuple(constraints)
+    keys = [(each.topology_key, each.when_unsatisfiable) for each in items]
     for number, key in enumerate(keys):
-        yield from _spread(every[number], f"{path}[{number}]")
+        yield from _spread(items[number], f"{path}[{number}]")
         if key in keys[number + 1 :]:
             what = f"{key[1]} over {key[0]} is given twice"
             yield Cause(f"{path}[{number}].{{topologyKey, whenUnsatisfiable}}", DUPLICATE, what)
@@ -82,7 +82,7 @@ _PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
 def affinity_is_good(affinity: Affinity, path: str) -> Causes:
-    """Where a pod wants to be, and has to be."""
+    """Validate a pod's required and preferred affinity terms."""
     terms = affinity.node
     if terms is not None:
         at = f"{path}.nodeAffinity.{_REQUIRED}.nodeSelectorTerms"
@@ -90,21 +90,21 @@ def affinity_is_good(affinity: Affinity, path: str) -> Causes:
             yield Cause(at, REQUIRED, "must have at least one node selector term")
         for number, term in enumerate(terms):
             yield from _node_term(term, f"{at}[{number}]")
-    for name, others in (("podAffinity", affinity.pod), ("podAntiAffinity", affinity.pod_anti)):
-        for number, other in enumerate(others):
-            yield from _pod_term(other, f"{path}.{name}.{_REQUIRED}[{number}]")
-    for number, wanted in enumerate(affinity.preferred_nodes):
+    for name, pod_terms in (("podAffinity", affinity.pod), ("podAntiAffinity", affinity.pod_anti)):
+        for number, pod_term in enumerate(pod_terms):
+            yield from _pod_term(pod_term, f"{path}.{name}.{_REQUIRED}[{number}]")
+    for number, preferred in enumerate(affinity.preferred_nodes):
         at = f"{path}.nodeAffinity.{_PREFERRED}[{number}]"
-        yield from _weight(wanted.weight, at)
-        yield from _node_term(wanted.preference, f"{at}.preference")
-    for name, others_like in (
+        yield from _weight(preferred.weight, at)
+        yield from _node_term(preferred.preference, f"{at}.preference")
+    for name, pod_affinity in (
         ("podAffinity", affinity.pod_affinity),
         ("podAntiAffinity", affinity.pod_anti_affinity),
     ):
-        for number, like in enumerate(() if others_like is None else others_like.preferred):
+        for number, weighted in enumerate(() if pod_affinity is None else pod_affinity.preferred):
             at = f"{path}.{name}.{_PREFERRED}[{number}]"
-            yield from _weight(like.weight, at)
-            yield from _pod_term(like.pod_affinity_term, f"{at}.podAffinityTerm")
+            yield from _weight(weighted.weight, at)
+            yield from _pod_term(weighted.pod_affinity_term, f"{at}.podAffinityTerm")
 
 
 def _weight(weight: int, path: str) -> Causes:

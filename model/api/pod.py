@@ -1,8 +1,8 @@
-"""Pods: containers that share one address and one fate, on one node.
+"""Pod types and pod predicates.
 
-Models ``Pod`` (core/v1 ``types.go``) as far as the scheduler, the controllers and the kubelet read
-it. Rules of this file: resources are integers, ``cpu`` in millicores, ``memory`` in bytes,
-anything else in its own unit. Carried unread so far: volumes.
+Models the parts of ``Pod`` (core/v1 ``types.go``) that the scheduler, the controllers and the
+kubelet read. Resource amounts are integers: ``cpu`` in millicores, ``memory`` in bytes, and other
+resources in their own unit. Volumes are stored as uninterpreted JSON.
 """
 
 from __future__ import annotations
@@ -22,16 +22,18 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Address, Mark, NodeName
 
 TERMINAL = ("Succeeded", "Failed")
-"""Phases that a pod never leaves."""
+"""The terminal phases, which a pod never leaves."""
 
 
 @frozen
 class ContainerPort:
     """A port that a container listens on.
 
-    ``container_port``: 1 to 65535. ``protocol``: TCP, UDP or SCTP. ``name``: for Services, "" for
-    none. ``host_port``: the same on the node's own address, 0 for none; ``host_ip``: on which of
-    them, "" for all.
+    - ``container_port``: the port number, 1 to 65535.
+    - ``protocol``: TCP, UDP or SCTP.
+    - ``name``: the name by which Services refer to the port, or "".
+    - ``host_port``: the port to expose on the node, or 0 for none.
+    - ``host_ip``: the node address for the host port, or "" for all addresses.
     """
 
     container_port: int = wire(absent=0)
@@ -44,10 +46,11 @@ class ContainerPort:
 
 @frozen
 class Probe:
-    """When the kubelet asks a container, and how it takes the answers.
+    """The timing and thresholds of a container probe.
 
-    ``initial_delay_seconds``: before the first time. ``period_seconds``: between two.
-    ``success_threshold``, ``failure_threshold``: how many equal answers in a row it takes.
+    - ``initial_delay_seconds``: the delay before the first probe.
+    - ``period_seconds``: the interval between probes.
+    - ``success_threshold``, ``failure_threshold``: the consecutive results needed for a verdict.
     """
 
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap({"timeoutSeconds": 1})
@@ -61,7 +64,7 @@ class Probe:
 
 @frozen
 class ResourceRequirements:
-    """``requests``: what is set aside, by resource (millicores, bytes); ``limits``: the most."""
+    """Reserved (``requests``) and maximum (``limits``) amounts by resource (millicores, bytes)."""
 
     requests: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
     limits: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
@@ -69,7 +72,7 @@ class ResourceRequirements:
 
 
 def _implied_by_image(container: Any) -> Mapping[str, Any]:
-    """What the API server writes into every container; the pull policy depends on the tag."""
+    """Return the defaults of every container. The image pull policy depends on the tag."""
     _, _, tag = container.image.rpartition("/")[2].partition(":")
     latest = "@" not in container.image and " " not in container.image and tag in ("", "latest")
     return _IMPLIED_LATEST if latest else _IMPLIED_OTHER
@@ -87,12 +90,15 @@ _IMPLIED_LATEST = _IMPLIED_OTHER.set("imagePullPolicy", "Always")
 
 @frozen
 class Container:
-    """One container.
+    """One container of a pod.
 
-    ``name``: unique in its pod. ``image``: what it runs. ``resources``: what it asks for.
-    ``ports``: what it listens on. ``readiness_probe``: whether it may be sent requests, None: it
-    may as soon as it runs. ``liveness_probe``: whether it has to be started again.
-    ``restart_policy``: "Always" makes a sidecar of an init container, "" for the pod's.
+    - ``name``: unique within the pod.
+    - ``image``: the image to run.
+    - ``resources``: requests and limits.
+    - ``ports``: the ports that it listens on.
+    - ``readiness_probe``: decides whether it may receive requests; if None, it may once it runs.
+    - ``liveness_probe``: decides whether it must be restarted.
+    - ``restart_policy``: "Always" makes an init container a sidecar; "" uses the pod's policy.
     """
 
     IMPLIED: ClassVar[Any] = staticmethod(_implied_by_image)
@@ -108,9 +114,9 @@ class Container:
 
     @property
     def requests(self) -> FrozenMap[str, int]:
-        """What is set aside for it, by resource (millicores, bytes).
+        """The effective requests, by resource (millicores, bytes).
 
-        In a template a limit stands for the request that its pods will be given.
+        In a template, a limit without a request counts as the request that its pods will get.
         """
         requests, limits = self.resources.requests, self.resources.limits
         return (
@@ -121,19 +127,21 @@ class Container:
 
     @property
     def limits(self) -> FrozenMap[str, int]:
-        """The most that it may use, by resource (millicores, bytes)."""
+        """The limits, by resource (millicores, bytes)."""
         return self.resources.limits
 
 
 @frozen
 class TopologySpreadConstraint:
-    """How evenly pods have to spread over the values of a node label.
+    """A constraint on how evenly pods spread across topology domains.
 
-    ``topology_key``: the label. ``max_skew``: by how many pods two values may differ, at least 1.
-    ``when_unsatisfiable``: DoNotSchedule or ScheduleAnyway. ``label_selector``: which pods count.
-    ``min_domains``: values that have to be there, None for one. ``node_affinity_policy``,
-    ``node_taints_policy``: Honor or Ignore, which nodes count. ``match_label_keys``: labels of
-    the pod whose values the pods that count have to share.
+    - ``topology_key``: the node label whose values define the domains.
+    - ``max_skew``: the largest allowed difference in pod count between two domains; at least 1.
+    - ``when_unsatisfiable``: DoNotSchedule or ScheduleAnyway.
+    - ``label_selector``: selects the pods that are counted.
+    - ``min_domains``: the minimum number of domains; None means 1.
+    - ``node_affinity_policy``, ``node_taints_policy``: Honor or Ignore; decide which nodes count.
+    - ``match_label_keys``: label keys whose values the counted pods must share with this pod.
     """
 
     topology_key: str = ""
@@ -149,16 +157,20 @@ class TopologySpreadConstraint:
 
 @frozen
 class PodSpec:
-    """What a pod should be.
+    """The desired state of a Pod.
 
-    ``containers``: at least one. ``node_name``: "" until it is bound, and then never changes.
-    ``node_selector``: labels that its node has to have. ``tolerations``: taints that it stands.
-    ``affinity``, ``topology_spread_constraints``: where else it wants to be. ``priority``: larger
-    goes first. ``termination_grace_period_seconds``: how long its containers are given to stop.
-    ``restart_policy``: Always, OnFailure or Never. ``scheduler_name``: who binds it.
-    ``init_containers``: run to their end before the others, one by one; sidecars go on running.
-    ``resources``: what is asked for the pod as a whole, None where only containers ask.
-    ``overhead``: what its runtime takes besides, by resource.
+    - ``containers``: at least one container.
+    - ``init_containers``: run to completion in order before the others; sidecars keep running.
+    - ``node_name``: "" until the pod is bound, and immutable afterwards.
+    - ``node_selector``: labels that the node must have.
+    - ``tolerations``: the taints that the pod tolerates.
+    - ``affinity``, ``topology_spread_constraints``: further scheduling constraints.
+    - ``priority``: pods with a higher value take precedence.
+    - ``termination_grace_period_seconds``: the time that the containers get to stop.
+    - ``restart_policy``: Always, OnFailure or Never.
+    - ``scheduler_name``: the scheduler that binds the pod.
+    - ``resources``: pod-level resources, or None if only the containers specify resources.
+    - ``overhead``: the additional resources that the runtime uses.
     """
 
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap(
@@ -182,17 +194,20 @@ class PodSpec:
 
 
 READY = "Ready"
-"""The condition that a pod can be sent requests."""
+"""The condition type that indicates that a pod can receive requests."""
 
 
 @frozen
 class PodStatus:
-    """What a pod is, as its kubelet reported it.
+    """The observed state of a Pod, as its kubelet reported it.
 
-    ``phase``: Pending, Running, Succeeded, Failed. ``conditions``: Ready among them. ``pod_ip``:
-    its address, "" before it has one. ``start_time``: when the kubelet took it on, in seconds on
-    its clock. ``container_statuses``, ``init_container_statuses``: one a container. ``reason``: why
-    it failed. ``nominated_node_name``: where room is being made for it, "" for nowhere.
+    - ``phase``: Pending, Running, Succeeded or Failed.
+    - ``conditions``: the pod's conditions, including Ready.
+    - ``pod_ip``: the pod's IP address, or "" before one is assigned.
+    - ``start_time``: when the kubelet accepted the pod, in seconds on the kubelet's clock.
+    - ``container_statuses``, ``init_container_statuses``: one entry per container.
+    - ``reason``: why the pod failed.
+    - ``nominated_node_name``: the node on which capacity is being freed for the pod, or "".
     """
 
     phase: str = "Pending"
@@ -207,31 +222,31 @@ class PodStatus:
 
     @property
     def ready(self) -> bool:
-        """Whether the Ready condition is true."""
+        """Whether the status of the Ready condition is True."""
         found = condition(self.conditions, READY)
         return found is not None and found.status == "True"
 
     @property
     def ready_since(self) -> int | None:
-        """Since when the Ready condition is what it is, in seconds on the kubelet's clock."""
+        """The Ready condition's last transition time, in seconds on the kubelet's clock."""
         found = condition(self.conditions, READY)
         return None if found is None else found.last_transition_time
 
     @property
     def restart_count(self) -> int:
-        """How often its most restarted container was started again."""
+        """The highest restart count among the pod's containers."""
         return max((each.restart_count for each in self.container_statuses), default=0)
 
 
 def with_ready(status: PodStatus, ready: bool, since: int | None) -> PodStatus:
-    """The status with its Ready condition told, since a time on the kubelet's clock."""
-    said = with_condition(status.conditions, READY, "True" if ready else "False", since)
-    return status if said is status.conditions else evolve(status, conditions=said)
+    """Return the status with its Ready condition set. ``since`` is on the kubelet's clock."""
+    conditions = with_condition(status.conditions, READY, "True" if ready else "False", since)
+    return status if conditions is status.conditions else evolve(status, conditions=conditions)
 
 
 @frozen
 class PodTemplate:
-    """What a workload's pods are made from: their ``metadata`` and their ``spec``."""
+    """The template for a workload's pods: their ``metadata`` and ``spec``."""
 
     metadata: ObjectMeta = ObjectMeta(namespace="")
     spec: PodSpec = PodSpec()
@@ -239,23 +254,23 @@ class PodTemplate:
 
     @property
     def labels(self) -> FrozenMap[str, str]:
-        """The labels that its pods get."""
+        """The labels of pods created from the template."""
         return self.metadata.labels
 
     @property
     def annotations(self) -> FrozenMap[str, str]:
-        """The annotations that its pods get."""
+        """The annotations of pods created from the template."""
         return self.metadata.annotations
 
 
 def pod_template(labels: FrozenMap[str, str], spec: PodSpec) -> PodTemplate:
-    """A template of pods with these labels."""
+    """Build a pod template with these labels and this spec."""
     return PodTemplate(ObjectMeta(namespace="", labels=labels), spec)
 
 
 @frozen
 class Pod:
-    """A pod: ``metadata``, what it should be (``spec``) and what it is (``status``)."""
+    """A Pod: ``metadata``, desired state (``spec``) and observed state (``status``)."""
 
     kind: ClassVar[str] = "Pod"
 
@@ -266,22 +281,22 @@ class Pod:
 
 
 def is_gated(pod: Pod) -> bool:
-    """True while somebody holds the pod back from being scheduled (``schedulingGates``)."""
+    """Return whether ``schedulingGates`` prevent the pod from being scheduled."""
     return bool(pod.spec.rest and pod.spec.rest.get("schedulingGates"))
 
 
 def is_terminal(pod: Pod) -> bool:
-    """True when the pod has run to its end, well or not."""
+    """Return whether the pod's phase is Succeeded or Failed."""
     return pod.status.phase in TERMINAL
 
 
 def is_active(pod: Pod) -> bool:
-    """True when the pod counts as a replica: not at its end, and nobody has deleted it."""
+    """Return whether the pod counts as a replica: it is neither terminal nor being deleted."""
     return pod.metadata.deletion_timestamp is None and pod.status.phase not in TERMINAL
 
 
 def is_available(pod: Pod, min_ready_seconds: int, now: int) -> bool:
-    """True when the pod has been ready for long enough."""
+    """Return whether the pod has been ready for at least ``min_ready_seconds``."""
     status = pod.status
     if not status.ready:
         return False
@@ -291,19 +306,19 @@ def is_available(pod: Pod, min_ready_seconds: int, now: int) -> bool:
 
 
 def available_in(pods: Iterable[Pod], min_ready_seconds: int, now: int) -> int | None:
-    """In how many seconds the next of the ready pods will have been so for long enough, if any."""
+    """Return the seconds until the next ready pod becomes available, or None if none is due."""
     since = (pod.status.ready_since or 0 for pod in pods if pod.status.ready)
     left = [each + min_ready_seconds - now for each in since] if min_ready_seconds else []
     return min((each for each in left if each > 0), default=None)
 
 
 def node_of(pod: Pod) -> str:
-    """The node that the pod is bound to, "" for none."""
+    """Return the name of the node that the pod is bound to, or "" if it is unbound."""
     return pod.spec.node_name
 
 
 def grace_of(pod: Pod) -> int | None:
-    """Seconds that the pod is given when it is deleted; None where no node may be running it."""
+    """Return the pod's deletion grace period in seconds, or None if it is unbound or terminal."""
     if not pod.spec.node_name or is_terminal(pod):
         return None
     return pod.spec.termination_grace_period_seconds

@@ -1,6 +1,6 @@
-"""What a pod requests: what is set aside for it on its node, by resource.
+"""Effective resource requests of a pod: the amounts reserved for it on its node.
 
-Models ``PodRequests`` (component-helpers/resource/helpers.go). Rules of this file: integers, cpu in
+Models ``PodRequests`` (component-helpers/resource/helpers.go). Amounts are integers: cpu in
 millicores, memory in bytes.
 """
 
@@ -13,28 +13,32 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def requests_of(spec: PodSpec) -> FrozenMap[str, int]:
-    """The containers together with the sidecars; or an init container's with the sidecars before
-    it, where that is more. What is asked for the pod as a whole stands instead; the overhead of
-    its runtime comes on top.
+    """Return the pod's effective requests, by resource.
+
+    Each is the larger of two sums: all containers plus all sidecars, and any one init container
+    plus the sidecars before it. A pod-level request replaces that value. The runtime's overhead is
+    then added.
     """
     containers = spec.containers
-    plain = not spec.init_containers and spec.resources is None and not spec.overhead
-    if plain and len(containers) == 1:
+    is_simple = not spec.init_containers and spec.resources is None and not spec.overhead
+    if is_simple and len(containers) == 1:
         return containers[0].requests
     running: dict[str, int] = {}
     for container in containers:
         _add(running, container.requests)
     sidecars: dict[str, int] = {}
-    most: dict[str, int] = {}
+    init_peak: dict[str, int] = {}
     for container in spec.init_containers:
         at_once = dict(sidecars)
         _add(at_once, container.requests)
         if container.restart_policy == "Always":
             sidecars = at_once
         for name, amount in at_once.items():
-            most[name] = max(most.get(name, 0), amount)
+            init_peak[name] = max(init_peak.get(name, 0), amount)
     _add(running, sidecars)
-    total = {name: max(running.get(name, 0), most.get(name, 0)) for name in {**running, **most}}
+    total = {
+        name: max(running.get(name, 0), init_peak.get(name, 0)) for name in {**running, **init_peak}
+    }
     if spec.resources is not None:
         total.update(spec.resources.requests)
     _add(total, spec.overhead)

@@ -1,8 +1,8 @@
-"""What has to hold of a pod's spec, wherever it stands.
+"""Validation of a pod spec, in a Pod or in a template.
 
-Models ``ValidatePodSpec`` (pkg/apis/core/validation/validation.go). Rules of this file: each
-function yields causes; a name alone decides nothing. Containers, where a pod may run, and the
-structs that are carried unread have files of their own.
+Models ``ValidatePodSpec`` (pkg/apis/core/validation/validation.go). Each function yields causes,
+and no result depends on a name alone. Containers, scheduling constraints and uninterpreted structs
+are validated in separate modules.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ Causes = Iterator[Cause]
 
 
 def template_is_good(template: PodTemplate, path: str, *, whole: bool = True) -> Causes:
-    """The template of a workload's pods; ``whole``: as in :func:`pod_spec_is_good`."""
+    """Validate a workload's pod template. For ``whole``, see :func:`pod_spec_is_good`."""
     yield from labels_are_good(template.labels, f"{path}.labels")
     for key in template.annotations:
         if (why := not_a_qualified_name(key.lower())) is not None:
@@ -39,7 +39,7 @@ def template_is_good(template: PodTemplate, path: str, *, whole: bool = True) ->
 
 
 def pod_spec_is_good(spec: PodSpec, path: str, *, whole: bool = True) -> Causes:
-    """The spec of a pod; ``whole``: no volumes will be added to it."""
+    """Validate a pod spec. ``whole`` means that no volumes will be added to it later."""
     if spec.rest:
         yield from _carried(spec.rest, path)
     yield from _containers(spec, path, whole=whole)
@@ -72,11 +72,11 @@ def _containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
             if not any(struct_is_good(each, "core/v1/Volume", ""))
         )
     names: set[str] = set()
-    for field, several in (
+    for field, containers in (
         ("containers", spec.containers),
         ("initContainers", spec.init_containers),
     ):
-        for number, container in enumerate(several):
+        for number, container in enumerate(containers):
             at = f"{path}.{field}[{number}]"
             yield from container_is_good(container, volumes, at, first=field == "initContainers")
             if container.name in names:
@@ -87,12 +87,12 @@ def _containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
 
 
 def sleeps_fit(spec: PodSpec, path: str) -> Causes:
-    """No hook sleeps for longer than the pod is given to end."""
-    for field, several in (
+    """Validate that no lifecycle hook sleeps longer than the termination grace period."""
+    for field, containers in (
         ("containers", spec.containers),
         ("initContainers", spec.init_containers),
     ):
-        for number, container in enumerate(several):
+        for number, container in enumerate(containers):
             for hook in within(container.rest, "lifecycle"):
                 seconds = within(container.rest, "lifecycle", hook, "sleep").get("seconds")
                 if seconds and not 0 <= seconds <= spec.termination_grace_period_seconds:
@@ -101,7 +101,7 @@ def sleeps_fit(spec: PodSpec, path: str) -> Causes:
 
 
 def _host_ports(spec: PodSpec, path: str) -> Causes:
-    """A port of the node is given once, and is the container's own on the node's network."""
+    """Validate that host ports are unique, and equal to the container port under hostNetwork."""
     seen: set[tuple[str, str, int]] = set()
     for position, container in enumerate(spec.containers):
         for number, port in enumerate(container.ports):
@@ -118,7 +118,7 @@ def _host_ports(spec: PodSpec, path: str) -> Causes:
 
 
 EPHEMERAL = "ephemeralContainers"
-"""They are looked at as containers are."""
+"""The pod spec field for ephemeral containers, which are validated like other containers."""
 
 _NAMES: dict[str, Callable[[str], str | None]] = {
     "serviceAccountName": not_a_subdomain,
@@ -130,7 +130,7 @@ _NAMES: dict[str, Callable[[str], str | None]] = {
 
 
 def _carried(carried: Rest, path: str) -> Causes:
-    """The fields of a pod's spec that nobody reads."""
+    """Validate the uninterpreted fields of a pod spec."""
     yield from carried_is_good(carried.discard(EPHEMERAL), "core/v1/PodSpec", path)
     seen: set[str] = set()
     for number, volume in items_of(carried, "volumes"):
@@ -139,9 +139,9 @@ def _carried(carried: Rest, path: str) -> Causes:
             what = f"the name {name!r} is given twice"
             yield Cause(f"{path}.volumes[{number}].name", DUPLICATE, what)
         seen.add(name)
-    for key, wrong in _NAMES.items():
+    for key, check_format in _NAMES.items():
         text = text_of(carried, key)
-        if text and (why := wrong(text)) is not None:
+        if text and (why := check_format(text)) is not None:
             yield Cause(f"{path}.{key}", INVALID, f"{text!r}: {why}")
     deadline = carried.get("activeDeadlineSeconds")
     if isinstance(deadline, int) and not 1 <= deadline < 2**31:
@@ -158,7 +158,7 @@ def _carried(carried: Rest, path: str) -> Causes:
 
 
 def _gates(carried: Rest, path: str) -> Causes:
-    """What a pod waits for before it is scheduled."""
+    """Validate a pod's scheduling gates."""
     gates: set[str] = set()
     for number, gate in items_of(carried, "schedulingGates"):
         name = text_of(gate, "name")
@@ -169,7 +169,7 @@ def _gates(carried: Rest, path: str) -> Causes:
 
 
 def _own_namespaces(carried: Rest, path: str) -> Causes:
-    """What a pod shares with its node it does not also share otherwise."""
+    """Reject host namespace settings that conflict with shareProcessNamespace or hostUsers."""
     if carried.get("shareProcessNamespace") is True and carried.get("hostPID") is True:
         what = "ShareProcessNamespace and HostPID cannot both be enabled"
         yield Cause(f"{path}.securityContext.shareProcessNamespace", INVALID, what)

@@ -1,7 +1,7 @@
-"""PodDisruptionBudgets: how many pods may be evicted at once.
+"""PodDisruptionBudget types: limits on how many pods may be evicted at once.
 
-Models ``PodDisruptionBudget`` (policy/v1 ``types.go``). Rules of this file: bounds are integers or
-percentages; exactly one of the two is set.
+Models ``PodDisruptionBudget`` (policy/v1 ``types.go``). The two bounds are integers or percentages,
+and exactly one of them is set.
 """
 
 from __future__ import annotations
@@ -19,10 +19,11 @@ from wavetank.model.sorts import Generation, Moment
 
 @frozen
 class PodDisruptionBudgetSpec:
-    """Which pods are guarded, and how many of them have to stay (or may go).
+    """The spec of a PodDisruptionBudget.
 
-    ``selector``: which pods of the namespace, None for none. ``min_available``,
-    ``max_unavailable``: a number of pods or a percentage of those there should be.
+    - ``selector``: selects the protected pods in the namespace; None selects no pod.
+    - ``min_available``, ``max_unavailable``: a number of pods, or a percentage of the expected
+      pods.
     """
 
     selector: LabelSelector | None = None
@@ -33,12 +34,13 @@ class PodDisruptionBudgetSpec:
 
 @frozen
 class PodDisruptionBudgetStatus:
-    """What the disruption controller counted, less what the API server has evicted since.
+    """The disruption controller's counts, less the evictions that the API server has made since.
 
-    ``observed_generation``: of the spec that was counted by. ``expected_pods``: how many there
-    should be. ``desired_healthy``: how many of them have to be; ``current_healthy``: are.
-    ``disruptions_allowed``: how many may be evicted now. ``disrupted_pods``: name -> when it was
-    evicted, in seconds on the API server's clock.
+    - ``observed_generation``: the generation of the spec that the counts refer to.
+    - ``expected_pods``: the number of pods that should exist.
+    - ``desired_healthy``, ``current_healthy``: the required and the actual number of healthy pods.
+    - ``disruptions_allowed``: the number of pods that may be evicted now.
+    - ``disrupted_pods``: eviction times by pod name, in seconds on the API server's clock.
     """
 
     observed_generation: Generation = 0
@@ -52,7 +54,7 @@ class PodDisruptionBudgetStatus:
 
 @frozen
 class PodDisruptionBudget:
-    """A PodDisruptionBudget: ``metadata``, the bounds (``spec``), the counts (``status``)."""
+    """A PodDisruptionBudget: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "PodDisruptionBudget"
 

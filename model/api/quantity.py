@@ -1,7 +1,8 @@
-"""Quantities, exactly (apimachinery ``pkg/api/resource/quantity.go``).
+"""Exact parsing and formatting of resource quantities.
 
-``<sign><number><suffix>``: the suffix is binary (Ki Mi Gi Ti Pi Ei), decimal (n u m, none, k M G T
-P E) or an exponent (e3, E3). Anything finer than the unit asked for rounds up.
+Models apimachinery ``pkg/api/resource/quantity.go``. The format is ``<sign><number><suffix>``. The
+suffix is binary (Ki Mi Gi Ti Pi Ei), decimal (n u m, none, k M G T P E) or an exponent (e3, E3). A
+fraction of the requested unit is rounded up.
 """
 
 from __future__ import annotations
@@ -23,11 +24,11 @@ _IN_BYTES = ("memory", "storage", "ephemeral-storage")
 
 
 class NotAQuantity(ValueError):
-    """The text is no quantity; the message says what one looks like."""
+    """Raised for a malformed quantity. The message shows the expected format."""
 
 
 def parse_quantity(text: str, units: int = 1) -> int:
-    """How many ``1/units`` the quantity is, rounded up: ``units`` 1000 gives millicores of cpu.
+    """Return the quantity in multiples of ``1/units``, rounded up: 1000 gives millicores of cpu.
 
     Raises :class:`NotAQuantity`.
     """
@@ -54,20 +55,21 @@ def parse_quantity(text: str, units: int = 1) -> int:
 
 
 def canonical(said: Any) -> Any:
-    """A quantity as Kubernetes writes it: ``500m`` for 0.5, ``1536Mi`` for ``1.5Gi``.
+    """Return a quantity in canonical form: ``500m`` for 0.5, ``1536Mi`` for ``1.5Gi``.
 
-    A whole number with the largest suffix of the sort that was used. What is no quantity stays.
+    The canonical form is an integer with the largest possible suffix of the family that the input
+    used. A value that is not a quantity is returned unchanged.
     """
     return _canonical(said) if type(said) in (str, int, float) else said
 
 
 @lru_cache(maxsize=1024, typed=True)
-def _canonical(said: str | float) -> str | float:
+def _canonical(value: str | float) -> str | float:
     try:
-        text = str(said)
+        text = str(value)
         number, power = parse_quantity(text, 10**9), -9
     except ValueError:
-        return said
+        return value
     if not number or (text.endswith("i") and not number % 10**9 and abs(number) >= 1024 * 10**9):
         return format_bytes(number // 10**9)
     while not number % 1000:
@@ -78,12 +80,12 @@ def _canonical(said: str | float) -> str | float:
 
 
 def format_cpu(millicores: int) -> str:
-    """Canonical: ``1500m``, ``2``."""
+    """Format millicores in canonical form, such as ``1500m`` or ``2``."""
     return f"{millicores}m" if millicores % 1000 else str(millicores // 1000)
 
 
 def format_bytes(count: int) -> str:
-    """With the largest binary suffix that leaves a whole number: ``1536Mi``, ``2Gi``, ``1000``."""
+    """Format bytes with the largest exact binary suffix: ``1536Mi``, ``2Gi``, ``1000``."""
     for suffix, power in reversed(_BINARY.items()):
         if count and count % 1024**power == 0:
             return f"{count // 1024**power}{suffix}"
@@ -91,7 +93,7 @@ def format_bytes(count: int) -> str:
 
 
 def parse_amount(resource: str, text: str) -> int:
-    """How much of a resource a quantity is: millicores of cpu, else whole units, rounded up.
+    """Parse a resource's quantity into millicores for cpu, otherwise whole units, rounded up.
 
     Raises :class:`NotAQuantity`.
     """
@@ -99,7 +101,7 @@ def parse_amount(resource: str, text: str) -> int:
 
 
 def format_amount(resource: str, amount: int) -> str:
-    """An amount of a resource as one writes it in a manifest: ``500m``, ``2Gi``, ``110``."""
+    """Format a resource amount as a manifest would write it: ``500m``, ``2Gi``, ``110``."""
     if resource == "cpu":
         return format_cpu(amount)
     if resource in _IN_BYTES or resource.startswith("hugepages-"):

@@ -1,7 +1,7 @@
-"""What a namespace may use, what its pods may ask for, and who goes first.
+"""ResourceQuota, LimitRange and PriorityClass types.
 
-Models ``ResourceQuota``, ``LimitRange`` (core/v1), ``PriorityClass`` (scheduling/v1). Rules of
-this file: carried; the API server's admission reads what it needs of them.
+Models ``ResourceQuota``, ``LimitRange`` (core/v1) and ``PriorityClass`` (scheduling/v1). Most
+fields are stored as JSON, from which API server admission reads what it needs.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class ResourceQuota:
-    """A ResourceQuota: ``metadata``, the most (``spec``) and what is used (``status``)."""
+    """A ResourceQuota: ``metadata``, hard limits (``spec``) and usage (``status``)."""
 
     kind: ClassVar[str] = "ResourceQuota"
 
@@ -41,10 +41,11 @@ class LimitRange:
 
 @frozen
 class PriorityClass:
-    """A PriorityClass, of no namespace.
+    """A PriorityClass, which is cluster-scoped.
 
-    ``value``: the priority of its pods, larger goes first. ``global_default``: for all pods that
-    name no class. ``metadata``: its name is what pods give.
+    - ``metadata``: pods refer to the class by its name.
+    - ``value``: the priority of its pods; a higher value takes precedence.
+    - ``global_default``: whether the class applies to pods that name no class.
     """
 
     kind: ClassVar[str] = "PriorityClass"

@@ -1,7 +1,7 @@
-"""What has to hold of quotas, of the bounds of single objects, and of priorities.
+"""Validation of ResourceQuotas, LimitRanges and PriorityClasses.
 
 Models ``ValidateResourceQuota`` and ``ValidateLimitRange`` (pkg/apis/core/validation) and
-``ValidatePriorityClass``. Rules of this file: as in ``validation``.
+``ValidatePriorityClass``. Follows the conventions of ``validation``.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from wavetank.model.api.wire import Rest
 Causes = Iterator[Cause]
 
 HIGHEST = 1_000_000_000
-"""The largest priority that a user's class can have."""
+"""The highest priority that a user-defined class can have."""
 
 SYSTEM = ("system-cluster-critical", "system-node-critical")
-"""Classes that every cluster has."""
+"""The built-in PriorityClasses that every cluster has."""
 
 
 def _milli(amounts: Rest, name: str) -> int | None:
-    """An amount in thousandths; None where there is none that can be read."""
+    """Return an amount in thousandths, or None if it is missing or malformed."""
     try:
         return parse_quantity(str(amounts[name]), 1000) if name in amounts else None
     except NotAQuantity:
@@ -33,7 +33,7 @@ def _milli(amounts: Rest, name: str) -> int | None:
 
 
 def quota(obj: ResourceQuota) -> Causes:
-    """A ResourceQuota."""
+    """Validate a ResourceQuota."""
     hard = within(obj.spec.rest, "hard")
     for name in hard:
         amount = _milli(hard, name) or 0
@@ -54,13 +54,13 @@ _SCOPES = (
 
 
 def quota_change(old: ResourceQuota, new: ResourceQuota) -> Causes:
-    """What a quota is about stays."""
+    """Validate a ResourceQuota update: the scopes are immutable."""
     if set(old.spec.rest.get("scopes") or ()) != set(new.spec.rest.get("scopes") or ()):
         yield Cause("spec.scopes", INVALID, "field is immutable")
 
 
 def limit_range(obj: LimitRange) -> Causes:
-    """A LimitRange: what is least is not more than what is given by default, nor that than most."""
+    """Validate a LimitRange, including that min <= defaultRequest <= default <= max."""
     seen: set[str] = set()
     for number, item in items_of(obj.spec.rest, "limits"):
         at, type = f"spec.limits[{number}]", text_of(item, "type")
@@ -86,7 +86,7 @@ _ORDER = (
     ("min", "default", "default"),
     ("default", "max", "default"),
 )
-"""The field that is less, the one that is more, and which of them is blamed."""
+"""Ordering rules as (lower field, higher field, field to report if the order is violated)."""
 
 
 def _in_order(item: Rest, path: str) -> Causes:
@@ -106,7 +106,7 @@ def _in_order(item: Rest, path: str) -> Causes:
 
 
 def priority_class(obj: PriorityClass) -> Causes:
-    """A PriorityClass."""
+    """Validate a PriorityClass."""
     name = obj.metadata.name
     if name in SYSTEM:
         return
@@ -119,13 +119,13 @@ def priority_class(obj: PriorityClass) -> Causes:
 
 
 def new_priority_class(obj: PriorityClass) -> Causes:
-    """Whether its pods push others out is said once."""
+    """Validate the preemptionPolicy of a new PriorityClass. It cannot change later."""
     policy = obj.rest.get("preemptionPolicy")
     return among(policy, ("PreemptLowerPriority", "Never"), "preemptionPolicy")
 
 
 def priority_class_change(old: PriorityClass, new: PriorityClass) -> Causes:
-    """How important a class's pods are stays as it is."""
+    """Validate a PriorityClass update: value and preemptionPolicy are immutable."""
     if old.value != new.value:
         yield Cause("value", FORBIDDEN, "may not be changed in an update")
     if old.rest.get("preemptionPolicy") != new.rest.get("preemptionPolicy"):

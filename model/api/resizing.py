@@ -1,8 +1,8 @@
-"""Resizing: what containers of a pod may be given more or less of while they run.
+"""In-place pod resize: update handling and validation for the resize subresource.
 
 Models ``dropNonResizeUpdates`` (pkg/registry/core/pod/strategy.go) and ``ValidatePodResize``
-(pkg/apis/core/validation/validation.go) of 1.36. Rules of this file: cpu and memory change, and
-nothing is taken away that was asked for. Every node is taken to support it.
+(pkg/apis/core/validation/validation.go) as of 1.36. Only cpu and memory can change, and no request
+or limit can be removed. Every node is assumed to support resizing.
 """
 
 from __future__ import annotations
@@ -23,27 +23,27 @@ _FIELDS = (("containers", "containers"), ("init_containers", "initContainers"))
 
 
 def resized(pod: Pod, wanted: Pod) -> Pod:
-    """The pod with the resources of the other one, and nothing else of it.
+    """Return ``pod`` with only its resources and resize policies taken from ``wanted``.
 
-    Where the containers are not the same ones it is the other pod, which is refused then.
+    If the container names differ, return ``wanted`` unchanged, so that validation rejects it.
     """
-    was, spec = pod.spec, wanted.spec
-    if _names(was) != _names(spec):
+    old_spec, spec = pod.spec, wanted.spec
+    if _names(old_spec) != _names(spec):
         return wanted
     return evolve(
         pod,
         spec=evolve(
-            was,
+            old_spec,
             resources=spec.resources,
-            containers=tuple(map(_resized, was.containers, spec.containers)),
-            init_containers=tuple(map(_resized, was.init_containers, spec.init_containers)),
+            containers=tuple(map(_resized, old_spec.containers, spec.containers)),
+            init_containers=tuple(map(_resized, old_spec.init_containers, spec.init_containers)),
         ),
     )
 
 
 def _names(spec: PodSpec) -> tuple[tuple[str, ...], ...]:
-    several = (spec.containers, spec.init_containers)
-    return tuple(tuple(each.name for each in containers) for containers in several)
+    groups = (spec.containers, spec.init_containers)
+    return tuple(tuple(each.name for each in containers) for containers in groups)
 
 
 def _resized(container: Container, wanted: Container) -> Container:
@@ -54,29 +54,29 @@ def _resized(container: Container, wanted: Container) -> Container:
 
 
 def resize_change(old: Pod, new: Pod) -> Causes:
-    """What is wrong with a pod that is given other resources."""
+    """Validate a pod resize."""
     if text_of(within(old.spec.rest, "os"), "name") == "windows":
         yield Cause("", FORBIDDEN, "windows pods cannot be resized")
         return
-    was, spec = old.spec, new.spec
-    if qos_class(was) != qos_class(spec):
+    old_spec, spec = old.spec, new.spec
+    if qos_class(old_spec) != qos_class(spec):
         yield Cause("spec", INVALID, "Pod QOS Class may not change as a result of resizing")
-    if was.resources is not None or spec.resources is not None:
-        yield from _as_a_whole(was.resources, spec.resources)
-    moved = tuple(_other_containers(was, spec))
-    yield from moved
-    if moved:
+    if old_spec.resources is not None or spec.resources is not None:
+        yield from _as_a_whole(old_spec.resources, spec.resources)
+    container_errors = tuple(_other_containers(old_spec, spec))
+    yield from container_errors
+    if container_errors:
         return
     for name, field in reversed(_FIELDS):
-        pairs = zip(getattr(was, name), getattr(spec, name), strict=True)
+        pairs = zip(getattr(old_spec, name), getattr(spec, name), strict=True)
         for number, (before, after) in enumerate(pairs):
             if name == "containers" or before.restart_policy == "Always":
                 at = f"spec.{field}[{number}].resources"
                 yield from _taken_away(before.resources, after.resources, at, "resource")
-    for before, after in zip(was.containers, spec.containers, strict=True):
+    for before, after in zip(old_spec.containers, spec.containers, strict=True):
         if _changes_more(before, after):
             yield Cause("spec", FORBIDDEN, "only cpu and memory resources are mutable")
-    for before, after in zip(was.init_containers, spec.init_containers, strict=True):
+    for before, after in zip(old_spec.init_containers, spec.init_containers, strict=True):
         if before.restart_policy != "Always":
             if before != after:
                 what = "resources for non-sidecar init containers are immutable"
@@ -86,53 +86,53 @@ def resize_change(old: Pod, new: Pod) -> Causes:
             yield Cause("spec", FORBIDDEN, what)
 
 
-def _other_containers(was: PodSpec, spec: PodSpec) -> Causes:
+def _other_containers(old_spec: PodSpec, spec: PodSpec) -> Causes:
     for name, field in _FIELDS:
-        before, after = getattr(was, name), getattr(spec, name)
+        before, after = getattr(old_spec, name), getattr(spec, name)
         if len(before) != len(after):
             yield Cause(
                 f"spec.{field}", FORBIDDEN, f"{field} may not be added or removed on resize"
             )
             continue
-        for number, (one, other) in enumerate(zip(before, after, strict=True)):
-            if one.name != other.name:
+        for number, (old, new) in enumerate(zip(before, after, strict=True)):
+            if old.name != new.name:
                 what = f"{field} may not be renamed or reordered on resize"
                 yield Cause(f"spec.{field}[{number}].name", FORBIDDEN, what)
 
 
-def _as_a_whole(was: ResourceRequirements | None, now: ResourceRequirements | None) -> Causes:
-    """What is asked for the pod as a whole."""
-    if now is None:
+def _as_a_whole(old: ResourceRequirements | None, new: ResourceRequirements | None) -> Causes:
+    """Validate a resize of pod-level resources."""
+    if new is None:
         yield Cause("spec.resources", FORBIDDEN, "pod-level resources cannot be removed")
         return
-    before = was or ResourceRequirements()
-    if was is not None:
-        yield from _taken_away(before, now, "spec.resources", "pod-level resource")
-    if _others(before) != _others(now):
+    before = old or ResourceRequirements()
+    if old is not None:
+        yield from _taken_away(before, new, "spec.resources", "pod-level resource")
+    if _others(before) != _others(new):
         what = "only cpu and memory resources are mutable at pod-level"
         yield Cause("spec", FORBIDDEN, what)
 
 
 def _taken_away(
-    was: ResourceRequirements, now: ResourceRequirements, path: str, called: str
+    old: ResourceRequirements, new: ResourceRequirements, path: str, label: str
 ) -> Causes:
     for field in ("requests", "limits"):
-        if not getattr(was, field).keys() <= getattr(now, field).keys():
-            yield Cause(f"{path}.{field}", FORBIDDEN, f"{called} {field} cannot be removed")
+        if not getattr(old, field).keys() <= getattr(new, field).keys():
+            yield Cause(f"{path}.{field}", FORBIDDEN, f"{label} {field} cannot be removed")
 
 
 def _others(resources: ResourceRequirements) -> tuple[Mapping[str, int], ...]:
-    """What is asked for beside cpu and memory."""
+    """Return the requests and the limits of resources other than cpu and memory."""
     return tuple(
         {name: amount for name, amount in amounts.items() if name not in ("cpu", "memory")}
         for amounts in (resources.requests, resources.limits)
     )
 
 
-def _changes_more(was: Container, now: Container) -> bool:
-    """Whether more changes than cpu and memory; how to resize counts, too."""
+def _changes_more(old: Container, new: Container) -> bool:
+    """Return whether anything but cpu and memory changes, including the resize policy."""
     return (
-        _others(was.resources) != _others(now.resources)
-        or bool(was.resources.rest.get("claims"))  # they make a pod one that cannot be resized
-        or was.rest.get(_POLICY) != now.rest.get(_POLICY)
+        _others(old.resources) != _others(new.resources)
+        or bool(old.resources.rest.get("claims"))  # resource claims rule out a resize
+        or old.rest.get(_POLICY) != new.rest.get(_POLICY)
     )

@@ -1,7 +1,7 @@
-"""The kinds as a table: one row each. A new kind is a class and a row.
+"""The table of built-in kinds. To add a kind, define its class and add an entry here.
 
-Rules of this file: data, read by all: the API server, the garbage collector, manifests, the codec.
-How a row is found is in ``kinds``.
+The table is pure data, read by the API server, the garbage collector, the manifest loader and the
+codec. The lookup functions are in ``kinds``.
 """
 
 from __future__ import annotations
@@ -400,4 +400,4 @@ ROWS = (
 )
 
 KINDS: Mapping[str, Kind] = {row.kind: row for row in ROWS}
-"""The built-in kinds, by what their objects call themselves."""
+"""The built-in kinds, by kind name."""

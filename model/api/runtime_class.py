@@ -1,7 +1,7 @@
-"""Runtime classes: by what the containers of a pod are run, and what that takes besides.
+"""RuntimeClass type and validation: a container runtime, its overhead and its nodes.
 
-Models ``RuntimeClass`` (node/v1) and its validation (pkg/apis/node/validation). Rules of this file:
-admission writes what a class says into the pods that name it.
+Models ``RuntimeClass`` (node/v1) and its validation (pkg/apis/node/validation). Admission copies a
+class's settings into the pods that name it.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class Overhead:
-    """``pod_fixed``: what the runtime itself takes for each pod, by resource."""
+    """The overhead of a runtime. ``pod_fixed``: the amount used per pod, by resource."""
 
     pod_fixed: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
     rest: Rest = NOTHING
@@ -32,7 +32,7 @@ class Overhead:
 
 @frozen
 class Scheduling:
-    """Nodes that have the runtime: by their labels (``node_selector``), and ``tolerations``."""
+    """The ``node_selector`` and ``tolerations`` that place pods on nodes with the runtime."""
 
     node_selector: FrozenMap[str, str] = FrozenMap()
     tolerations: tuple[Toleration, ...] = ()
@@ -41,10 +41,12 @@ class Scheduling:
 
 @frozen
 class RuntimeClass:
-    """A RuntimeClass, of no namespace.
+    """A RuntimeClass, which is cluster-scoped.
 
-    ``handler``: how nodes call the runtime. ``overhead``: None where it takes nothing.
-    ``scheduling``: None where every node has it. ``metadata``: its name is what pods give.
+    - ``metadata``: pods refer to the class by its name.
+    - ``handler``: the name of the runtime on the nodes.
+    - ``overhead``: the per-pod overhead, or None if there is none.
+    - ``scheduling``: the node constraints, or None if every node has the runtime.
     """
 
     kind: ClassVar[str] = "RuntimeClass"
@@ -57,7 +59,7 @@ class RuntimeClass:
 
 
 def runtime_class(obj: RuntimeClass) -> Iterator[Cause]:
-    """What has to hold of one."""
+    """Validate a RuntimeClass."""
     if (why := not_a_label(obj.handler)) is not None:
         yield Cause("handler", INVALID, f"{obj.handler!r}: {why}")
     for name, amount in () if obj.overhead is None else obj.overhead.pod_fixed.items():

@@ -1,7 +1,7 @@
-"""The schedules of CronJobs: five fields, or a word.
+"""Syntax check for CronJob schedules: five cron fields, or a descriptor such as @daily.
 
-Models ``ParseStandard`` of github.com/robfig/cron, by which CronJobs are read. Rules of this file:
-as in ``names``: a function gives None, or what the text has to be instead.
+Models ``ParseStandard`` of github.com/robfig/cron, which parses CronJob schedules. As in ``names``,
+a check returns None for a valid string and otherwise a message that describes the required format.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ FIELDS: tuple[tuple[str, int, int, dict[str, int]], ...] = (
     ("month", 1, 12, {name: number for number, name in enumerate(_MONTHS, 1)}),
     ("day of the week", 0, 6, {name: number for number, name in enumerate(_DAYS)}),
 )
-"""Name, least, most, and the words that stand for numbers."""
+"""The cron fields as (name, minimum, maximum, numbers by symbolic name)."""
 
 WORDS = ("@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly")
 _EVERY = re.compile(r"@every (\d+(\.\d*)?(ns|us|ms|s|m|h))+\Z")
 
 
 def not_a_schedule(text: str) -> str | None:
-    """When a CronJob runs: ``*/5 * * * *``, ``@daily``, ``@every 1h30m``."""
+    """Check a CronJob schedule, such as ``*/5 * * * *``, ``@daily`` or ``@every 1h30m``."""
     if text in WORDS or _EVERY.match(text):
         return None
     given = text.split()
@@ -38,7 +38,7 @@ def not_a_schedule(text: str) -> str | None:
 
 
 def _is_range(text: str, least: int, most: int, words: dict[str, int]) -> bool:
-    """``*``, ``5``, ``1-5``, each with a step behind a slash or without."""
+    """Return whether the text is a valid range (``*``, ``5``, ``1-5``) with an optional /step."""
     inside, slash, step = text.partition("/")
     if slash and not (step.isdecimal() and step.isascii() and int(step[:9]) > 0):
         return False

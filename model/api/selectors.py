@@ -1,8 +1,8 @@
-"""How objects are selected: by labels, and nodes by taints and affinity.
+"""Label selectors, node selectors, taints and tolerations, with their matching functions.
 
 Models ``LabelSelector`` (meta/v1), ``NodeSelector`` and ``Toleration`` (core/v1, component-helpers
-``scheduling/corev1``). Rules of this file: one small function a question; nothing here knows pods
-or nodes, only labels, names and taints.
+``scheduling/corev1``). Each check is one small function of labels, names and taints, with no
+dependency on the Pod or Node types.
 """
 
 from __future__ import annotations
@@ -18,10 +18,11 @@ from wavetank.model.sorts import Moment, Seconds
 
 @frozen
 class Requirement:
-    """One expression over a label.
+    """One selector expression on a label.
 
-    ``key``: the label. ``operator``: In, NotIn, Exists, DoesNotExist, Gt or Lt. ``values``: for
-    In and NotIn at least one, for Gt and Lt one integer, else none.
+    - ``key``: the label key.
+    - ``operator``: In, NotIn, Exists, DoesNotExist, Gt or Lt.
+    - ``values``: at least one for In and NotIn, one integer for Gt and Lt, otherwise none.
     """
 
     key: str = wire(absent="")
@@ -32,9 +33,9 @@ class Requirement:
 
 @frozen
 class LabelSelector:
-    """Selects by labels; everything has to hold. Empty selects everything.
+    """A label selector. All requirements must hold, and an empty selector matches everything.
 
-    ``match_labels``: labels that have to be there. ``match_expressions``: what else has to hold.
+    ``match_labels``: required label values. ``match_expressions``: further requirements.
     """
 
     match_labels: FrozenMap[str, str] = FrozenMap()
@@ -44,7 +45,7 @@ class LabelSelector:
 
 @frozen
 class NodeSelectorTerm:
-    """Selects nodes by labels (``match_expressions``) and name (``match_fields``)."""
+    """A term that selects nodes by labels (``match_expressions``) and name (``match_fields``)."""
 
     match_expressions: tuple[Requirement, ...] = ()
     match_fields: tuple[Requirement, ...] = ()
@@ -53,10 +54,11 @@ class NodeSelectorTerm:
 
 @frozen
 class Taint:
-    """Keeps pods that do not tolerate it off a node.
+    """A node taint, which repels pods that do not tolerate it.
 
-    ``key``, ``value``: what it is about. ``effect``: NoSchedule, PreferNoSchedule or NoExecute.
-    ``time_added``: seconds, None when unknown.
+    - ``key``, ``value``: the pair that tolerations match.
+    - ``effect``: NoSchedule, PreferNoSchedule or NoExecute.
+    - ``time_added``: when the taint was added, in seconds; None if unknown.
     """
 
     key: str = wire(absent="")
@@ -68,11 +70,13 @@ class Taint:
 
 @frozen
 class Toleration:
-    """Lets a pod stand a taint.
+    """A pod's toleration of matching taints.
 
-    ``key``: of the taint, "" with Exists for any. ``operator``: Equal (also when "") or Exists.
-    ``value``: of the taint, for Equal. ``effect``: of the taint, "" for any.
-    ``toleration_seconds``: for how long a NoExecute taint is stood, None for ever.
+    - ``key``: the taint key; "" with the operator Exists matches any key.
+    - ``operator``: Equal (also if "") or Exists.
+    - ``value``: the taint value, for Equal.
+    - ``effect``: the taint effect; "" matches any effect.
+    - ``toleration_seconds``: how long a NoExecute taint is tolerated; None means forever.
     """
 
     key: str = ""
@@ -89,7 +93,7 @@ def _integer(text: str) -> int | None:
 
 
 def _compares(requirement: Requirement, value: str) -> bool:
-    """Gt and Lt: both sides have to be integers."""
+    """Evaluate Gt or Lt. The result is false unless both operands are integers."""
     left, right = _integer(value), _integer(requirement.values[0]) if requirement.values else None
     if left is None or right is None:
         return False
@@ -97,7 +101,7 @@ def _compares(requirement: Requirement, value: str) -> bool:
 
 
 def satisfies(requirement: Requirement, labels: Mapping[str, str]) -> bool:
-    """True when the labels satisfy one expression."""
+    """Return whether the labels satisfy one requirement."""
     value = labels.get(requirement.key)
     match requirement.operator:
         case "In":
@@ -113,7 +117,7 @@ def satisfies(requirement: Requirement, labels: Mapping[str, str]) -> bool:
 
 
 def matches(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
-    """True when the selector selects these labels. No selector (None) selects nothing."""
+    """Return whether the selector matches the labels. A selector of None matches nothing."""
     if selector is None:
         return False
     for key, value in selector.match_labels.items():
@@ -123,7 +127,7 @@ def matches(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
 
 
 def matches_term(term: NodeSelectorTerm, labels: Mapping[str, str], name: str) -> bool:
-    """True when a node of this name and labels matches; an empty term matches nothing."""
+    """Return whether a node's name and labels match the term. An empty term matches nothing."""
     if not term.match_expressions and not term.match_fields:
         return False
     fields = {"metadata.name": name}
@@ -138,9 +142,10 @@ def node_affinity_matches(
     labels: Mapping[str, str],
     name: str,
 ) -> bool:
-    """True when a node satisfies a pod's ``nodeSelector`` and its required node affinity.
+    """Return whether a node satisfies a pod's ``nodeSelector`` and required node affinity.
 
-    ``required``: the terms, any of which suffices; None when the pod has no such affinity.
+    ``required`` holds the terms, of which one must match, or is None if the pod has no required
+    node affinity.
     """
     if any(labels.get(key) != value for key, value in node_selector.items()):
         return False
@@ -148,7 +153,7 @@ def node_affinity_matches(
 
 
 def tolerates(toleration: Toleration, taint: Taint) -> bool:
-    """True when the toleration stands the taint."""
+    """Return whether the toleration matches the taint."""
     if toleration.effect and toleration.effect != taint.effect:
         return False
     if toleration.key:
@@ -164,7 +169,7 @@ def untolerated(
     tolerations: tuple[Toleration, ...],
     effects: tuple[str, ...] = ("NoSchedule", "NoExecute"),
 ) -> Taint | None:
-    """The first taint of these effects that none of the tolerations stands, else None."""
+    """Return the first taint with one of these effects that is not tolerated, or None."""
     for taint in taints:
         if taint.effect in effects and not any(tolerates(t, taint) for t in tolerations):
             return taint

@@ -1,8 +1,8 @@
-"""Services and EndpointSlices: a stable name for pods, and which pods stand behind it now.
+"""Service and EndpointSlice types.
 
-Models ``Service`` (core/v1) and ``EndpointSlice`` (discovery/v1). Rules of this file: a slice names
-its Service by the label ``kubernetes.io/service-name``. Left out so far: node ports, affinity,
-traffic policies, hints.
+Models ``Service`` (core/v1) and ``EndpointSlice`` (discovery/v1). A slice refers to its Service by
+the label ``kubernetes.io/service-name``. Node ports, session affinity, traffic policies and hints
+have no typed fields here; they are stored in ``rest``.
 """
 
 from __future__ import annotations
@@ -24,9 +24,10 @@ SERVICE_NAME_LABEL = "kubernetes.io/service-name"
 class ServicePort:
     """One port of a Service.
 
-    ``port``: where it is reached, 1 to 65535. ``target_port``: where it leads to on the pods, a
-    number or a port's name; 0 or "" for the same number. ``name``: "" only where it is the only
-    port. ``protocol``: TCP, UDP or SCTP.
+    - ``port``: the port that the Service exposes, 1 to 65535.
+    - ``target_port``: the number or name of the pods' port; 0 or "" for the same as ``port``.
+    - ``name``: may be "" only if this is the only port.
+    - ``protocol``: TCP, UDP or SCTP.
     """
 
     port: int = wire(absent=0)
@@ -37,7 +38,7 @@ class ServicePort:
 
 
 def _implied_by_type(spec: Any) -> Mapping[str, Any]:
-    """What the API server writes into a Service of this type."""
+    """Return the API server's defaults for a Service of this type."""
     found: Mapping[str, Any] = _IMPLIED.get(spec.type, _CLUSTER_IP)
     return found
 
@@ -54,11 +55,13 @@ _IMPLIED = {
 
 @frozen
 class ServiceSpec:
-    """Which pods are reached through which ports.
+    """The spec of a Service.
 
-    ``selector``: labels of the pods, empty: none. ``ports``: where. ``type``: ClusterIP,
-    NodePort, LoadBalancer or ExternalName. ``cluster_ip``: "" when none was given, "None" for a
-    headless Service. ``publish_not_ready_addresses``: pods count as ready whatever they are.
+    - ``selector``: the labels of the backing pods; an empty selector selects no pod.
+    - ``ports``: the exposed ports.
+    - ``type``: ClusterIP, NodePort, LoadBalancer or ExternalName.
+    - ``cluster_ip``: "" if none is assigned, "None" for a headless Service.
+    - ``publish_not_ready_addresses``: treat all pods as ready, whatever their readiness.
     """
 
     IMPLIED: ClassVar[Any] = staticmethod(_implied_by_type)
@@ -73,7 +76,7 @@ class ServiceSpec:
 
 @frozen
 class LoadBalancerStatus:
-    """Where the load balancer is reached from outside, unread; in ``rest``."""
+    """The external addresses of a load balancer, stored uninterpreted in ``rest``."""
 
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap({"loadBalancer": FrozenMap()})
 
@@ -82,7 +85,7 @@ class LoadBalancerStatus:
 
 @frozen
 class Service:
-    """A Service: ``metadata``, what it leads to (``spec``), its load balancer (``status``)."""
+    """A Service: ``metadata``, ``spec`` and the load balancer ``status``."""
 
     kind: ClassVar[str] = "Service"
 
@@ -94,8 +97,12 @@ class Service:
 
 @frozen
 class EndpointConditions:
-    """``ready``: may be sent requests. ``serving``: is ready though it may be on its way out.
-    ``terminating``: it is on its way out."""
+    """The conditions of an endpoint.
+
+    - ``ready``: the endpoint may receive requests.
+    - ``serving``: the pod is ready, whether or not it is terminating.
+    - ``terminating``: the pod is terminating.
+    """
 
     ready: bool = wire(True, filled=False)
     serving: bool = wire(True, filled=False)
@@ -105,7 +112,7 @@ class EndpointConditions:
 
 @frozen
 class ObjectReference:
-    """Another object: its ``kind``, ``namespace``, ``name`` and ``uid``; each "" when not said."""
+    """A reference to an object: ``kind``, ``namespace``, ``name`` and ``uid``, each "" if unset."""
 
     kind: str = ""
     namespace: Namespace = ""
@@ -116,10 +123,12 @@ class ObjectReference:
 
 @frozen
 class Endpoint:
-    """One pod behind a Service.
+    """One pod that backs a Service.
 
-    ``addresses``: its own, at least one. ``conditions``: whether it may be sent requests.
-    ``target_ref``: the pod. ``node_name``: its node, "" when not known.
+    - ``addresses``: the pod's addresses, at least one.
+    - ``conditions``: whether it may receive requests.
+    - ``target_ref``: a reference to the pod.
+    - ``node_name``: the pod's node, or "" if unknown.
     """
 
     addresses: tuple[Address, ...] = ()
@@ -130,20 +139,20 @@ class Endpoint:
 
     @property
     def pod(self) -> str:
-        """The name of the pod, "" when it is none."""
+        """The name of the pod, or "" if the endpoint has no targetRef."""
         return "" if self.target_ref is None else self.target_ref.name
 
     @property
     def ready(self) -> bool:
-        """Whether it may be sent requests."""
+        """Whether the endpoint may receive requests."""
         return self.conditions.ready
 
 
 @frozen
 class EndpointPort:
-    """One port of all endpoints of a slice: its ``name``, number (``port``) and ``protocol``.
+    """A port that all endpoints of a slice expose: ``name``, ``port`` and ``protocol``.
 
-    ``port``: None for every port.
+    A ``port`` of None means all ports.
     """
 
     name: str = wire("", written=True)
@@ -154,10 +163,12 @@ class EndpointPort:
 
 @frozen
 class EndpointSlice:
-    """A slice of a Service's endpoints.
+    """An EndpointSlice: a subset of a Service's endpoints.
 
-    ``metadata``: a label names the Service. ``endpoints``: ascending by pod. ``ports``: of each.
-    ``address_type``: IPv4, IPv6 or FQDN.
+    - ``metadata``: includes the label that names the Service.
+    - ``endpoints``: the endpoints, sorted by pod.
+    - ``ports``: the ports that every endpoint exposes.
+    - ``address_type``: IPv4, IPv6 or FQDN.
     """
 
     kind: ClassVar[str] = "EndpointSlice"

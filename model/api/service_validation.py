@@ -1,8 +1,8 @@
-"""What has to hold of a Service: its ports, its addresses and their families, its policies.
+"""Validation of a Service: ports, cluster IPs, IP families and traffic policies.
 
 Models ``ValidateService`` and ``ValidateServiceClusterIPsRelatedFields``
-(pkg/apis/core/validation/validation.go). Rules of this file: as in ``validation``. Where a client
-gives ``clusterIP`` alone, ``clusterIPs`` follows from it.
+(pkg/apis/core/validation/validation.go). Follows the conventions of ``validation``. If a client
+sets only ``clusterIP``, ``clusterIPs`` is derived from it.
 """
 
 from __future__ import annotations
@@ -37,18 +37,18 @@ FAMILIES = ("IPv4", "IPv6")
 
 
 def addresses_of(spec: ServiceSpec) -> tuple[str, ...]:
-    """The addresses that a Service has, the first of which is its ``clusterIP``."""
-    said: tuple[str, ...] = spec.rest.get("clusterIPs") or ()
-    return said or ((spec.cluster_ip,) if spec.cluster_ip else ())
+    """Return the Service's cluster IPs, the first of which is its ``clusterIP``."""
+    addresses: tuple[str, ...] = spec.rest.get("clusterIPs") or ()
+    return addresses or ((spec.cluster_ip,) if spec.cluster_ip else ())
 
 
 def family_of(address: str) -> str:
-    """The family of an address."""
+    """Return the IP family of an address: IPv4 or IPv6."""
     return "IPv6" if ":" in address else "IPv4"
 
 
 def service(obj: Service) -> Causes:
-    """A Service."""
+    """Validate a Service."""
     spec, carried = obj.spec, obj.spec.rest
     headless = spec.cluster_ip == "None"
     if not spec.ports and not headless and spec.type != "ExternalName":
@@ -77,7 +77,9 @@ def service(obj: Service) -> Causes:
 
 
 def special_use(text: str) -> str | None:
-    """What of special use an address is, None for one that can be anybody's."""
+    """Describe the special-purpose range that an IP address is in, or return None if it is in
+    none.
+    """
     address = ip_address(text)
     if address.is_unspecified:
         return "unspecified"
@@ -85,8 +87,8 @@ def special_use(text: str) -> str | None:
         return "in the loopback range"
     if address.is_link_local:
         return "in the link-local range"
-    is_near = address in (_NEAR_6 if address.version == 6 else _NEAR_4)
-    return "in the link-local multicast range" if is_near else None
+    is_local_multicast = address in (_NEAR_6 if address.version == 6 else _NEAR_4)
+    return "in the link-local multicast range" if is_local_multicast else None
 
 
 _NEAR_4, _NEAR_6 = ip_network("224.0.0.0/24"), ip_network("ff02::/16")
@@ -112,28 +114,28 @@ def _ports(ports: tuple[ServicePort, ...]) -> Causes:
 
 
 def _numbers(ports: tuple[ServicePort, ...], type: str) -> Causes:
-    """Each port is given once, and so is each port of the nodes."""
+    """Validate that ports and node ports are unique, and that ClusterIP has no node ports."""
     seen: set[tuple[str, int]] = set()
-    of_nodes: set[tuple[str, Any]] = set()
+    node_ports: set[tuple[str, Any]] = set()
     for number, port in enumerate(ports):
-        at, on_node = f"spec.ports[{number}]", port.rest.get("nodePort")
-        if on_node and type == "ClusterIP":
+        at, node_port = f"spec.ports[{number}]", port.rest.get("nodePort")
+        if node_port and type == "ClusterIP":
             yield Cause(f"{at}.nodePort", FORBIDDEN, "may not be used when `type` is 'ClusterIP'")
-        if on_node and (port.protocol, on_node) in of_nodes:
-            yield Cause(f"{at}.nodePort", DUPLICATE, f"{on_node} is given twice")
-        of_nodes.add((port.protocol, on_node))
+        if node_port and (port.protocol, node_port) in node_ports:
+            yield Cause(f"{at}.nodePort", DUPLICATE, f"{node_port} is given twice")
+        node_ports.add((port.protocol, node_port))
         if (port.protocol, port.port) in seen:
             yield Cause(at, DUPLICATE, f"{port.port}/{port.protocol} is given twice")
         seen.add((port.protocol, port.port))
 
 
 def _elsewhere(spec: ServiceSpec) -> Causes:
-    """A Service that is only another name for something outside has no address here."""
+    """Validate an ExternalName Service: it needs an externalName and cannot have cluster IPs."""
     for key in ("clusterIPs", "ipFamilies", "ipFamilyPolicy"):
         if spec.rest.get(key) or (key == "clusterIPs" and spec.cluster_ip):
             yield Cause(f"spec.{key}", FORBIDDEN, "may not be set for ExternalName services")
-    said = spec.rest.get("externalName")
-    name = said.removesuffix(".") if isinstance(said, str) else ""
+    external_name = spec.rest.get("externalName")
+    name = external_name.removesuffix(".") if isinstance(external_name, str) else ""
     if not name:
         yield Cause("spec.externalName", REQUIRED, "the field is missing")
     elif (why := not_a_subdomain(name)) is not None:
@@ -141,11 +143,15 @@ def _elsewhere(spec: ServiceSpec) -> Causes:
 
 
 def addresses_are_good(spec: ServiceSpec) -> Causes:
-    """At most one address of each family, and of the families that are asked for."""
-    at, said, families = "spec.clusterIPs", addresses_of(spec), spec.rest.get("ipFamilies") or ()
-    if spec.cluster_ip and said[0] != spec.cluster_ip:
+    """Validate the cluster IPs: at most one per IP family, matching ``ipFamilies``."""
+    at, addresses, families = (
+        "spec.clusterIPs",
+        addresses_of(spec),
+        spec.rest.get("ipFamilies") or (),
+    )
+    if spec.cluster_ip and addresses[0] != spec.cluster_ip:
         yield Cause(at, INVALID, "first value must match `clusterIP`")
-    elif said and not spec.cluster_ip:
+    elif addresses and not spec.cluster_ip:
         yield Cause(at, INVALID, "must be empty when `clusterIP` is not specified")
     for number, family in enumerate(families):
         if family not in FAMILIES:
@@ -153,21 +159,23 @@ def addresses_are_good(spec: ServiceSpec) -> Causes:
             yield Cause(f"spec.ipFamilies[{number}]", NOT_SUPPORTED, what)
         if family in families[:number]:
             yield Cause(f"spec.ipFamilies[{number}]", DUPLICATE, f"{family!r} is given twice")
-    if said[:1] == ("None",):
-        if len(said) > 1:
+    if addresses[:1] == ("None",):
+        if len(addresses) > 1:
             yield Cause(at, INVALID, "'None' must be the first and only value")
         return
-    wrong = [number for number, each in enumerate(said) if not_an_address(each) is not None]
-    for number in wrong:
-        what = f"expected an IP address, 'None' or nothing, found {said[number]!r}"
+    malformed = [
+        number for number, each in enumerate(addresses) if not_an_address(each) is not None
+    ]
+    for number in malformed:
+        what = f"expected an IP address, 'None' or nothing, found {addresses[number]!r}"
         yield Cause(f"{at}[{number}]", INVALID, what)
-    if len(said) > 2:
+    if len(addresses) > 2:
         yield Cause(at, INVALID, "may only hold up to 2 values")
-    if wrong:
+    if malformed:
         return
-    if len(said) > 1 and len(set(map(family_of, said))) < 2:
+    if len(addresses) > 1 and len(set(map(family_of, addresses))) < 2:
         yield Cause(at, INVALID, "may specify no more than one IP for each IP family")
-    for number, (address, family) in enumerate(zip(said, families, strict=False)):
+    for number, (address, family) in enumerate(zip(addresses, families, strict=False)):
         if family in FAMILIES and family_of(address) != family:
             what = f"expected an {family} value as indicated by `ipFamilies[{number}]`"
             yield Cause(f"{at}[{number}]", INVALID, what)
@@ -177,7 +185,7 @@ _NEARNESS = ("PreferClose", "PreferSameNode", "PreferSameZone")
 
 
 def _of_type(spec: ServiceSpec) -> Causes:
-    """What only some types of Services can say."""
+    """Validate the fields that only some Service types may set."""
     carried, only = spec.rest, "may only be used when `type` is 'LoadBalancer'"
     if spec.type != "LoadBalancer":
         if carried.get("loadBalancerSourceRanges"):
@@ -193,22 +201,24 @@ def _of_type(spec: ServiceSpec) -> Causes:
         name = carried.get("loadBalancerClass")
         if name is not None and (why := not_a_qualified_name(str(name))) is not None:
             yield Cause("spec.loadBalancerClass", INVALID, f"{name!r}: {why}")
-    near = carried.get("trafficDistribution")
-    if near is not None and near not in _NEARNESS:
-        what = f"expected one of {', '.join(_NEARNESS)}, found {near!r}"
+    distribution = carried.get("trafficDistribution")
+    if distribution is not None and distribution not in _NEARNESS:
+        what = f"expected one of {', '.join(_NEARNESS)}, found {distribution!r}"
         yield Cause("spec.trafficDistribution", NOT_SUPPORTED, what)
-    is_outside = spec.type in ("NodePort", "LoadBalancer") or bool(carried.get("externalIPs"))
-    if carried.get("externalTrafficPolicy") and not is_outside:
+    is_external = spec.type in ("NodePort", "LoadBalancer") or bool(carried.get("externalIPs"))
+    if carried.get("externalTrafficPolicy") and not is_external:
         what = "may only be set for externally-accessible services"
         yield Cause("spec.externalTrafficPolicy", INVALID, what)
-    is_checked = spec.type == "LoadBalancer" and carried.get("externalTrafficPolicy") == "Local"
-    if carried.get("healthCheckNodePort") and not is_checked:
+    has_health_check = (
+        spec.type == "LoadBalancer" and carried.get("externalTrafficPolicy") == "Local"
+    )
+    if carried.get("healthCheckNodePort") and not has_health_check:
         what = "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` 'Local'"
         yield Cause("spec.healthCheckNodePort", INVALID, what)
 
 
 def service_change(old: Service, new: Service) -> Causes:
-    """The first address that a Service has got stays; the second comes and goes.
+    """Validate a Service update: the primary IP is fixed, a secondary may be added or removed.
 
     Models ``validateLoadBalancerClassField``, ``validateUpgradeDowngradeClusterIPs`` and
     ``validateUpgradeDowngradeIPFamilies``.
@@ -219,27 +229,27 @@ def service_change(old: Service, new: Service) -> Causes:
         yield Cause("spec.loadBalancerClass", INVALID, "may not change once set")
     if types[1] != "LoadBalancer" and classes[1] is not None:
         yield Cause("spec.loadBalancerClass", FORBIDDEN, "is for the type LoadBalancer")
-    checked = [each.spec.rest.get("healthCheckNodePort") for each in (old, new)]
-    if types[1] == "LoadBalancer" and all(checked) and checked[0] != checked[1]:
+    health_ports = [each.spec.rest.get("healthCheckNodePort") for each in (old, new)]
+    if types[1] == "LoadBalancer" and all(health_ports) and health_ports[0] != health_ports[1]:
         yield Cause("spec.healthCheckNodePort", FORBIDDEN, "field is immutable")
     if "ExternalName" in types:
         return
-    was, now = addresses_of(old.spec), addresses_of(new.spec)
-    if was[:1] == now[:1] == ("None",):
+    old_ips, new_ips = addresses_of(old.spec), addresses_of(new.spec)
+    if old_ips[:1] == new_ips[:1] == ("None",):
         return
-    if was[:1] != ("None",) and now and any(addresses_are_good(new.spec)):
-        return  # the allocator has refused them before anybody compares
-    if was and not now:
+    if old_ips[:1] != ("None",) and new_ips and any(addresses_are_good(new.spec)):
+        return  # the allocator rejects these IPs before they are compared
+    if old_ips and not new_ips:
         yield Cause("spec.clusterIPs[0]", INVALID, "primary clusterIP can not be unset")
-    for number, (before, after) in enumerate(zip(was, now, strict=False)):
+    for number, (before, after) in enumerate(zip(old_ips, new_ips, strict=False)):
         if before != after:
             yield Cause(f"spec.clusterIPs[{number}]", INVALID, "may not change once set")
-    if len(was) > len(now) == 1 and new.spec.rest.get("ipFamilyPolicy") != "SingleStack":
+    if len(old_ips) > len(new_ips) == 1 and new.spec.rest.get("ipFamilyPolicy") != "SingleStack":
         what = "must be set to 'SingleStack' when releasing the secondary clusterIP"
         yield Cause("spec.ipFamilyPolicy", INVALID, what)
-    families, wanted = (each.spec.rest.get("ipFamilies") or () for each in (old, new))
+    families, new_families = (each.spec.rest.get("ipFamilies") or () for each in (old, new))
     is_single = new.spec.rest.get("ipFamilyPolicy") == "SingleStack"
-    if len(families) > len(wanted) == 1 < len(now) and not is_single:
+    if len(families) > len(new_families) == 1 < len(new_ips) and not is_single:
         yield Cause("spec.ipFamilyPolicy", INVALID, "expected SingleStack to give up a family")
-    if families and wanted and families[0] != wanted[0]:
+    if families and new_families and families[0] != new_families[0]:
         yield Cause("spec.ipFamilies[0]", INVALID, "may not change once set")

@@ -1,1 +1,1 @@
-"""What Kubernetes' published OpenAPI says of the kinds: fields, types, keys, patch strategies."""
+"""The published Kubernetes OpenAPI schema: fields, types, list keys and patch strategies."""

@@ -1,9 +1,9 @@
-"""Values that Kubernetes does not write: what is empty, unless that says something.
+"""The ``omitempty`` rules: which empty values Kubernetes leaves out of serialized objects.
 
-Models ``omitempty`` of the Go types in k8s.io/api. An empty list, an empty map, 0, false and "" are
-left out when an object is written, and so are gone once it was stored; except where the field is a
-pointer, so that nothing said and zero are two things. The published schema does not tell which are;
-they stand here. Rules of this file: fields that are required are always written.
+Models ``omitempty`` on the Go types in k8s.io/api. An empty list, an empty map, 0, false and "" are
+omitted on serialization, so they disappear once an object is stored. Pointer fields are the
+exception, because for them unset and zero differ. The published schema does not mark pointers, so
+they are listed here. Required fields are always serialized.
 """
 
 from __future__ import annotations
@@ -110,7 +110,7 @@ def _pointers() -> Mapping[str, frozenset[str]]:
 
 
 def is_written(value: Any, name: str, key: str, field: Field) -> bool:
-    """Whether Kubernetes writes the field ``key`` of the struct ``name`` when it has this value."""
+    """Return whether Kubernetes serializes this value of the field ``key`` of struct ``name``."""
     if value is None:
         return False
     if field.required or (

@@ -1,12 +1,17 @@
-"""The published OpenAPI as tables: the fields of every struct, and whether data keeps to them.
+"""Parser for the OpenAPI schema tables, and schema validation of JSON data.
 
-``tables.py`` has one line a struct (``core/v1/Container``): its name, then its fields, each
-``name:type``. A ``!`` behind the name: it has to be there. A type is a leaf, a struct, or
-``[]``/``{}`` and the type of the items. Behind the type: ``#`` for a map that has one owner,
-``@`` the keys of a list that is a map (``@containerPort,protocol``), alone for a set, ``~`` the
-merge key and ``^`` the strategy of a strategic merge patch, ``=`` the values of an enumeration. A
-``#`` behind a struct's name: it has one owner. Rules of this file: shapes only; what has to hold
-between fields is ``validation``'s. null is absence, as everywhere in the API.
+``tables.py`` has one line per struct: its name (``core/v1/Container``), then each field as
+``name:type``. A type is a scalar, a struct, or ``[]``/``{}`` followed by the item type. A ``!``
+after a field name marks a required field, and a ``#`` after a struct name an atomic struct (one
+with a single owner). These markers can follow a type:
+
+- ``#``: an atomic map.
+- ``@``: the keys of a list-map (``@containerPort,protocol``); without keys, a set.
+- ``~``, ``^``: the merge key and the strategy of a strategic merge patch.
+- ``=``: the values of an enum.
+
+This module checks only structure; rules that relate fields are in ``validation``. As everywhere in
+the API, a null is treated as an absent field.
 """
 
 from __future__ import annotations
@@ -43,15 +48,16 @@ _FIELD = re.compile(
 
 @frozen
 class Field:
-    """A field of a struct.
+    """The schema of one struct field.
 
-    ``type``: a leaf, a struct, or ``[]``/``{}`` and the type of the items. ``required``: it has
-    to be there. ``is_atomic``: it has one owner, in apply; false for maps whose entries and lists
-    whose items have owners. ``list_keys``: the fields that tell the items of such a list apart,
-    empty for a set.
-    ``merge_key``: the field that does so in a strategic merge patch, "" for none. ``strategy``:
-    how such a patch is taken: merge, replace, retainKeys. ``values``: all that there are, empty
-    when it is no enumeration.
+    - ``type``: a scalar, a struct, or ``[]``/``{}`` followed by the item type.
+    - ``required``: whether the field must be present.
+    - ``is_atomic``: whether it has a single owner in server-side apply; false for maps and lists
+      whose entries are owned separately.
+    - ``list_keys``: the fields that identify the items of a non-atomic list; empty for a set.
+    - ``merge_key``: the field that identifies items in a strategic merge patch, or "".
+    - ``strategy``: the strategic merge patch strategies: merge, replace, retainKeys.
+    - ``values``: the allowed values of an enum; otherwise empty.
     """
 
     type: str
@@ -70,7 +76,7 @@ def _lines() -> Mapping[str, str]:
 
 @cache
 def struct(name: str) -> Mapping[str, Field]:
-    """The fields of a struct, by JSON name. Raises ``KeyError`` for a name that is none."""
+    """Return a struct's fields by JSON name, or raise ``KeyError`` for an unknown struct."""
     fields = {}
     for text in _lines()[name].removeprefix("# ").split():
         found = _FIELD.match(text)
@@ -88,22 +94,22 @@ def struct(name: str) -> Mapping[str, Field]:
 
 
 def is_atomic(name: str) -> bool:
-    """Whether a struct has one owner, in apply, and not one a field."""
+    """Return whether a struct has a single owner in server-side apply, not one per field."""
     return _lines()[name].startswith("#")
 
 
 def struct_of(api_version: str, kind: str) -> str | None:
-    """The name of a kind's struct (``apps/v1/Deployment``), None where the tables have none."""
+    """Return a kind's struct name (``apps/v1/Deployment``), or None if it is not in the tables."""
     group, _, version = api_version.rpartition("/")
     name = f"{group.partition('.')[0] or 'core'}/{version}/{kind}"
     return name if name in _lines() else None
 
 
 def check(data: Any, name: str, path: str = "", *, strict: bool = True) -> Iterator[Cause]:
-    """Where the JSON data is no struct of that name, in the order of the data.
+    """Validate JSON data against the named struct, yielding causes in the order of the data.
 
-    ``strict``: fields that have to be there are, and enumerations are kept; else only names and
-    types are looked at, which is all that is asked of a status.
+    With ``strict``, required fields and enum values are checked too. Otherwise only field names and
+    types are checked, as is always the case for a status.
     """
     if not isinstance(data, dict):
         yield Cause(path, TYPE_INVALID, f"expected an object, found {words(data)}")
@@ -195,7 +201,7 @@ def _check_quantity(value: Any, path: str) -> Iterator[Cause]:
 
 
 def _number(value: int | float | str) -> str:
-    """A quantity as text; whole numbers too long for ``str`` are none."""
+    """Convert a quantity to text. An integer too long for ``str`` gives an invalid quantity."""
     if isinstance(value, int) and abs(value) >= 10**40:
         return "1" + 70 * "0"
     return str(value)

@@ -1,9 +1,9 @@
-"""Who can own what: the parts that objects are merged by when they are applied.
+"""Merge schemas for server-side apply: how objects divide into separately owned fields.
 
-Models the schemas of structured-merge-diff as kube-openapi makes them, from
-``x-kubernetes-list-type`` and ``x-kubernetes-map-type``. Rules of this file: a shape says how one
-value is taken apart; it comes from the published schema's tables, from a custom resource's
-structural schema, or from the value itself where there is no schema.
+Models the structured-merge-diff schemas that kube-openapi derives from ``x-kubernetes-list-type``
+and ``x-kubernetes-map-type``. A shape describes how one value divides. It comes from the published
+schema tables, from a custom resource's structural schema, or, without a schema, from the value
+itself.
 """
 
 from __future__ import annotations
@@ -18,31 +18,31 @@ from wavetank.model.api.schema import openapi
 
 
 class Shape(Protocol):
-    """How a value is taken apart, object or list; a value of neither sort is one part."""
+    """The ownership structure of an object or a list. Any other value is a single field."""
 
     @property
     def is_atomic(self) -> bool:
-        """Whether an object of this shape is not taken apart: it has one owner."""
+        """Whether an object of this shape has a single owner instead of one per field."""
 
     @property
     def list_keys(self) -> tuple[str, ...] | None:
-        """The fields that tell a list's items apart, () for a set, None when it has one owner."""
+        """The fields that identify a list's items: () for a set, None for an atomic list."""
 
     def has_field(self, name: str) -> bool:
-        """Whether an object of this shape has a field of that name, whatever its value."""
+        """Return whether the schema declares a field of this name."""
 
     def inside(self, name: str = "") -> Shape:
-        """The shape of a field, or of the items of a list or a map."""
+        """Return the shape of a field, or of the items of a list or a map."""
 
     def default_of(self, name: str) -> Any:
-        """What a field is when nothing is said, as far as items are told apart by it, or None."""
+        """Return the default of a field that serves as a list key, or None."""
 
 
 @frozen
 class Published:
-    """The shape of a type of the published schema.
+    """The shape of a type in the published schema.
 
-    ``type``: as ``openapi.Field`` has it. ``is_atomic``, ``list_keys``: see :class:`Shape`.
+    ``type``: as in ``openapi.Field``. ``is_atomic``, ``list_keys``: see :class:`Shape`.
     """
 
     type: str
@@ -80,7 +80,7 @@ def _inside(type: str, name: str) -> Shape:
 
 @frozen
 class Deduced:
-    """The shape of a value without a schema: each entry of a map has an owner, a list has one.
+    """The shape of a value without a schema: map entries are owned separately, lists are atomic.
 
     ``is_atomic``, ``list_keys``: see :class:`Shape`.
     """
@@ -103,9 +103,9 @@ ANY = Deduced()
 
 @frozen(eq=False)
 class Structural:
-    """The shape that a structural schema (JSON data of a CustomResourceDefinition) gives a value.
+    """The shape of a value that a CustomResourceDefinition's structural schema describes.
 
-    ``schema``: that of the value.
+    ``schema``: the value's schema, as JSON data.
     """
 
     schema: Mapping[str, Any]
@@ -143,7 +143,7 @@ METADATA = Published("meta/v1/ObjectMeta")
 
 @frozen(eq=False)
 class CustomResource:
-    """The shape of a whole custom resource: its metadata is like everybody's.
+    """The shape of a whole custom resource, whose metadata is the standard ObjectMeta.
 
     ``schema``: its structural schema. ``is_atomic``, ``list_keys``: see :class:`Shape`.
     """
@@ -163,12 +163,11 @@ class CustomResource:
 
 
 Schema: TypeAlias = str | Mapping[str, Any] | None
-"""What is known of a kind: its struct's name in the tables, the ``openAPIV3Schema`` of a custom
-resource, or nothing."""
+"""A kind's schema: a struct name in the tables, a custom ``openAPIV3Schema``, or None."""
 
 
 def shape_of(schema: Schema) -> Shape:
-    """The shape of the objects of a kind."""
+    """Return the shape of the objects of a kind with this schema."""
     if schema is None:
         return ANY
     if isinstance(schema, str):

@@ -1,8 +1,8 @@
-"""Fields that Kubernetes writes although they say nothing; ``omitted`` has the opposite.
+"""Fields that Kubernetes serializes even when they are unset; ``omitted`` is the opposite.
 
-Models the fields of k8s.io/api without ``omitempty``, and structs that are no pointers. Rules of
-this file: the model does not keep them. They are added where an object is told, dropped where one
-is read, and owned by nobody.
+Models the fields in k8s.io/api that lack ``omitempty`` or are non-pointer structs. The model does
+not store these fields. They are added when an object is returned, dropped when one is received, and
+owned by no field manager.
 """
 
 from __future__ import annotations
@@ -36,13 +36,13 @@ _TIMED = ("Condition", "/Event", "/ContainerStateRunning", "/ContainerStateTermi
 
 @cache
 def unset(name: str) -> Mapping[str, Any]:
-    """Of a struct: those fields, each with the JSON data that stands for nothing."""
+    """Return a struct's always-serialized fields, each with its JSON value when unset."""
     found, fields = dict(_UNSET.get(name, {})), struct(name)
     if name.endswith(_TIMED):
         found |= {key: None for key, field in fields.items() if field.type in ("time", "micro")}
     if name.endswith("Condition") and "status" in fields:
         found |= {"type": "", "status": ""}
     if "nodeInfo" in fields:
-        about = struct(fields["nodeInfo"].type)
-        found["nodeInfo"] = {key: "" for key, field in about.items() if field.required}
+        node_info = struct(fields["nodeInfo"].type)
+        found["nodeInfo"] = {key: "" for key, field in node_info.items() if field.required}
     return found
