@@ -1,9 +1,9 @@
-"""Who has to leave a tainted node, and when.
+"""Taint eviction controller: deletes pods that do not tolerate a NoExecute taint.
 
-Models ``pkg/controller/tainteviction``. Rules of this file: one moment a pod. It begins when the
-pod is first found not to stand the taints of its node for ever, and what comes to the taints later
-does not move it; it is forgotten when the pod may stay after all. A pod that does not stand one of
-them at all leaves at once.
+Models ``pkg/controller/tainteviction``. Each pod has one eviction timer. It starts when the pod is
+first found not to tolerate its node's taints indefinitely. Later taint changes do not reset it, but
+it is cancelled if the pod may stay after all. A pod that does not tolerate one of the taints at all
+is evicted immediately.
 """
 
 from __future__ import annotations
@@ -26,15 +26,16 @@ NOT_READY = "node.kubernetes.io/not-ready"
 TARGET = "DisruptionTarget"
 
 TOLERATED_SECONDS = 300
-"""How long pods that say nothing of it stay on a node that is lost."""
+"""Default tolerationSeconds for the not-ready and unreachable taints."""
 
 
 @frozen
 class Eviction:
-    """A pod that has to leave its node.
+    """A scheduled eviction.
 
-    ``uid``: the pod's. ``since``: when that was found, in seconds on the controller's clock;
-    ``after``: so many seconds later it is deleted.
+    - ``uid``: the pod's UID.
+    - ``since``: when the eviction was scheduled, in seconds on the controller's clock.
+    - ``after``: seconds from then until the pod is deleted.
     """
 
     uid: Uid
@@ -43,15 +44,14 @@ class Eviction:
 
 
 Evictions = FrozenMap[ObjectKey, Eviction]
-"""The pods that have to leave, by key."""
+"""Scheduled evictions by pod key."""
 
 
 def tolerated_for(pod: Pod, taint: Taint) -> int | None:
-    """Seconds that a pod stays on a node with this taint, 0: none; None for ever.
+    """Return how many seconds the pod tolerates the taint: 0 for not at all, None for forever.
 
-    A pod that says nothing of a node that is lost gets the default that admission adds
-    (DefaultTolerationSeconds); any other taint evicts it at once. Of several tolerations the first
-    counts.
+    The first matching toleration applies. Without one, the not-ready and unreachable taints get the
+    default that admission adds (DefaultTolerationSeconds), and any other taint evicts immediately.
     """
     for toleration in pod.spec.tolerations:
         if tolerates(toleration, taint):
@@ -61,38 +61,38 @@ def tolerated_for(pod: Pod, taint: Taint) -> int | None:
 
 
 def stays_for(pod: Pod, taints: Iterable[Taint]) -> int | None:
-    """Seconds that the pod stands all of these taints, None for ever."""
+    """Return how many seconds the pod tolerates all of the taints, or None for forever."""
     limits = [tolerated_for(pod, taint) for taint in taints]
     return min((limit for limit in limits if limit is not None), default=None)
 
 
 def evictions_of(view: View, known: Evictions, nodes: Iterable[Node]) -> Evictions:
-    """Who has to leave now, and since when: those ``known`` keep their moment."""
-    found: dict[ObjectKey, Eviction] = {}
+    """Return the scheduled evictions. Those already in ``known`` keep their timer."""
+    evictions: dict[ObjectKey, Eviction] = {}
     for node in nodes:
         taints = [taint for taint in node.spec.taints if taint.effect == "NoExecute"]
         if not taints:
             continue
         for pod in view.on_node(Pod, node.metadata.name):
-            stays = None if is_deleting(pod) else stays_for(pod, taints)
-            if stays is None:
+            seconds = None if is_deleting(pod) else stays_for(pod, taints)
+            if seconds is None:
                 continue
             key, uid = key_of(pod), pod.metadata.uid
-            before = known.get(key)
-            if before is not None and before.uid == uid and stays:
-                found[key] = before
+            existing = known.get(key)
+            if existing is not None and existing.uid == uid and seconds:
+                evictions[key] = existing
             else:
-                found[key] = Eviction(uid, view.now, stays)
-    return known if found == known else FrozenMap(found)
+                evictions[key] = Eviction(uid, view.now, seconds)
+    return known if evictions == known else FrozenMap(evictions)
 
 
 def overdue(evictions: Evictions, now: int) -> tuple[ObjectKey, ...]:
-    """The keys of the pods whose time on their node is over."""
+    """Return the keys of the pods whose eviction is due."""
     return tuple(key for key, each in evictions.items() if now - each.since >= each.after)
 
 
 def as_target(status: PodStatus, reason: str, now: int) -> PodStatus:
-    """The status of a pod that is deleted through no fault of its own, which a Job may ask for."""
+    """Return the status with the DisruptionTarget condition set, which a Job can match on."""
     conditions = {each.type: each for each in status.conditions}
     before = conditions.get(TARGET)
     since = before.last_transition_time if before and before.status == "True" else now

@@ -1,8 +1,8 @@
-"""Volumes and claims in use outlive their deletion: two controllers that let them go afterwards.
+"""PVC and PV protection controllers: delay deletion of claims and volumes that are in use.
 
-Models ``pkg/controller/volume/pvcprotection`` and ``pvprotection``. Rules of this file: a claim is
-in use while a pod that names it has a node, ended or not; a volume while it is bound. What has no
-finalizer yet, for it was made where nobody gives it one, gets it here.
+Models ``pkg/controller/volume/pvcprotection`` and ``pvprotection``. A claim is in use while a
+scheduled pod references it, even a terminal pod. A volume is in use while it is bound. An object
+that was created without the protection finalizer gets it here.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ from wavetank.model.sorts import ProcessName
 
 @program
 def reconcile_claim(view: View, key: str) -> Reconciling:
-    """Hold a claim that pods use, and let go one that is to be deleted and is used no more."""
+    """Add a claim's protection finalizer, or remove it once the claim is terminating and unused."""
     claim = view.get(PersistentVolumeClaim, key)
     if claim is None:
         return None
     is_used = False
-    if is_deleting(claim):  # the cache may not show its pod yet
+    if is_deleting(claim):  # list live: the cache may not have the pod yet
         pods: Response = yield List(Pod.kind, f"{claim.metadata.namespace}/")
         if not pods.ok:
             return try_again(pods.reason)
@@ -39,7 +39,7 @@ def reconcile_claim(view: View, key: str) -> Reconciling:
 
 @program
 def reconcile_volume(view: View, key: str) -> Reconciling:
-    """The same for a volume that is bound to a claim."""
+    """Add a volume's protection finalizer, or remove it once it is terminating and unbound."""
     volume = view.get(PersistentVolume, key)
     if volume is None:
         return None
@@ -53,12 +53,12 @@ def _held(view: View, obj: KubeObject, is_used: bool) -> Reconciling:
     elif is_used:
         return Reconciled(note="it is in use")
     else:
-        left = tuple(each for each in metadata.finalizers if each != name)
-        wanted = evolve(obj, metadata=evolve(metadata, finalizers=left))
+        finalizers = tuple(each for each in metadata.finalizers if each != name)
+        wanted = evolve(obj, metadata=evolve(metadata, finalizers=finalizers))
     if wanted.metadata.finalizers == metadata.finalizers:
         return None
-    answer: Response = yield view.update(wanted)
-    return Reconciled() if answer.ok or answer.code == 404 else try_again(answer.reason)
+    response: Response = yield view.update(wanted)
+    return Reconciled() if response.ok or response.code == 404 else try_again(response.reason)
 
 
 def _claims(view: View, event: WatchEvent) -> tuple[str, ...]:

@@ -1,8 +1,8 @@
-"""The controller of volumes: a claim gets its volume.
+"""Simplified volume binder: marks every claim as Bound.
 
-Stands for ``pkg/controller/volume/persistentvolume`` and the provisioner behind a storage class,
-one that always has room. Rules of this file: a claim is bound or waits, and the volume itself is no
-object here. It runs only where a world's ``controllers`` name it.
+Stands in for ``pkg/controller/volume/persistentvolume`` and a storage class provisioner with
+unlimited capacity. A claim is either pending or bound; no PersistentVolume object is created. It
+runs only if the configuration lists it in ``controllers``.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ BOUND = "Bound"
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Bind a claim that waits."""
+    """Bind one pending claim."""
     claim = view.get(PersistentVolumeClaim, key)
     if claim is None or is_deleting(claim) or claim.status.phase == BOUND:
         return None
-    answer: Response = yield view.update_status(evolve(claim, status=VolumeStatus(phase=BOUND)))
-    return Reconciled(note="it is bound") if answer.ok else try_again(answer.reason)
+    response: Response = yield view.update_status(evolve(claim, status=VolumeStatus(phase=BOUND)))
+    return Reconciled(note="it is bound") if response.ok else try_again(response.reason)
 
 
 VOLUMES = Controller(

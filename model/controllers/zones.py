@@ -1,8 +1,8 @@
-"""How many nodes of a zone are silent, and how fast others may then be emptied.
+"""Zone health states and the node eviction rates that follow from them.
 
-Models ``ComputeZoneState`` and the rate limiters of the node lifecycle controller. Rules of this
-file: plain numbers in and out. The more of a zone is silent at once, the more likely it is that the
-fault is not with the nodes: so evictions become rarer, or stop.
+Models ``ComputeZoneState`` and the rate limiters of the node lifecycle controller as pure
+functions. The more nodes of a zone are unhealthy at once, the less likely it is that the nodes
+themselves are at fault, so evictions slow down or stop.
 """
 
 from __future__ import annotations
@@ -16,14 +16,18 @@ REGION = "topology.kubernetes.io/region"
 ZONE = "topology.kubernetes.io/zone"
 
 SECONDS_BETWEEN = 10
-"""Between two nodes of a zone that are emptied: ``--node-eviction-rate`` is 0.1 a second."""
+"""Seconds between node evictions in a zone (``--node-eviction-rate`` is 0.1 per second)."""
 
 SECONDS_BETWEEN_PARTIAL = 100
-"""The same for a large zone that is partly silent (``--secondary-node-eviction-rate``)."""
+"""Interval in seconds for a large, partially disrupted zone
+(``--secondary-node-eviction-rate``).
+"""
 
 
 class ZoneState(Enum):
-    """How a zone is: ``PARTIAL`` when 55 % of its nodes are silent, three at least."""
+    """Health of a zone. ``PARTIAL``: at least 55% of its nodes, and at least three, are not
+    ready.
+    """
 
     NORMAL = "normal"
     PARTIAL = "partial disruption"
@@ -31,13 +35,13 @@ class ZoneState(Enum):
 
 
 def zone_of(node: Node) -> str:
-    """The zone of a node, with its region; "/" for a node without either."""
+    """Return the node's zone as ``region/zone``; "/" if it has neither label."""
     labels = node.metadata.labels
     return f"{labels.get(REGION, '')}/{labels.get(ZONE, '')}"
 
 
 def zone_state(ready: int, silent: int) -> ZoneState:
-    """The state of a zone of so many nodes that are ready, and so many that are not."""
+    """Return the state of a zone with ``ready`` ready nodes and ``silent`` not-ready nodes."""
     if silent and not ready:
         return ZoneState.FULL
     if silent > 2 and 100 * silent >= 55 * (silent + ready):
@@ -46,10 +50,10 @@ def zone_state(ready: int, silent: int) -> ZoneState:
 
 
 def seconds_between(state: ZoneState, size: int, large: int) -> int | None:
-    """Seconds between two nodes of a zone that are emptied, None: none is.
+    """Return the seconds between node evictions in a zone, or None if evictions are stopped.
 
-    ``size``: nodes in the zone; ``large``: with more than that evictions go on, more slowly, where
-    the zone is partly silent.
+    ``size`` is the number of nodes in the zone. In a partial disruption, evictions continue at a
+    lower rate only if it exceeds ``large``.
     """
     if state is not ZoneState.PARTIAL:
         return SECONDS_BETWEEN
@@ -57,6 +61,6 @@ def seconds_between(state: ZoneState, size: int, large: int) -> int | None:
 
 
 def is_full_disruption(states: Iterable[ZoneState]) -> bool:
-    """Whether every zone is silent, so that the fault is more likely on our side."""
-    found = tuple(states)
-    return bool(found) and all(state is ZoneState.FULL for state in found)
+    """Return whether all zones are fully disrupted, which suggests a control plane fault."""
+    all_states = tuple(states)
+    return bool(all_states) and all(state is ZoneState.FULL for state in all_states)

@@ -1,1 +1,1 @@
-"""The kubelet: what a node runs, and how it tells the API."""
+"""The kubelet: runs the pods of a node and reports their status to the API server."""

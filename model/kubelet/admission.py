@@ -1,11 +1,13 @@
-"""Whether a node takes a pod on: when it is new, and again whenever the kubelet starts.
+"""Kubelet pod admission, for new pods and for all pods after a kubelet restart.
 
-Models ``HandlePodAdditions`` (pkg/kubelet/kubelet.go) and ``generalFilter`` (pkg/kubelet/lifecycle/
-predicate.go). Rules of this file: a kubelet that starts knows nothing of what it has admitted
-before. All pods of its node are new to it, the oldest first, and one that does not fit any more is
-refused though it runs. Labels may be newer than the kubelet's cache: before it refuses a pod for
-their sake it asks. Of containers that run it takes over who is ready, from the status that the
-API has of the same containers.
+Models ``HandlePodAdditions`` (pkg/kubelet/kubelet.go) and ``generalFilter``
+(pkg/kubelet/lifecycle/predicate.go). A restarted kubelet has no record of earlier admissions. It
+admits all of its node's pods again, oldest first, and rejects a pod that no longer fits even if it
+is running.
+
+The cached node labels may be stale, so the kubelet rereads the node before it rejects a pod for
+node affinity. It restores the readiness of running containers from the pod status in the API, if
+that describes the same containers.
 """
 
 from __future__ import annotations
@@ -30,13 +32,13 @@ from wavetank.model.machines.machine import Machine, Sandbox, lacking, with_cont
 from wavetank.model.program import Program
 
 AFFINITY = "NodeAffinity"
-"""Why a pod is refused that asks for other labels than the node has."""
+"""Rejection reason for a pod whose node selector or affinity does not match the node."""
 
 
 def admission_refusal(machine: Machine, pod: Pod, node: Node) -> str | None:
-    """Why the node cannot take the pod, as the reason of its failure; None when it can.
+    """Return the reason for rejecting the pod, or None if it is admitted.
 
-    ``machine``: with all that takes room there already.
+    ``machine`` must contain all pods that already use the node's capacity.
     """
     resource = lacking(machine, requests_of(pod.spec))
     if resource is not None:
@@ -45,48 +47,50 @@ def admission_refusal(machine: Machine, pod: Pod, node: Node) -> str | None:
 
 
 def has_its_labels(pod: Pod, node: Node) -> bool:
-    """Whether the node is one of those that the pod asks for."""
+    """Return whether the node matches the pod's node selector and required node affinity."""
     required = None if pod.spec.affinity is None else pod.spec.affinity.node
     meta = node.metadata
     return node_affinity_matches(pod.spec.node_selector, required, meta.labels, meta.name)
 
 
 def known_node(view: View, machine: Machine) -> Node:
-    """The node as the cache has it; as the kubelet registers it where there is none."""
+    """Return the cached Node, or else the one that the kubelet would register."""
     return view.get(Node, machine.name) or machine.node
 
 
 def asks_again(reason: str | None) -> bool:
-    """Whether the pod is refused for what may just not have come to the cache yet.
+    """Return whether a rejection may be due to a stale cache and needs a live recheck.
 
-    Up to 1.34 nothing was (kubernetes/kubernetes#133997).
+    Kubernetes 1.34 and earlier do not recheck (kubernetes/kubernetes#133997).
     """
     return reason == AFFINITY
 
 
 def refusal(view: View, pod: Pod) -> Program[Ask, Any, str | None]:
-    """Why the pod, of which nothing runs here, is not taken on; None when it is."""
+    """Run admission for a pod that is not on the machine yet; return the rejection reason or
+    None.
+    """
     machine: Machine = yield Inspect()
     reason = admission_refusal(machine, pod, known_node(view, machine))
     if not asks_again(reason):
         return reason
-    found: Response = yield Get(Node.kind, machine.name)
-    if not found.ok:
+    live: Response = yield Get(Node.kind, machine.name)
+    if not live.ok:
         return reason
     machine = yield Inspect()
-    return admission_refusal(machine, pod, found.obj)
+    return admission_refusal(machine, pod, live.obj)
 
 
 def refused_again(view: View, pod: Pod) -> Program[Ask, Any, str | None]:
-    """Why a pod that was there when the kubelet started is not run any longer; None when it is."""
+    """Return why a pod was rejected at kubelet startup, or None. Affinity is rechecked live."""
     memory: Memory = yield Recall()
     uid = pod.metadata.uid
     reason = memory.refused.get(uid)
     if not asks_again(reason):
         return reason
     machine: Machine = yield Inspect()
-    found: Response = yield Get(Node.kind, machine.name)
-    if not found.ok or not has_its_labels(pod, found.obj):
+    live: Response = yield Get(Node.kind, machine.name)
+    if not live.ok or not has_its_labels(pod, live.obj):
         return reason
     memory = yield Recall()
     yield Remember(evolve(memory, refused=memory.refused.discard(uid)))
@@ -94,23 +98,25 @@ def refused_again(view: View, pod: Pod) -> Program[Ask, Any, str | None]:
 
 
 def admit_all(view: View, memory: Memory) -> Program[Ask, Any, None]:
-    """Once in the life of a kubelet: all pods of its node are new to it."""
+    """Run admission for all of the node's pods, once per kubelet start."""
     machine: Machine = yield Inspect()
-    node, taken, refused = known_node(view, machine), evolve(machine, pods=FrozenMap()), {}
-    for own in machine.static:
-        taken = taken.with_pod(_room_of(own))
+    node, admitted, rejected = known_node(view, machine), evolve(machine, pods=FrozenMap()), {}
+    for static_pod in machine.static:
+        admitted = admitted.with_pod(_room_of(static_pod))
     for pod in sorted(view.list(Pod), key=_age):
-        if is_terminal(pod) or any(key_of(pod) == key_of(own) for own in machine.static):
+        if is_terminal(pod) or any(
+            key_of(pod) == key_of(static_pod) for static_pod in machine.static
+        ):
             continue
-        reason = admission_refusal(taken, pod, node)
+        reason = admission_refusal(admitted, pod, node)
         if reason is None:
-            taken = taken.with_pod(_room_of(pod))
+            admitted = admitted.with_pod(_room_of(pod))
         else:
-            refused[pod.metadata.uid] = reason
+            rejected[pod.metadata.uid] = reason
         sandbox = machine.pods.get(pod.metadata.uid)
         if sandbox is not None and not sandbox.is_known:
             yield from take_over_readiness(pod, sandbox, view.now)
-    yield Remember(evolve(memory, has_begun=True, refused=FrozenMap(refused)))
+    yield Remember(evolve(memory, has_begun=True, refused=FrozenMap(rejected)))
 
 
 def _age(pod: Pod) -> tuple[int, str]:
@@ -122,7 +128,7 @@ def _room_of(pod: Pod) -> Sandbox:
 
 
 def take_over_readiness(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, None]:
-    """Containers with a readiness probe are as ready as the API knows of them."""
+    """Restore the readiness of containers with a readiness probe from the pod's API status."""
     probed = {each.name for each in pod.spec.containers if each.readiness_probe is not None}
     ready = {each.name: each for each in pod.status.container_statuses if each.ready}
     runs = tuple(
@@ -136,8 +142,8 @@ def take_over_readiness(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, An
 
 
 def is_of(told: ContainerStatus, run: ContainerRun) -> bool:
-    """Whether the status is about this very container, and not one that ran before it.
+    """Return whether the status describes this container instance rather than an earlier one.
 
-    Until August 2026 that was not asked (kubernetes/kubernetes#141473).
+    Upstream lacked this check until August 2026 (kubernetes/kubernetes#141473).
     """
     return told.restart_count == run.restarts

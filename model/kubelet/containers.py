@@ -1,10 +1,13 @@
-"""Which containers of a pod are to be started now, and which have to wait.
+"""Container start order, restart policy and crash loop backoff.
 
-Models ``computePodActions`` and ``doBackOff`` (pkg/kubelet/kuberuntime) and ``flowcontrol.Backoff``
-of client-go. Rules of this file: init containers run to their end, one after the other; sidecars
-are started on the way, are waited for, and go on; then the others run all at once. One that has
-ended is started again as the restart policy says: at once the first time, then after 10 seconds,
-20, 40, at most five minutes; after ten good minutes it begins anew.
+Models ``computePodActions`` and ``doBackOff`` (pkg/kubelet/kuberuntime) and client-go's
+``flowcontrol.Backoff``. Init containers run to completion, one at a time. Sidecars start in the
+same sequence; the next container waits until they have started, and they keep running. The regular
+containers then start together.
+
+An exited container is restarted according to the restart policy: immediately the first time, then
+after 10, 20, 40 seconds and so on, up to five minutes. The backoff resets after it has run for ten
+minutes.
 """
 
 from __future__ import annotations
@@ -21,14 +24,15 @@ from wavetank.model.sorts import Moment, ObjectKey, Uid
 FIRST_BACK_OFF = 10
 LONGEST_BACK_OFF = 300
 FORGIVEN_AFTER = 2 * LONGEST_BACK_OFF
-"""Seconds between a container's last restart and its end after which it begins anew."""
+"""Seconds from a container's last restart to its exit after which its backoff resets."""
 
 
 @frozen
 class BackOff:
-    """A container was started again at ``since``; the next time it waits ``seconds``.
+    """A container's restart backoff.
 
-    ``since``: in seconds on the kubelet's clock.
+    ``seconds``: the delay before the next restart. ``since``: the time of the last restart, in
+    seconds on the kubelet's clock.
     """
 
     seconds: int
@@ -36,16 +40,17 @@ class BackOff:
 
 
 BackOffs = FrozenMap[str, BackOff]
-"""What a kubelet remembers of containers that it has started again, by ``uid/name``."""
+"""Backoff state of restarted containers, keyed by ``uid/name``."""
 
 
 @frozen
 class Memory:
-    """What a kubelet remembers; gone with its process.
+    """A kubelet's in-memory state, lost on restart.
 
-    ``back_offs``: of containers that it has started again. ``has_begun``: it has admitted the pods
-    that were there when it started; ``refused``: by uid, why it will not run one of those.
-    ``untold``: by key, pods that it has rejected, with the status whose write has failed.
+    - ``back_offs``: the backoff state of restarted containers.
+    - ``has_begun``: whether it has run admission for the pods that existed at startup.
+    - ``refused``: the rejection reasons from that admission, by pod UID.
+    - ``untold``: rejected pods whose status write failed, with that status, by key.
     """
 
     back_offs: BackOffs = FrozenMap()
@@ -55,25 +60,25 @@ class Memory:
 
 
 def _held_against(known: BackOff | None, finished_at: int) -> int:
-    """Seconds that a container waits from its end on."""
+    """Return the backoff delay in seconds, counted from the container's exit."""
     return 0 if known is None or finished_at - known.since > FORGIVEN_AFTER else known.seconds
 
 
 def seconds_to_wait(known: BackOff | None, finished_at: int, now: int) -> int:
-    """For how long a container that has ended is not started again."""
+    """Return the seconds of backoff left before an exited container can restart."""
     return max(0, finished_at + _held_against(known, finished_at) - now)
 
 
 def next_back_off(known: BackOff | None, finished_at: int, now: int) -> BackOff:
-    """What is remembered of a container that is started again now."""
+    """Return the backoff state to record for a container that restarts now."""
     twice = 2 * _held_against(known, finished_at)
     return BackOff(min(twice or FIRST_BACK_OFF, LONGEST_BACK_OFF), now)
 
 
 def should_run_again(run: ContainerRun, restart_policy: str) -> bool:
-    """Whether a container that has ended is started again at all.
+    """Return whether the restart policy restarts an exited container.
 
-    One that was stopped for the sake of a probe has failed, whatever its exit code.
+    A container that was stopped for a failed probe counts as failed, whatever its exit code.
     """
     if run.stage == "sidecar":
         return True
@@ -83,7 +88,9 @@ def should_run_again(run: ContainerRun, restart_policy: str) -> bool:
 
 
 def is_due(pod: Pod, run: ContainerRun, earlier: Sequence[ContainerRun]) -> bool:
-    """Whether the container should run and does not; ``earlier``: those before it in its pod."""
+    """Return whether the container should be started; ``earlier`` are those before it in the
+    pod.
+    """
     if run.state == "running" or any(map(_holds_back, earlier)):
         return False
     return run.exit_code is None or should_run_again(run, pod.spec.restart_policy)
@@ -98,5 +105,5 @@ def _holds_back(run: ContainerRun) -> bool:
 
 
 def to_start(pod: Pod, containers: tuple[ContainerRun, ...]) -> Iterator[ContainerRun]:
-    """The containers whose turn it is, whether or not they have to wait first."""
+    """Return the containers that are due to start, ignoring backoff."""
     return (run for place, run in enumerate(containers) if is_due(pod, run, containers[:place]))

@@ -1,8 +1,8 @@
-"""How long the hooks of a container take.
+"""Duration of container lifecycle hooks (postStart and preStop).
 
-Models ``lifecycle`` (core/v1 ``types.go``) and ``pkg/kubelet/lifecycle``. Rules of this file: a
-hook that sleeps says for how long, be it as ``sleep`` or in its command; of any other the
-container's behaviour does. Hooks never fail.
+Models ``lifecycle`` (core/v1 ``types.go``) and ``pkg/kubelet/lifecycle``. A ``sleep`` action, or a
+sleep in an exec command, gives the duration. For any other hook it comes from the container's
+:class:`Behaviour`. Hooks never fail.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ _SLEEP = re.compile(r"\bsleep\s+(\d{1,6})s?\b")
 
 
 def hook_seconds(container: Container, hook: str, behaviour: Behaviour | None = None) -> int:
-    """For how many seconds the container's hook runs, 0 when it has none."""
-    said = (container.rest.get("lifecycle") or {}).get(hook)
-    if not said:
+    """Return how many seconds the container's hook runs, or 0 if it has none."""
+    handler = (container.rest.get("lifecycle") or {}).get(hook)
+    if not handler:
         return 0
-    if said.get("sleep"):
-        return int(said["sleep"]["seconds"])
-    found = _SLEEP.search(" ".join(map(str, (said.get("exec") or {}).get("command", ()))))
-    if found is not None:
-        return int(found[1])
+    if handler.get("sleep"):
+        return int(handler["sleep"]["seconds"])
+    sleep = _SLEEP.search(" ".join(map(str, (handler.get("exec") or {}).get("command", ()))))
+    if sleep is not None:
+        return int(sleep[1])
     return (behaviour or Behaviour()).hook_takes

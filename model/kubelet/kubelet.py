@@ -1,11 +1,10 @@
-"""The kubelet: makes the node run the pods that are bound to it, and reports.
+"""Kubelet sync loop: runs the pods bound to a node and reports their status.
 
-Models ``syncLoop``, pod admission, the status manager and the lease controller (pkg/kubelet). A
-kubelet is a controller of its node: a key is a pod, or :data:`HEARTBEAT`. Rules of this file: it
-works from its own cache, also while it is cut off, and finds what runs on its machine when it
-starts. It says what there is before it changes it. The API object is removed only when the
-containers have stopped, and only if it is still the same pod (uid). What it remembers besides is in
-``containers.py``.
+Models ``syncLoop``, pod admission, the status manager and the lease controller (pkg/kubelet). The
+kubelet is modelled as a controller whose keys are pod keys or :data:`HEARTBEAT`. It works from its
+own cache, even while partitioned, and discovers the running containers when it starts. It reports
+the current state before changing it. It deletes a Pod object only after the containers have
+stopped, and only if the UID still matches. Its in-memory state is defined in ``containers.py``.
 """
 
 from __future__ import annotations
@@ -59,16 +58,16 @@ HEARTBEAT = "heartbeat"
 HEARTBEAT_SECONDS = 10
 
 WORKERS = 4
-"""Pods that a kubelet works on at once. Real ones have a worker a pod."""
+"""Number of pods that a kubelet syncs concurrently. A real kubelet has one worker per pod."""
 
 
 def kubelet_of(node: str) -> ProcessName:
-    """The name of the process that is the kubelet of this node."""
+    """Return the process name of the node's kubelet."""
     return ProcessName(f"kubelet-{node}")
 
 
 def kubelet(node: str) -> Controller:
-    """The kubelet of this node."""
+    """Build the kubelet controller for a node."""
     return Controller(
         name=kubelet_of(node),
         watches=(f"Pod@{node}", f"Node@{node}"),
@@ -87,33 +86,36 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """The heartbeat, or one pod."""
+    """Run the heartbeat or sync one pod, depending on the key."""
     memory: Memory = yield Recall()
     if not memory.has_begun:
         yield from admit_all(view, memory)
     if key == HEARTBEAT:
         return (yield from heartbeat(view))
-    if untold := memory.untold.get(key):
+    if unreported := memory.untold.get(key):
         yield Remember(evolve(memory, untold=memory.untold.discard(key)))
         pod = view.get(Pod, key)
-        if pod is not None and pod.metadata.uid == untold.metadata.uid and is_active(pod):
-            yield from report_rejected(evolve(pod, status=untold.status))
+        if pod is not None and pod.metadata.uid == unreported.metadata.uid and is_active(pod):
+            yield from report_rejected(evolve(pod, status=unreported.status))
             return None
     return (yield from sync_pod(view, key))
 
 
 def heartbeat(view: View) -> Program[Ask, Any, Reconciled]:
-    """Clean up (``HandlePodCleanups``), renew the lease, register the node, report it ready."""
+    """Clean up pods (``HandlePodCleanups``), renew the Lease, register the node, report it
+    Ready.
+    """
     machine: Machine = yield Inspect()
     name = machine.node.metadata.name
     for static in machine.static:
         if static.metadata.uid not in machine.pods or view.get(Pod, key_of(static)) is None:
-            yield Enqueue((key_of(static),))  # one worker a pod, or an old status could win
+            # sync on the pod's own worker, or a stale status could win
+            yield Enqueue((key_of(static),))
     for sandbox in machine.pods.values():
         if static_pod_of(machine, sandbox.key) is not None:
             continue
         pod = view.get(Pod, sandbox.key)
-        if pod is None or pod.metadata.uid != sandbox.uid:  # it went while no kubelet was looking
+        if pod is None or pod.metadata.uid != sandbox.uid:  # deleted while the kubelet was down
             yield KillPod(sandbox.uid, "its object is gone")
     lease = Lease(
         ObjectMeta(name=name, namespace=NODE_LEASES), LeaseSpec(name, renew_time=view.now)
@@ -121,34 +123,41 @@ def heartbeat(view: View) -> Program[Ask, Any, Reconciled]:
     renewed: Response = yield Update(lease)
     if renewed.code == 404:
         yield Create(lease)
-    short = (yield from relieve(view, (yield Inspect()))) if machine.behaviours else None
+    pressures = (yield from relieve(view, (yield Inspect()))) if machine.behaviours else None
     node = view.get(Node, name)
     if node is None:
         yield Create(machine.node)
         return Reconciled(HEARTBEAT_SECONDS)
-    told = node if short is None else with_shortages(node, short, view.now)
+    updated = node if pressures is None else with_shortages(node, pressures, view.now)
     if machine.attaches:
         machine = yield Inspect()
-        told = with_in_use(told, {v for sandbox in machine.pods.values() for v in sandbox.volumes})
+        updated = with_in_use(
+            updated, {v for sandbox in machine.pods.values() for v in sandbox.volumes}
+        )
     if node.status.ready != "True":
-        ready = with_condition(told.status.conditions, NODE_READY, "True", view.now)
-        told = evolve(told, status=evolve(told.status, conditions=ready))
-    if told != node:
-        yield view.update_status(told)
+        ready = with_condition(updated.status.conditions, NODE_READY, "True", view.now)
+        updated = evolve(updated, status=evolve(updated.status, conditions=ready))
+    if updated != node:
+        yield view.update_status(updated)
     return Reconciled(HEARTBEAT_SECONDS)
 
 
 def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
-    """Bring one pod's containers to where its object wants them, and its status up to date."""
+    """Reconcile one pod's containers with its Pod object, and update its status."""
     pod = view.get(Pod, key)
     machine: Machine = yield Inspect()
     static = static_pod_of(machine, key)
     if static is not None:
-        shown = yield from mirrored(view, machine, static)
-        done = yield from run_pod(view, shown)
-        if pod is not None and shown is static and (done is None or done.requeue_after is None):
-            return Reconciled(SYNC_SECONDS)  # if its mirror could not be replaced, no event follows
-        return done
+        with_status = yield from mirrored(view, machine, static)
+        result = yield from run_pod(view, with_status)
+        if (
+            pod is not None
+            and with_status is static
+            and (result is None or result.requeue_after is None)
+        ):
+            # Resync: no event follows if the mirror pod could not be replaced.
+            return Reconciled(SYNC_SECONDS)
+        return result
     for sandbox in machine.pods.values():
         if sandbox.key == key and (pod is None or sandbox.uid != pod.metadata.uid):
             yield KillPod(sandbox.uid, "its object is gone")
@@ -162,15 +171,15 @@ def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
         return None
     if pod.metadata.deletion_timestamp is not None:
         return (yield from terminate(view, pod, pod.metadata.deletion_timestamp))
-    refused = yield from refused_again(view, pod)
-    if refused is not None:
-        yield from reject(pod, refused, view.now)
+    rejection = yield from refused_again(view, pod)
+    if rejection is not None:
+        yield from reject(pod, rejection, view.now)
         return None
     return (yield from run_pod(view, pod))
 
 
 def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
-    """Take the pod on if the node has room for it; ask its containers, and see if it has to end."""
+    """Admit the pod if it is new, run its probes, and then stop it or keep it running."""
     uid, now = pod.metadata.uid, view.now
     machine: Machine = yield Inspect()
     sandbox = machine.pods.get(uid)
@@ -184,19 +193,19 @@ def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
         sandbox = taken_on(machine, pod, now)
         yield StartPod(sandbox)
     if sandbox.evicted:
-        if sandbox.state == "stopped" or still_runs(sandbox):  # it was told, or it is too early
+        if sandbox.state == "stopped" or still_runs(sandbox):  # already reported, or too early
             return None
-        answer: Response = yield UpdateStatus(evolve(pod, status=last_status(pod, sandbox, now)))
-        if answer.ok:  # until it is told, only the machine knows; the key is tried again
+        response: Response = yield UpdateStatus(evolve(pod, status=last_status(pod, sandbox, now)))
+        if response.ok:  # otherwise only the machine records the eviction, and the key is retried
             yield KillPod(uid, "it is evicted")
             yield Note(evolve(sandbox, state="stopped"))
         return None
     if sandbox.stops_since is None:
-        asked = (yield from probe(pod, sandbox, now)) if sandbox.is_known else sandbox
-        sandbox = with_its_end(pod, asked, now)
+        probed = (yield from probe(pod, sandbox, now)) if sandbox.is_known else sandbox
+        sandbox = with_its_end(pod, probed, now)
         if has_a_shut_gate(pod, machine.granted) != sandbox.gated:
             sandbox = evolve(sandbox, gated=not sandbox.gated, ready_since=now)
-        if sandbox is not asked:
+        if sandbox is not probed:
             yield Note(sandbox)
     if sandbox.stops_since is not None:
         return (yield from wind_down(pod, sandbox, sandbox.stops_since, now))
@@ -206,21 +215,21 @@ def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
 def keep_running(
     pod: Pod, sandbox: Sandbox, now: int, *, is_new: bool
 ) -> Program[Ask, Any, Reconciled | None]:
-    """Tell what there is, start what is missing, and say when to look again.
+    """Report the pod's status, start missing containers, and compute the requeue delay.
 
-    A pod that ``is_new`` and has no volumes to wait for is first told when it has been started.
+    A new pod (``is_new``) with no volumes to wait for is first reported after its containers start.
     """
     waits = [seconds_left(pod, sandbox, now)]
     if follows(pod):
         waits.append(SYNC_SECONDS)
-        there = (yield from read_again(pod, sandbox)) if has_begun(sandbox) else sandbox
-        if there is None:  # a heartbeat has cleared it away
+        refreshed = (yield from read_again(pod, sandbox)) if has_begun(sandbox) else sandbox
+        if refreshed is None:  # a concurrent heartbeat cleaned it up
             return None
-        sandbox = there
-    is_over = has_done_its_work(pod, sandbox)
-    if is_over or not is_new or ("volumes" in pod.spec.rest and pod.status.start_time is None):
+        sandbox = refreshed
+    is_finished = has_done_its_work(pod, sandbox)
+    if is_finished or not is_new or ("volumes" in pod.spec.rest and pod.status.start_time is None):
         pod = yield from report(pod, sandbox)
-    if is_over:
+    if is_finished:
         return None
     if any(to_start(pod, sandbox.containers)):
         waits.append((yield from start_containers(pod, sandbox)))
@@ -230,11 +239,11 @@ def keep_running(
 
 
 def reject(pod: Pod, reason: str, now: int) -> Program[Ask, Any, None]:
-    """The pod fails, and what runs of it is killed."""
+    """Kill the pod's containers and report it as Failed with the rejection reason."""
     key, uid = key_of(pod), pod.metadata.uid
     machine: Machine = yield Inspect()
     sandbox, status = machine.pods.get(uid), evolve(pod.status, start_time=now)
-    if sandbox is not None and not sandbox.containers:  # it was told so
+    if sandbox is not None and not sandbox.containers:  # already reported
         return
     if pod.status.start_time is not None:
         status = last_status(pod, sandbox or taken_on(machine, pod, now), now)
@@ -245,13 +254,13 @@ def reject(pod: Pod, reason: str, now: int) -> Program[Ask, Any, None]:
 
 
 def report_rejected(pod: Pod) -> Program[Ask, Any, None]:
-    """Write its status, and note that until the cache shows it.
+    """Write a rejected pod's status, and record the rejection until the cache reflects it.
 
-    A write that fails may have taken effect: it is repeated, and the pod is not judged again.
+    A failed write may still have been applied, so it is retried without running admission again.
     """
     key = key_of(pod)
-    answer: Response = yield UpdateStatus(pod)
-    if answer.ok:
+    response: Response = yield UpdateStatus(pod)
+    if response.ok:
         yield Note(Sandbox(key, pod.metadata.uid, state="stopped", evicted=pod.status.reason))
     else:
         memory: Memory = yield Recall()

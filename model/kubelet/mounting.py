@@ -1,8 +1,8 @@
-"""The volumes of claims: a pod starts when they are attached to its node.
+"""Kubelet volume manager: a pod starts only once its claims' volumes are attached to the node.
 
-Models the volume manager (pkg/kubelet/volumemanager). Rules of this file: a kubelet first says that
-it uses a volume, then sees whether it is attached, and only then mounts it, so that nobody takes it
-away in between. It says so until nothing of the pod is left on the machine.
+Models pkg/kubelet/volumemanager. The kubelet first reports a volume as in use, then checks that it
+is attached, and only then mounts it, so that it cannot be detached in between. The volume is
+reported as in use until the pod is completely removed from the machine.
 """
 
 from __future__ import annotations
@@ -22,27 +22,27 @@ from wavetank.model.program import Program
 
 
 def mount(pod: Pod) -> Program[Ask, Any, str]:
-    """Have the volumes of the pod's claims. Gives what is missing, in words, "" for nothing."""
+    """Mount the volumes of the pod's claims. Return a message about what is missing, or ""."""
     volumes = []
     for key in claims_of(pod):
-        found: Response = yield Get(PersistentVolumeClaim.kind, key)
+        response: Response = yield Get(PersistentVolumeClaim.kind, key)
         name = key.partition("/")[2]
-        if not found.ok:
+        if not response.ok:
             return f'persistentvolumeclaim "{name}" not found'
-        if found.obj.status.phase != "Bound":
+        if response.obj.status.phase != "Bound":
             return f'persistentvolumeclaim "{name}" is not bound'
-        volumes.append(found.obj.spec.rest["volumeName"])
+        volumes.append(response.obj.spec.rest["volumeName"])
     if not volumes:
         return ""
     machine: Machine = yield Inspect()
     sandbox = machine.pods.get(pod.metadata.uid)
     if sandbox is not None:
         yield Note(evolve(sandbox, volumes=tuple(volumes)))
-    found = yield Get(Node.kind, machine.name)
-    if found.ok and not set(volumes) <= set(in_use_on(found.obj)):
-        used = {*in_use_on(found.obj), *volumes}
-        found = yield UpdateStatus(with_in_use(found.obj, used), found.resource_version)
-    if not found.ok:
-        return f"node {machine.name}: {found.reason}"
-    late = [name for name in volumes if name not in attached_to(found.obj)]
-    return f"volume {late[0]} is not attached yet" if late else ""
+    response = yield Get(Node.kind, machine.name)
+    if response.ok and not set(volumes) <= set(in_use_on(response.obj)):
+        used = {*in_use_on(response.obj), *volumes}
+        response = yield UpdateStatus(with_in_use(response.obj, used), response.resource_version)
+    if not response.ok:
+        return f"node {machine.name}: {response.reason}"
+    unattached = [name for name in volumes if name not in attached_to(response.obj)]
+    return f"volume {unattached[0]} is not attached yet" if unattached else ""

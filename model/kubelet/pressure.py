@@ -1,10 +1,10 @@
-"""A node that runs short of memory or disk: it says so, and evicts pods one after the other.
+"""Node-pressure eviction: reports memory and disk pressure and evicts pods one at a time.
 
-Models the eviction manager (pkg/kubelet/eviction/eviction_manager.go, helpers.go). Rules of this
-file: it looks with each heartbeat, every ten seconds; only hard thresholds are known. A pod that
-uses more than it has requested goes first, then one of a lower priority, then the one that is
-furthest above its request; its status is told when the pod is next worked on. What runs short
-counts as short for five more minutes.
+Models the eviction manager (pkg/kubelet/eviction/eviction_manager.go, helpers.go), with hard
+thresholds only. It runs on every heartbeat (every ten seconds). Pods are ranked by whether their
+usage exceeds their request, then by lowest priority, then by how far usage exceeds the request. An
+evicted pod's status is reported on its next sync. A pressure condition stays true for five minutes
+after the shortage ends.
 """
 
 from __future__ import annotations
@@ -29,28 +29,28 @@ from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
 
 MEMORY, DISK = "MemoryPressure", "DiskPressure"
-"""The conditions of a node."""
+"""Node pressure condition types."""
 
 RESOURCE = {MEMORY: "memory", DISK: "ephemeral-storage"}
 
 SHORT_OF_MEMORY = Taint("node.kubernetes.io/memory-pressure", effect="NoSchedule")
 
 LEAST_MEMORY = 100 * 1024**2
-"""Bytes of memory that are to be free (``memory.available``)."""
+"""Eviction threshold for free memory, in bytes (``memory.available``)."""
 
 LEAST_DISK = 15
-"""Per cent of the disk that are to be free (``imagefs.available``: images are on the same)."""
+"""Eviction threshold for free disk, in percent (``imagefs.available``; images share the disk)."""
 
 TRANSITION_SECONDS = 300
-"""For so long a node still counts as short after it was (``evictionPressureTransitionPeriod``)."""
+"""Seconds that a condition stays true after a shortage (``evictionPressureTransitionPeriod``)."""
 
 CRITICAL = 2_000_000_000
-"""The priority from which on pods are never evicted (``system-cluster-critical``)."""
+"""Pods with at least this priority are never evicted (``system-cluster-critical``)."""
 
 
 @frozen
 class Usage:
-    """How much of one resource a pod has ``used`` and ``requested``; ``priority``: the pod's."""
+    """A pod's ``used`` and ``requested`` amounts of one resource, and its ``priority``."""
 
     used: int
     requested: int
@@ -58,40 +58,42 @@ class Usage:
 
     @property
     def rank(self) -> tuple[bool, int, int]:
-        """Of several pods the one of the lowest rank is evicted."""
+        """The eviction sort key; the pod with the lowest is evicted first."""
         return self.used <= self.requested, self.priority, self.requested - self.used
 
 
 def used_by(sandbox: Sandbox, resource: str, now: int) -> int:
-    """Bytes that the pod's containers use."""
-    of = memory_of if resource == "memory" else disk_of
-    return sum(of(run, now) for run in sandbox.containers)
+    """Return the bytes of the resource that the pod's containers use."""
+    usage_of = memory_of if resource == "memory" else disk_of
+    return sum(usage_of(run, now) for run in sandbox.containers)
 
 
 def shortages(machine: Machine, now: int) -> tuple[str, ...]:
-    """The conditions that are true by what the machine has and what is used."""
+    """Return the pressure conditions whose eviction threshold is currently crossed."""
     status = machine.node.status
-    found = []
+    pressures = []
     for name, resource in RESOURCE.items():
-        has = (status.capacity or status.allocatable).get(resource, 0)
-        least = LEAST_MEMORY if name == MEMORY else has * LEAST_DISK // 100
+        capacity = (status.capacity or status.allocatable).get(resource, 0)
+        threshold = LEAST_MEMORY if name == MEMORY else capacity * LEAST_DISK // 100
         used = sum(used_by(each, resource, now) for each in machine.pods.values())
-        if has and used and has - used < least:
-            found.append(name)
-    return tuple(found)
+        if capacity and used and capacity - used < threshold:
+            pressures.append(name)
+    return tuple(pressures)
 
 
 def next_to_evict(usages: Mapping[str, Usage]) -> str | None:
-    """Which of these pods has to go, None when none may."""
-    able = {key: each for key, each in usages.items() if each.priority < CRITICAL and each.used}
-    return min(able, key=lambda key: (able[key].rank, key), default=None)
+    """Return the key of the pod to evict, or None if no pod can be evicted."""
+    candidates = {
+        key: each for key, each in usages.items() if each.priority < CRITICAL and each.used
+    }
+    return min(candidates, key=lambda key: (candidates[key].rank, key), default=None)
 
 
 def relieve(view: View, machine: Machine) -> Program[Ask, Any, tuple[str, ...]]:
-    """Evict one pod if the machine runs short. Gives the conditions that the node has now."""
-    short = shortages(machine, view.now)
-    if short:
-        resource = RESOURCE[short[0]]
+    """Evict one pod if a threshold is crossed. Return the node's active pressure conditions."""
+    pressures = shortages(machine, view.now)
+    if pressures:
+        resource = RESOURCE[pressures[0]]
         pods: dict[str, Pod] = {
             each.metadata.uid: each for each in view.list(Pod) if not is_terminal(each)
         }
@@ -109,12 +111,12 @@ def relieve(view: View, machine: Machine) -> Program[Ask, Any, tuple[str, ...]]:
             uid = machine.pods[chosen].uid
             yield EvictPod(uid, view.now, f"The node was low on resource: {resource}.")
     memory: Memory = yield Recall()
-    known = memory.back_offs
-    for name in short:
-        known = known.set(name, BackOff(TRANSITION_SECONDS, view.now))
-    if short:
-        yield Remember(evolve(memory, back_offs=known))
-    return tuple(name for name in RESOURCE if _is_short(known.get(name), view.now))
+    back_offs = memory.back_offs
+    for name in pressures:
+        back_offs = back_offs.set(name, BackOff(TRANSITION_SECONDS, view.now))
+    if pressures:
+        yield Remember(evolve(memory, back_offs=back_offs))
+    return tuple(name for name in RESOURCE if _is_short(back_offs.get(name), view.now))
 
 
 def _is_short(last: BackOff | None, now: int) -> bool:
@@ -122,27 +124,27 @@ def _is_short(last: BackOff | None, now: int) -> bool:
 
 
 def with_shortages(node: Node, short: Iterable[str], now: int) -> Node:
-    """The node as its conditions say what is short."""
+    """Return the node with the pressure conditions in ``short`` true and the others false."""
     conditions = node.status.conditions
     for name in RESOURCE:
-        said = condition(conditions, name)
+        existing = condition(conditions, name)
         status = "True" if name in short else "False"
-        if status != ("False" if said is None else said.status):
+        if status != ("False" if existing is None else existing.status):
             conditions = with_condition(conditions, name, status, now)
     return evolve(node, status=evolve(node.status, conditions=conditions))
 
 
 def is_turned_away(node: Node, pod: Pod) -> bool:
-    """Whether a node that runs short takes no such pod (``eviction_manager.go: Admit``).
+    """Return whether node pressure causes the pod to be rejected (``eviction_manager.go: Admit``).
 
-    Short of memory, it takes those that ask for cpu or memory, or tolerate it; short of disk, none
-    but critical ones.
+    Memory pressure rejects BestEffort pods that do not tolerate it, and disk pressure rejects all
+    pods. Critical pods are always admitted.
     """
     if pod.spec.priority >= CRITICAL:
         return False
-    true = {each.type for each in node.status.conditions if each.status == "True"}
-    return DISK in true or (
-        MEMORY in true
+    active = {each.type for each in node.status.conditions if each.status == "True"}
+    return DISK in active or (
+        MEMORY in active
         and qos_class(pod.spec) == "BestEffort"
         and not any(tolerates(each, SHORT_OF_MEMORY) for each in pod.spec.tolerations)
     )

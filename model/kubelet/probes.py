@@ -1,10 +1,12 @@
-"""Probes: what the kubelet finds out by asking a container, and when.
+"""Startup, liveness and readiness probes: their results and when those change.
 
-Models the workers of ``pkg/kubelet/prober`` (worker.go). Rules of this file: a container whose
-behaviour is known answers in stretches, and does not in between; so the moment at which a threshold
-is reached is computed, and nobody asks every ten seconds. Before its startup probe has succeeded no
-other is asked. Probes are asked from the start of the container on, readiness from its startup on.
-What is left out: retries of one probe, what an HTTP answer says, a kubelet that begins anew.
+Models the workers of ``pkg/kubelet/prober`` (worker.go). A container with a known behaviour
+alternates between intervals in which it responds and intervals in which it does not. The time at
+which a threshold is reached is therefore computed, instead of simulating a probe every ten seconds.
+No other probe runs until the startup probe has succeeded. Probe periods count from the container's
+start, or for readiness from the end of its startup.
+
+Not modelled: retries within one probe, the content of HTTP responses, and kubelet restarts.
 """
 
 from __future__ import annotations
@@ -27,11 +29,12 @@ STARTUP, LIVENESS = "startup", "liveness"
 
 @frozen
 class Verdict:
-    """What the probes of a container have led to by now.
+    """The current result of a container's probes.
 
-    ``ready``: it may be sent requests. ``failed``: the probe for which it has to be started again,
-    startup or liveness, "" for none. ``next_change``: when any is another, None: never.
-    ``starting``: as of a :class:`ContainerRun`.
+    - ``ready``: whether the container is ready to receive traffic.
+    - ``failed``: the failed probe that requires a restart ("startup" or "liveness"), or "".
+    - ``next_change``: when the result next changes, or None if it never does.
+    - ``starting``: as in :class:`ContainerRun`.
     """
 
     ready: bool
@@ -41,90 +44,100 @@ class Verdict:
 
 
 def verdict(container: Container, run: ContainerRun, now: int) -> Verdict:
-    """What is known at this time of a container that runs, and when that changes."""
+    """Return the probe result of a running container at time ``now``."""
     began = (run.started_at or 0) + hook_seconds(container, POST_START, run.behaviour)
     if now < began:
         return Verdict(False, "", began, IN_ITS_HOOK)
-    up, startup = began, startup_probe(container)
+    started_up, startup = began, startup_probe(container)
     if startup is not None:
-        when, good = next(turns_of(startup, container, run, began, began), (None, None))
+        when, succeeded = next(turns_of(startup, container, run, began, began), (None, None))
         if when is None or now < when:
             return Verdict(False, "", when, UNPROBED)
-        if not good:
+        if not succeeded:
             return Verdict(False, STARTUP, None, UNPROBED)
-        up = when
-    ends, turns = [], [(up, True)]
+        started_up = when
+    liveness_failures, readiness_changes = [], [(started_up, True)]
     if container.liveness_probe is not None:
-        lives = turns_of(container.liveness_probe, container, run, began, up)
-        ends = [when for when, good in lives if not good]
+        liveness_changes = turns_of(container.liveness_probe, container, run, began, started_up)
+        liveness_failures = [when for when, succeeded in liveness_changes if not succeeded]
     if container.readiness_probe is not None:
-        turns = [(up, False), *turns_of(container.readiness_probe, container, run, up, up)]
-    ready = [good for when, good in turns if when <= now][-1]
-    later = min((when for when in (*ends, *dict(turns)) if when > now), default=None)
-    return Verdict(ready, LIVENESS if any(when <= now for when in ends) else "", later)
+        readiness_changes = [
+            (started_up, False),
+            *turns_of(container.readiness_probe, container, run, started_up, started_up),
+        ]
+    ready = [succeeded for when, succeeded in readiness_changes if when <= now][-1]
+    next_change = min(
+        (when for when in (*liveness_failures, *dict(readiness_changes)) if when > now),
+        default=None,
+    )
+    return Verdict(
+        ready, LIVENESS if any(when <= now for when in liveness_failures) else "", next_change
+    )
 
 
 def startup_probe(container: Container) -> Probe | None:
-    """The probe that holds back the others, None when it has none."""
-    said = container.rest.get("startupProbe")
-    return decode(Probe, thaw(said)) if said else None
+    """Return the container's startup probe, or None."""
+    spec = container.rest.get("startupProbe")
+    return decode(Probe, thaw(spec)) if spec else None
 
 
 def probe_named(container: Container, name: str) -> Probe | None:
-    """The container's startup or liveness probe."""
+    """Return the container's startup or liveness probe, according to ``name``."""
     return startup_probe(container) if name == STARTUP else container.liveness_probe
 
 
 def turns_of(
     probe: Probe, container: Container, run: ContainerRun, base: int, since: int
 ) -> Iterator[tuple[int, bool]]:
-    """(when, well or not): each time that as many equal answers have come in a row as it takes.
+    """Yield (time, success) whenever the probe's result changes by reaching a threshold.
 
-    It is asked every period from ``base`` on, not before ``since`` nor in its initial delay. One
-    that names a port which the container does not list is an error each time, and has no result.
+    The probe runs every period from ``base``, but not before ``since`` or during its initial delay.
+    A probe that names a port that the container does not declare always errors and has no result.
     """
     if port_of(probe.rest.get("tcpSocket") or probe.rest.get("httpGet") or NOTHING, container) == 0:
         return
     period = probe.period_seconds or Probe().period_seconds
     first = max(since, (run.started_at or 0) + probe.initial_delay_seconds)
-    asked = base + ceil((first - base) / period) * period
-    said = known = None
+    next_probe = base + ceil((first - base) / period) * period
+    streak = result = None
     answers = run.answers if is_answered(probe, container, run) else ()
-    for good, until in _stretches(answers):
-        if until is not None and until <= asked:
+    for success, until in _stretches(answers):
+        if until is not None and until <= next_probe:
             continue
-        if good != said:
-            needed = probe.success_threshold if good else probe.failure_threshold
-            said, enough_at = good, asked + (needed - 1) * period
-        if good != known and (until is None or enough_at < until):
-            known = good
-            yield enough_at, good
+        if success != streak:
+            needed = probe.success_threshold if success else probe.failure_threshold
+            streak, threshold_at = success, next_probe + (needed - 1) * period
+        if success != result and (until is None or threshold_at < until):
+            result = success
+            yield threshold_at, success
         if until is not None:
-            asked += ceil((until - asked) / period) * period
+            next_probe += ceil((until - next_probe) / period) * period
 
 
 def _stretches(answers: tuple[int, ...]) -> Iterator[tuple[bool, int | None]]:
-    """(whether it answers, until when), from its start on."""
-    good = False
+    """Yield (whether the container responds, end time) for each interval since its start."""
+    responds = False
     for until in answers:
-        yield good, until
-        good = not good
-    yield good, None
+        yield responds, until
+        responds = not responds
+    yield responds, None
 
 
 def is_answered(probe: Probe, container: Container, run: ContainerRun) -> bool:
-    """Whether the container, while it answers at all, answers this probe well and in time."""
+    """Return whether this probe succeeds within its timeout while the container is responsive."""
     behaviour = run.behaviour or Behaviour()
-    connects = probe.rest.get("tcpSocket")
-    asks: Rest = connects or probe.rest.get("httpGet") or probe.rest.get("grpc") or NOTHING
-    if not connects and behaviour.answers_in >= (probe.rest.get("timeoutSeconds") or 1):
+    tcp_socket = probe.rest.get("tcpSocket")
+    handler: Rest = tcp_socket or probe.rest.get("httpGet") or probe.rest.get("grpc") or NOTHING
+    if not tcp_socket and behaviour.answers_in >= (probe.rest.get("timeoutSeconds") or 1):
         return False
-    port = port_of(asks, container)
+    port = port_of(handler, container)
     return port is None or not behaviour.ports or port in behaviour.ports
 
 
 def port_of(asks: Rest, container: Container) -> int | None:
-    """The number of the port that a probe asks, 0 for a name that no port bears; None: of none."""
+    """Return the probe handler's port number: 0 for an unknown port name, None if it has no
+    port.
+    """
     port = asks.get("port")
     if port is None:
         return None

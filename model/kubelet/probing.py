@@ -1,8 +1,8 @@
-"""The kubelet acts on what its probes say.
+"""Probe handling: updates container readiness and stops containers that fail a probe.
 
 Models ``computePodActions`` (pkg/kubelet/kuberuntime/kuberuntime_manager.go) and
-``UpdatePodStatus`` (pkg/kubelet/prober/prober_manager.go). Rules of this file: only containers
-whose behaviour is known are asked; of all others the drivers say whether they are ready.
+``UpdatePodStatus`` (pkg/kubelet/prober/prober_manager.go). Only containers with a known behaviour
+are probed. The simulation drivers decide the readiness of all others.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from wavetank.model.program import Program
 
 
 def _verdicts(pod: Pod, sandbox: Sandbox, now: int) -> dict[str, Verdict]:
-    """Of the containers that are asked, by name."""
+    """Return the probe results of the running, probed containers, by name."""
     return {
         run.name: verdict(container_named(pod, run.name), run, now)
         for run in sandbox.containers
@@ -30,11 +30,11 @@ def _verdicts(pod: Pod, sandbox: Sandbox, now: int) -> dict[str, Verdict]:
 
 
 def note_verdicts(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, Sandbox]:
-    """Note who has started and who is ready by now."""
-    said = _verdicts(pod, sandbox, now)
+    """Record in the sandbox which containers have started and which are ready."""
+    results = _verdicts(pod, sandbox, now)
     runs = tuple(
-        evolve(run, ready=said[run.name].ready, starting=said[run.name].starting)
-        if run.name in said and run.stage != "init"
+        evolve(run, ready=results[run.name].ready, starting=results[run.name].starting)
+        if run.name in results and run.stage != "init"
         else run
         for run in sandbox.containers
     )
@@ -45,42 +45,47 @@ def note_verdicts(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, San
 
 
 def probe(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, Sandbox]:
-    """Note what the probes say, and stop what has failed its startup or liveness probe."""
+    """Record the probe results, and stop containers that failed a startup or liveness probe."""
     sandbox = yield from note_verdicts(pod, sandbox, now)
-    said = _verdicts(pod, sandbox, now)
+    results = _verdicts(pod, sandbox, now)
     for run in sandbox.containers:
-        if run.name in said and (why := said[run.name].failed):
+        if run.name in results and (failed_probe := results[run.name].failed):
             seconds = hook_seconds(container_named(pod, run.name), PRE_STOP, run.behaviour)
-            grace = grace_after(pod, run.name, why)
-            yield StopContainer(sandbox.uid, run.name, seconds, grace, now, why)
+            grace = grace_after(pod, run.name, failed_probe)
+            yield StopContainer(sandbox.uid, run.name, seconds, grace, now, failed_probe)
     machine: Machine = yield Inspect()
     return machine.pods[sandbox.uid]
 
 
 def until_probes_turn(pod: Pod, sandbox: Sandbox, now: int) -> list[int]:
-    """In how many seconds each container's probes say something else."""
-    turns = (each.next_change for each in _verdicts(pod, sandbox, now).values())
-    return [when - now for when in turns if when is not None]
+    """Return the seconds until each container's probe result next changes."""
+    changes = (each.next_change for each in _verdicts(pod, sandbox, now).values())
+    return [when - now for when in changes if when is not None]
 
 
 def is_before_its_probes(pod: Pod, sandbox: Sandbox, now: int) -> bool:
-    """Whether a container is within the initial delay of a probe that has to find it ready."""
+    """Return whether a container is within the initial delay of its readiness or startup probe."""
     began = {run.name: run.started_at for run in sandbox.containers}
     return any(
-        asked is not None and now < since + asked.initial_delay_seconds
+        spec is not None and now < since + spec.initial_delay_seconds
         for container in (*pod.spec.init_containers, *pod.spec.containers)
         if (since := began.get(container.name)) is not None
-        for asked in (container.readiness_probe, startup_probe(container))
+        for spec in (container.readiness_probe, startup_probe(container))
     )
 
 
 def grace_after(pod: Pod, name: str, failed: str) -> int:
-    """Seconds that a container is given to stop which has failed this probe: its own, if any.
+    """Return the grace period in seconds for a container that failed a probe: the probe's, if set.
 
-    Where it is the only one and will not run again, it is the pod that is stopped.
+    If it is the pod's only container and will not restart, the whole pod is stopped, with the pod's
+    grace period.
     """
-    spec, asked = pod.spec, probe_named(container_named(pod, name), failed)
-    usual = spec.termination_grace_period_seconds
+    spec, failed_probe = pod.spec, probe_named(container_named(pod, name), failed)
+    pod_grace = spec.termination_grace_period_seconds
     if spec.restart_policy == "Never" and [each.name for each in spec.containers] == [name]:
-        return usual
-    return usual if asked is None else int(asked.rest.get("terminationGracePeriodSeconds", usual))
+        return pod_grace
+    return (
+        pod_grace
+        if failed_probe is None
+        else int(failed_probe.rest.get("terminationGracePeriodSeconds", pod_grace))
+    )

@@ -1,9 +1,10 @@
-"""What a pod needs before its containers can start: ConfigMaps and Secrets, in volumes and in env.
+"""ConfigMaps and Secrets that a pod references in volumes and environment variables.
 
 Models the ConfigMap, Secret and projected volumes of ``pkg/volume``, and
-``makeEnvironmentVariables`` (pkg/kubelet/kubelet_pods.go). Rules of this file: what is missing is
-an answer, never an error. An object in a volume is read again every minute; what is in the
-environment of a container (or mounted by ``subPath``) stays what it was when that started.
+``makeEnvironmentVariables`` (pkg/kubelet/kubelet_pods.go). Required objects must exist before a
+container can start. A missing one is reported in the result, never raised as an error. Volume
+contents are refreshed every minute. Environment variables and ``subPath`` mounts keep their values
+from container start.
 """
 
 from __future__ import annotations
@@ -25,21 +26,23 @@ from wavetank.model.program import Program
 from wavetank.model.sorts import Revision
 
 ROOT_CA = "kube-root-ca.crt"
-"""A ConfigMap that every namespace has; in the model nobody writes it."""
+"""ConfigMap that every namespace has. The model never creates it and assumes that it exists."""
 
 SYNC_SECONDS = 60
-"""Seconds after which a pod's volumes are written anew at the latest (``syncFrequency``)."""
+"""Maximum seconds between refreshes of a pod's volumes (``syncFrequency``)."""
 
 Versions = FrozenMap[str, Revision]
-"""The resourceVersion of objects that were read, by ``kind namespace/name``."""
+"""The resourceVersion of each object read, keyed by ``kind namespace/name``."""
 
 
 @frozen
 class Reference:
-    """An object whose values a pod is given.
+    """A pod's reference to a ConfigMap or Secret.
 
-    ``kind``: ConfigMap or Secret; ``key``: of the object. ``entries``: keys that its data must
-    have. ``optional``: the pod does without. ``as_files``: they may be binary.
+    - ``kind``, ``key``: the referenced object.
+    - ``entries``: the data keys that it must contain.
+    - ``optional``: whether the pod can start without it.
+    - ``as_files``: whether the entries become files, and so may be binary.
     """
 
     kind: str
@@ -50,27 +53,27 @@ class Reference:
 
     @property
     def name(self) -> str:
-        """``ConfigMap default/web``."""
+        """The kind and key, such as ``ConfigMap default/web``."""
         return f"{self.kind} {self.key}"
 
 
 @frozen
 class Found:
-    """What reading them has led to: the ``versions`` found, and what is ``missing``, in words."""
+    """Result of reading references: the ``versions`` found, and a message if any is ``missing``."""
 
     versions: Versions = FrozenMap()
     missing: str = ""
 
 
 def follows(pod: Pod) -> bool:
-    """Whether the pod has volumes that change with the objects that they are filled from."""
+    """Return whether the pod mounts a volume that is refreshed when its source object changes."""
     return any(in_volumes(pod, that_follow=True))
 
 
 def in_volumes(pod: Pod, *, that_follow: bool = False) -> Iterator[Reference]:
-    """What the volumes that it mounts are filled from.
+    """Yield the references of the volumes that the pod mounts.
 
-    ``that_follow``: not those of which containers see only single files, which never change.
+    With ``that_follow``, skip volumes mounted only by ``subPath``, which are never refreshed.
     """
     for volume in pod.spec.rest.get("volumes") or ():
         if not any(
@@ -88,7 +91,7 @@ def in_volumes(pod: Pod, *, that_follow: bool = False) -> Iterator[Reference]:
 
 
 def in_environment(pod: Pod, container: Container) -> Iterator[Reference]:
-    """What its environment variables are made from."""
+    """Yield the references in the container's ``envFrom`` and ``env``."""
     for source in container.rest.get("envFrom") or ():
         yield from _one(pod, ConfigMap.kind, source.get("configMapRef"), "name")
         yield from _one(pod, Secret.kind, source.get("secretRef"), "name")
@@ -98,50 +101,52 @@ def in_environment(pod: Pod, container: Container) -> Iterator[Reference]:
         yield from _one(pod, Secret.kind, source.get("secretKeyRef"), "name")
 
 
-def _one(pod: Pod, kind: str, said: Any, name: str) -> Iterator[Reference]:
-    if not said or not said.get(name) or said[name] == ROOT_CA:
+def _one(pod: Pod, kind: str, source: Any, name: str) -> Iterator[Reference]:
+    if not source or not source.get(name) or source[name] == ROOT_CA:
         return
-    entries = (said["key"],) if said.get("key") else ()
-    entries += tuple(item.get("key", "") for item in said.get("items") or ())
+    entries = (source["key"],) if source.get("key") else ()
+    entries += tuple(item.get("key", "") for item in source.get("items") or ())
     yield Reference(
         kind,
-        f"{pod.metadata.namespace}/{said[name]}",
+        f"{pod.metadata.namespace}/{source[name]}",
         entries,
-        bool(said.get("optional")),
-        "items" in said,
+        bool(source.get("optional")),
+        "items" in source,
     )
 
 
 def read(references: Iterable[Reference], granted: tuple[str, ...]) -> Program[Ask, Any, Found]:
-    """Read them all; ``granted``: the names of those that are there whatever the API says."""
+    """Read the referenced objects. Names in ``granted`` are assumed to exist and are not read."""
     versions: Versions = FrozenMap()
-    for each in dict.fromkeys(references):
-        if each.name in granted:
+    for reference in dict.fromkeys(references):
+        if reference.name in granted:
             continue
-        answer: Response = yield Get(each.kind, each.key)
-        if answer.ok:
-            lacking = [key for key in each.entries if key not in _entries(answer.obj, each)]
-            if lacking and not each.optional:
-                return Found(versions, f"couldn't find key {lacking[0]} in {each.name}")
-            versions = versions.set(each.name, answer.resource_version)
-        elif answer.code != 404:
-            return Found(versions, f"{each.name}: {answer.reason}")
-        elif not each.optional:
-            name = each.key.partition("/")[2]
-            return Found(versions, f'{each.kind.lower()} "{name}" not found')
+        response: Response = yield Get(reference.kind, reference.key)
+        if response.ok:
+            lacking = [
+                key for key in reference.entries if key not in _entries(response.obj, reference)
+            ]
+            if lacking and not reference.optional:
+                return Found(versions, f"couldn't find key {lacking[0]} in {reference.name}")
+            versions = versions.set(reference.name, response.resource_version)
+        elif response.code != 404:
+            return Found(versions, f"{reference.name}: {response.reason}")
+        elif not reference.optional:
+            name = reference.key.partition("/")[2]
+            return Found(versions, f'{reference.kind.lower()} "{name}" not found')
     return Found(versions)
 
 
 def read_again(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Sandbox | None]:
-    """Write the pod's volumes anew; what is gone meanwhile stays in them. None: the pod is gone."""
+    """Refresh the pod's volumes; deleted objects keep their contents. None if the pod is gone."""
     machine: Machine = yield Inspect()
     found: Found = yield from read(in_volumes(pod, that_follow=True), machine.granted)
-    meanwhile: Machine = yield Inspect()
-    there = meanwhile.pods.get(sandbox.uid)
-    if there is not None:
-        there = evolve(there, mounted=there.mounted.update(found.versions))
-        yield Note(there)
-    return there
+    machine_after: Machine = yield Inspect()
+    current = machine_after.pods.get(sandbox.uid)
+    if current is not None:
+        current = evolve(current, mounted=current.mounted.update(found.versions))
+        yield Note(current)
+    return current
 
 
 def _entries(obj: Any, reference: Reference) -> set[str]:

@@ -1,7 +1,6 @@
-"""The kubelet tells the API what has become of a pod.
+"""Kubelet status manager: writes pod status to the API server.
 
-Models the status manager (pkg/kubelet/status/status_manager.go). Rules of this file: a status is
-written only where it has changed.
+Models pkg/kubelet/status/status_manager.go. A status is written only if it changed.
 """
 
 from __future__ import annotations
@@ -20,9 +19,10 @@ from wavetank.model.program import Program
 
 
 def report(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Pod]:
-    """Write the pod's status, where it has changed. Gives the pod as it is told.
+    """Write the pod's status if it changed, and return the pod with the new status.
 
-    What others say of its readiness gates is not overwritten: the write fails if there is news.
+    Readiness gate conditions set by others are never overwritten: for a pod with gates, the write
+    fails if the pod has changed.
     """
     new = evolve(pod, status=reported_status(pod, sandbox))
     if new.status == pod.status:
@@ -37,11 +37,11 @@ def report(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Pod]:
 
 
 def gates_of(pod: Pod) -> list[str]:
-    """The conditions that others have to make true before the pod is ready."""
+    """Return the condition types of the pod's readiness gates."""
     return [each["conditionType"] for each in pod.spec.rest.get("readinessGates", ())]
 
 
 def has_a_shut_gate(pod: Pod, granted: tuple[str, ...]) -> bool:
-    """Whether a readiness gate is shut; ``granted``: as of a machine."""
-    shut = {each for each in gates_of(pod) if f"ReadinessGate {each}" not in granted}
-    return bool(shut - {each.type for each in pod.status.conditions if each.status == "True"})
+    """Return whether a readiness gate is unsatisfied; ``granted`` is as in :class:`Machine`."""
+    required = {each for each in gates_of(pod) if f"ReadinessGate {each}" not in granted}
+    return bool(required - {each.type for each in pod.status.conditions if each.status == "True"})

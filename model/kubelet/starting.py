@@ -1,8 +1,8 @@
-"""How the kubelet starts a pod's containers: the first time, and again.
+"""Starting and restarting a pod's containers.
 
-Models ``SyncPod`` (pkg/kubelet/kuberuntime/kuberuntime_manager.go). Rules of this file: a pod that
-was taken on holds its room, whether or not its containers can start. What holds one up (a volume,
-an image, a ConfigMap) is asked for again later, and is in its status meanwhile.
+Models ``SyncPod`` (pkg/kubelet/kuberuntime/kuberuntime_manager.go). An admitted pod reserves its
+resources whether or not its containers can start. A missing volume, image or ConfigMap is retried
+later, and is reported in the container's status until then.
 """
 
 from __future__ import annotations
@@ -51,21 +51,22 @@ from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.program import Program
 
 LOST = 255
-"""The exit code of a container that the machine has lost."""
+"""Exit code of a container that the machine has lost."""
 
 PULL_FAILED = ("ErrImagePull", "ImagePullBackOff")
-"""Why a container waits whose image cannot be had: just tried, or to be tried again."""
+"""Waiting reasons for an image that cannot be pulled: just attempted, or awaiting a retry."""
 
 BACK_OFF_PERIOD = 10
-"""Seconds after which it is tried again to start what could not be (``backOffPeriod``)."""
+"""Seconds before a failed container start is retried (``backOffPeriod``)."""
 
 
 @frozen
 class Prepared:
-    """What is there for containers that are to start.
+    """The prerequisites gathered for starting containers.
 
-    ``mounted``: what is in the pod's volumes; ``given``: by container, what is in its environment;
-    ``held_up``: by container, why it cannot start.
+    - ``mounted``: versions of the objects in the pod's volumes.
+    - ``given``: by container, versions of the objects in its environment.
+    - ``held_up``: by container, the reason that it cannot start.
     """
 
     mounted: Versions = FrozenMap()
@@ -74,52 +75,56 @@ class Prepared:
 
 
 def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, int | None]:
-    """Start what should run and does not, and tell. Gives the seconds until the next one may."""
+    """Start the containers that are due and report status. Return the seconds until a retry."""
     machine: Machine = yield Inspect()
-    ready = yield from prepare(machine, pod, sandbox)
+    prepared = yield from prepare(machine, pod, sandbox)
     machine = yield Inspect()
-    there = machine.pods.get(sandbox.uid)
-    if there is None or there.evicted:  # by a heartbeat, meanwhile
+    current = machine.pods.get(sandbox.uid)
+    if current is None or current.evicted:  # by a concurrent heartbeat
         return None
     view: View = yield Look()
     memory: Memory = yield Recall()
-    known, waits, runs = memory.back_offs, list[int](), list[ContainerRun]()
-    for run, was in zip(there.containers, sandbox.containers, strict=True):
-        if was.state != "running" and is_due(pod, run, runs):  # else nothing was prepared for it
-            name, ended_at = f"{there.uid}/{run.name}", run.finished_at
-            why = ready.held_up.get(run.name, "")
-            wait = 0 if ended_at is None else seconds_to_wait(known.get(name), ended_at, view.now)
-            if why or wait:
+    back_offs, waits, runs = memory.back_offs, list[int](), list[ContainerRun]()
+    for run, before in zip(current.containers, sandbox.containers, strict=True):
+        if before.state != "running" and is_due(pod, run, runs):  # otherwise it was not prepared
+            name, ended_at = f"{current.uid}/{run.name}", run.finished_at
+            blocked_by = prepared.held_up.get(run.name, "")
+            wait = (
+                0 if ended_at is None else seconds_to_wait(back_offs.get(name), ended_at, view.now)
+            )
+            if blocked_by or wait:
                 waits.append(wait or BACK_OFF_PERIOD)
-                run = evolve(run, state="waiting", held_up_by=why)
+                run = evolve(run, state="waiting", held_up_by=blocked_by)
             else:
                 if ended_at is not None:
-                    known = known.set(name, next_back_off(known.get(name), ended_at, view.now))
-                given = ready.given.get(run.name, FrozenMap())
+                    back_offs = back_offs.set(
+                        name, next_back_off(back_offs.get(name), ended_at, view.now)
+                    )
+                given = prepared.given.get(run.name, FrozenMap())
                 run = evolve(begun(machine, pod, run, view.now), given=given, held_up_by="")
         runs.append(run)
-    yield Remember(evolve(memory, back_offs=known))
-    there = evolve(with_containers(there, tuple(runs), view.now), mounted=ready.mounted)
-    yield StartContainers(there)
-    yield from report(pod, there)
+    yield Remember(evolve(memory, back_offs=back_offs))
+    current = evolve(with_containers(current, tuple(runs), view.now), mounted=prepared.mounted)
+    yield StartContainers(current)
+    yield from report(pod, current)
     return min(waits, default=None)
 
 
 def prepare(machine: Machine, pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Prepared]:
-    """Look for the pod's volumes, then for image and environment of all that do not run."""
+    """Resolve the pod's volumes, then the image and environment of each non-running container."""
     mounted = sandbox.mounted
-    missing = [run for run in sandbox.containers if run.state != "running"]
+    not_running = [run for run in sandbox.containers if run.state != "running"]
     if not has_begun(sandbox):
         found: Found = yield from read(in_volumes(pod), machine.granted)
         lacking = found.missing
         if machine.attaches and not lacking:
             lacking = yield from mount(pod)
         if lacking:
-            why = f"{while_it_is_made(pod.spec)}: {lacking}"
-            return Prepared(held_up=FrozenMap({run.name: why for run in missing}))
+            message = f"{while_it_is_made(pod.spec)}: {lacking}"
+            return Prepared(held_up=FrozenMap({run.name: message for run in not_running}))
         mounted = found.versions
     given, held_up = {}, {}
-    for run in missing:
+    for run in not_running:
         container = container_named(pod, run.name)
         if container.image in machine.missing_images:
             reason = PULL_FAILED[bool(run.held_up_by)]
@@ -133,22 +138,23 @@ def prepare(machine: Machine, pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, P
 
 
 def has_begun(sandbox: Sandbox) -> bool:
-    """Whether its volumes are there: a container was started."""
+    """Return whether any container has started, which implies that the volumes are mounted."""
     return any(run.started_at is not None for run in sandbox.containers)
 
 
 def container_named(pod: Pod, name: str) -> Container:
-    """The pod's container of this name."""
+    """Return the pod's init or regular container with this name."""
     return next(c for c in (*pod.spec.init_containers, *pod.spec.containers) if c.name == name)
 
 
 def taken_on(machine: Machine, pod: Pod, now: int) -> Sandbox:
-    """The pod on the machine, before any of its containers runs."""
+    """Build the sandbox for a newly admitted pod, before any of its containers runs."""
     spec, since = pod.spec, pod.status.start_time
     stages = [(c, stage_of(c, is_init=True)) for c in spec.init_containers]
     stages += [(c, "main") for c in spec.containers]
-    counts = machine.restarts.get(pod.metadata.uid, FrozenMap[str, int]())  # a status may be old
-    runs = (ContainerRun(c.name, at, restarts=counts.get(c.name, 0)) for c, at in stages)
+    # the API status may be stale
+    counts = machine.restarts.get(pod.metadata.uid, FrozenMap[str, int]())
+    runs = (ContainerRun(c.name, stage, restarts=counts.get(c.name, 0)) for c, stage in stages)
     return Sandbox(
         key=key_of(pod),
         uid=pod.metadata.uid,
@@ -160,17 +166,18 @@ def taken_on(machine: Machine, pod: Pod, now: int) -> Sandbox:
 
 
 def found_again(pod: Pod, run: ContainerRun, now: int) -> ContainerRun:
-    """A container of which nothing is on the machine: new, or lost when that lost power.
+    """Restore from the pod status a container that the machine has no record of.
 
-    One that ran has ended badly. Those that initialise the pod do so once more, if any may.
+    The container is either new or was lost in a power failure. One that was running counts as
+    failed. Init containers run again unless the restart policy is Never.
     """
     statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
-    told = next((each for each in statuses if each.name == run.name), None)
-    if told is None:
+    reported = next((each for each in statuses if each.name == run.name), None)
+    if reported is None:
         return run
-    run = evolve(run, restarts=max(run.restarts, told.restart_count))
-    lost = Terminated(LOST, "Unknown") if told.state.running else None
-    last = lost or told.state.terminated or told.last_state.terminated
+    run = evolve(run, restarts=max(run.restarts, reported.restart_count))
+    lost = Terminated(LOST, "Unknown") if reported.state.running else None
+    last = lost or reported.state.terminated or reported.last_state.terminated
     if last is None:
         return run
     if run.stage == "init" and pod.spec.restart_policy != "Never":
@@ -179,7 +186,9 @@ def found_again(pod: Pod, run: ContainerRun, now: int) -> ContainerRun:
 
 
 def begun(machine: Machine, pod: Pod, run: ContainerRun, now: int) -> ContainerRun:
-    """The container as it runs; without a probe or a hook it is ready at once."""
+    """Return the container in its running state. Without a probe or hook it is ready
+    immediately.
+    """
     container = container_named(pod, run.name)
     behaviour = behaviour_of(machine, pod, container)
     starting = UNPROBED if "startupProbe" in container.rest else ""
@@ -193,9 +202,12 @@ def begun(machine: Machine, pod: Pod, run: ContainerRun, now: int) -> ContainerR
 
 
 def behaviour_of(machine: Machine, pod: Pod, container: Container) -> Behaviour | None:
-    """What is known of the container: nothing, unless it is of some container of its pod."""
+    """Return the behaviour declared for the container's image.
+
+    Without one, return the default if another container in the pod has a behaviour, otherwise None.
+    """
     known = machine.behaviours
     if container.image in known:
         return known[container.image]
-    both = (*pod.spec.init_containers, *pod.spec.containers)
-    return Behaviour() if any(each.image in known for each in both) else None
+    containers = (*pod.spec.init_containers, *pod.spec.containers)
+    return Behaviour() if any(each.image in known for each in containers) else None

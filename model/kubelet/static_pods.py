@@ -1,8 +1,8 @@
-"""Static pods: a kubelet runs them because a file on its node says so, whatever the API says.
+"""Static pods: pods that a kubelet runs from files on its node, independently of the API.
 
-Models ``pkg/kubelet/pod/mirror_client.go`` and ``syncPod`` (pkg/kubelet/kubelet.go). Rules of this
-file: the API has a *mirror pod* of each, so that others see it. Who deletes that stops nothing: the
-kubelet makes it anew. A static pod has a uid of its own, which is that of what runs.
+Models ``pkg/kubelet/pod/mirror_client.go`` and ``syncPod`` (pkg/kubelet/kubelet.go). Each static
+pod is visible in the API as a *mirror pod*. Deleting the mirror pod stops nothing; the kubelet
+recreates it. The running pod has the static pod's own UID, not that of the mirror pod.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ from wavetank.model.program import Program
 from wavetank.model.sorts import Uid
 
 MIRROR = "kubernetes.io/config.mirror"
-"""An annotation of mirror pods: the uid of the static pod that they stand for."""
+"""Mirror pod annotation that holds the static pod's UID."""
 
 FIRST_UID = 60_000
-"""Uids of static pods end in numbers from here on, so that none has the address of another pod."""
+"""First numeric suffix of static pod UIDs, chosen so that their pod IPs are unique."""
 
 
 def static_pods(pods: tuple[Pod, ...], node: str) -> Iterator[Pod]:
-    """Those of the pods that the files of a node say, as its kubelet names them."""
+    """Yield the node's static pods, with the names and UIDs that its kubelet gives them."""
     for number, pod in enumerate(pods, FIRST_UID):
         if pod.spec.node_name == node:
             uid = Uid(f"static-{number}")
@@ -40,24 +40,28 @@ def static_pods(pods: tuple[Pod, ...], node: str) -> Iterator[Pod]:
                 uid=uid,
                 annotations=pod.metadata.annotations.set(MIRROR, uid),
             )
-            stays = Toleration(operator="Exists", effect="NoExecute")
-            spec = evolve(pod.spec, tolerations=(*pod.spec.tolerations, stays))
+            toleration = Toleration(operator="Exists", effect="NoExecute")
+            spec = evolve(pod.spec, tolerations=(*pod.spec.tolerations, toleration))
             yield evolve(pod, metadata=metadata, spec=spec)
 
 
 def static_pod_of(machine: Machine, key: str) -> Pod | None:
-    """The static pod of this key that the machine has to run, None where there is none."""
+    """Return the machine's static pod with this key, or None."""
     return next((pod for pod in machine.static if key_of(pod) == key), None)
 
 
 def is_outdated(mirror: Pod, uid: Uid, machine: Machine) -> bool:
-    """Whether it stands for another pod, is deleted, or has ended before the machine last began."""
+    """Return whether the mirror pod must be replaced.
+
+    That is the case if it mirrors another pod, is being deleted, or terminated before the machine
+    last booted.
+    """
     is_another = mirror.metadata.annotations.get(MIRROR) != uid
     return is_another or is_deleting(mirror) or (is_terminal(mirror) and uid not in machine.pods)
 
 
 def mirrored(view: View, machine: Machine, pod: Pod) -> Program[Ask, Any, Pod]:
-    """See to the mirror pod. Gives the static pod with the status that the API knows of it."""
+    """Create or replace the mirror pod as needed. Return the static pod with its API status."""
     key, uid = key_of(pod), pod.metadata.uid
     mirror = view.get(Pod, key)
     if mirror is not None:
@@ -74,7 +78,9 @@ def mirrored(view: View, machine: Machine, pod: Pod) -> Program[Ask, Any, Pod]:
 
 
 def told(pod: Pod) -> Pod:
-    """The pod as its status is written: the API knows a mirror pod by another uid."""
+    """Return the pod to use in a status write. A static pod's UID is cleared: its mirror's
+    differs.
+    """
     metadata: ObjectMeta = pod.metadata
     if metadata.annotations.get(MIRROR) == metadata.uid:
         return evolve(pod, metadata=evolve(metadata, uid=Uid("")))

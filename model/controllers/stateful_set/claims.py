@@ -1,9 +1,9 @@
-"""The claims of a StatefulSet's pods: made before their pod, kept or not as the policy says.
+"""PersistentVolumeClaims of StatefulSet pods: creation and retention policy.
 
-Models ``stateful_pod_control.go`` and ``stateful_set_utils.go`` (pkg/controller/statefulset). Rules
-of this file: a claim is named by its template and its pod, so the next pod of that ordinal finds
-it again. Nobody deletes a claim here: it is given an owner, and goes with that. Only what a claim
-says is read; whether there is a volume for it is nobody's business here.
+Models ``stateful_pod_control.go`` and ``stateful_set_utils.go`` (pkg/controller/statefulset). A
+claim is created before its pod. It is named after its template and its pod, so the next pod with
+that ordinal reuses it. The controller never deletes a claim: it sets an owner reference, and the
+claim is deleted with that owner. Whether a claim has a volume is not checked here.
 """
 
 from __future__ import annotations
@@ -27,9 +27,9 @@ from wavetank.model.program import Program
 
 
 def claims_of(owner: StatefulSet, ordinal: int) -> tuple[PersistentVolumeClaim, ...]:
-    """The claims that the pod of this ordinal has, as they are made."""
+    """Build the claims for the pod with this ordinal from ``volumeClaimTemplates``."""
     names, spec = _claim_names(owner, ordinal), owner.spec
-    made = []
+    claims = []
     for template in spec.volume_claim_templates:
         claim = _claim(template)
         metadata = evolve(
@@ -38,18 +38,18 @@ def claims_of(owner: StatefulSet, ordinal: int) -> tuple[PersistentVolumeClaim, 
             namespace=owner.metadata.namespace,
             labels=claim.metadata.labels.update(spec.selector.match_labels),
         )
-        made.append(evolve(claim, metadata=metadata))
-    return tuple(made)
+        claims.append(evolve(claim, metadata=metadata))
+    return tuple(claims)
 
 
 @lru_cache(maxsize=256)
 def _claim(template: Json) -> PersistentVolumeClaim:
-    said = {key: value for key, value in thaw(template).items() if key in ("metadata", "spec")}
-    return decode(PersistentVolumeClaim, said)
+    fields = {key: value for key, value in thaw(template).items() if key in ("metadata", "spec")}
+    return decode(PersistentVolumeClaim, fields)
 
 
 def volumes_for(owner: StatefulSet, ordinal: int, template: Rest) -> tuple[Rest, ...]:
-    """The volumes of the pod of this ordinal: one a claim, then the template's own."""
+    """Return the volumes of the pod with this ordinal: one per claim, then the template's own."""
     names = _claim_names(owner, ordinal)
     claimed = (
         freeze({"name": name, "persistentVolumeClaim": {"claimName": claim}})
@@ -60,45 +60,48 @@ def volumes_for(owner: StatefulSet, ordinal: int, template: Rest) -> tuple[Rest,
 
 
 def _claim_names(owner: StatefulSet, ordinal: int) -> dict[str, str]:
-    """By the name of their template, which is that of their volume."""
+    """Return the claim names by template name, which is also the volume name."""
     names = (_claim(each).metadata.name for each in owner.spec.volume_claim_templates)
     return {name: f"{name}-{owner.metadata.name}-{ordinal}" for name in names}
 
 
 def has_its_volumes(owner: StatefulSet, pod: Pod, ordinal: int) -> bool:
-    """Whether the pod has a volume for each claim that it should have (``storageMatches``).
+    """Return whether the pod has a volume for each of its claims (``storageMatches``).
 
-    One that was taken in may be of a StatefulSet that wanted others.
+    An adopted pod may come from a StatefulSet with different claim templates.
     """
-    there = {
+    mounted = {
         (each.get("name"), within(each, "persistentVolumeClaim").get("claimName"))
         for _, each in items_of(pod.spec.rest, "volumes")
     }
-    return there.issuperset(_claim_names(owner, ordinal).items())
+    return mounted.issuperset(_claim_names(owner, ordinal).items())
 
 
 def make_claims(view: View, owner: StatefulSet, ordinal: int) -> Program[Ask, Any, Response | None]:
-    """Create the claims that the pod still lacks. Gives what keeps it from having them all."""
+    """Create the pod's missing claims. Return an error if one fails or is being deleted."""
     for claim in claims_of(owner, ordinal):
-        there = view.get(PersistentVolumeClaim, key_of(claim))
-        if there is None:
-            answer: Response = yield Create(claim)
-            if not answer.ok:
-                return answer
-        elif is_deleting(there):
+        existing = view.get(PersistentVolumeClaim, key_of(claim))
+        if existing is None:
+            response: Response = yield Create(claim)
+            if not response.ok:
+                return response
+        elif is_deleting(existing):
             return Response(409, "Conflict", f"claim {key_of(claim)} is being deleted")
     return None
 
 
 def is_stale(view: View, owner: StatefulSet, ordinal: int) -> bool:
-    """Whether a claim of the pod to come will go with the pod that has been there before."""
+    """Return whether a claim for this ordinal is still owned by the previous pod of that name.
+
+    Such a claim will be deleted along with that pod.
+    """
     name = f"{owner.metadata.name}-{ordinal}"
     if owner.spec.persistent_volume_claim_retention_policy.when_scaled != "Delete":
         return False
-    found = (view.get(PersistentVolumeClaim, key_of(each)) for each in claims_of(owner, ordinal))
+    claims = (view.get(PersistentVolumeClaim, key_of(each)) for each in claims_of(owner, ordinal))
     return any(
         owner.kind == Pod.kind and owner.name == name
-        for claim in found
+        for claim in claims
         if claim is not None
         for owner in claim.metadata.owner_references
     )
@@ -107,36 +110,39 @@ def is_stale(view: View, owner: StatefulSet, ordinal: int) -> bool:
 def own_claims(
     view: View, owner: StatefulSet, pod: Pod, ordinal: int, *, condemned: bool
 ) -> Program[Ask, Any, Response | None]:
-    """Give the pod's claims the owner that the policy says. Gives the answer that failed, if any.
+    """Set the owner of the pod's claims per the retention policy. Return any failed response.
 
-    ``condemned``: the pod is one too many. A claim that another manages gets no owner.
+    ``condemned`` means that the pod is being removed by a scale-down. A claim with another
+    controller gets no owner added.
     """
     policy = owner.spec.persistent_volume_claim_retention_policy
     wanted = owner_by(policy, owner, pod, condemned=condemned)
-    ours = {owner.metadata.uid, pod.metadata.uid}
+    own_uids = {owner.metadata.uid, pod.metadata.uid}
     for each in claims_of(owner, ordinal):
         claim = view.get(PersistentVolumeClaim, key_of(each))
         if claim is None:
             continue
         owners = claim.metadata.owner_references
-        others = tuple(reference for reference in owners if reference.uid not in ours)
-        names = {(it.kind, it.metadata.name) for it in (owner, pod)}
+        others = tuple(reference for reference in owners if reference.uid not in own_uids)
+        names = {(obj.kind, obj.metadata.name) for obj in (owner, pod)}
         if any((reference.kind, reference.name) in names for reference in others):
-            continue  # it goes with a predecessor (``hasStaleOwnerRef``)
-        right = others if any(each.controller for each in others) else (*others, *wanted)
-        if set(right) == set(owners):
+            continue  # owned by a deleted object of the same name (``hasStaleOwnerRef``)
+        desired = others if any(each.controller for each in others) else (*others, *wanted)
+        if set(desired) == set(owners):
             continue
-        metadata = evolve(claim.metadata, owner_references=right)
-        answer: Response = yield view.update(evolve(claim, metadata=metadata))
-        if not answer.ok:
-            return answer
+        metadata = evolve(claim.metadata, owner_references=desired)
+        response: Response = yield view.update(evolve(claim, metadata=metadata))
+        if not response.ok:
+            return response
     return None
 
 
 def owner_by(
     policy: ClaimRetention, owner: StatefulSet, pod: Pod, *, condemned: bool
 ) -> tuple[OwnerReference, ...]:
-    """With whom a claim goes: with its pod, with the StatefulSet, or with nobody."""
+    """Return the owner reference that the policy gives a claim: the pod, the StatefulSet or
+    none.
+    """
     if policy.when_scaled == "Delete" and condemned:
         return (owner_of(pod),)
     return (owner_of(owner),) if policy.when_deleted == "Delete" else ()

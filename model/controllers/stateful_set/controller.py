@@ -1,10 +1,11 @@
-"""One sync of a StatefulSet: make, wait, delete, replace; in order, or all at once.
+"""StatefulSet sync: creates, deletes and updates pods, in order or in parallel.
 
-Models ``stateful_set_control.go`` (pkg/controller/statefulset). Rules of this file: it acts on what
-its cache shows and remembers nothing. With OrderedReady one pod is dealt with at a time, and a pod
-that is not available stops everything behind it (kubernetes/kubernetes#67250: a broken version too,
-which nobody but a user then removes). With Parallel pods are made and deleted in batches that
-double. Either way at most ``maxUnavailable`` pods are replaced at once, the highest ordinal first.
+Models ``stateful_set_control.go`` (pkg/controller/statefulset). The controller acts on its cache
+and keeps no other state. With OrderedReady it handles one pod at a time, and an unavailable pod
+blocks all later ones. That includes a pod of a broken revision, which only a user can then remove
+(kubernetes/kubernetes#67250). With Parallel, pods are created and deleted in batches that double in
+size. In both modes a rolling update replaces at most ``maxUnavailable`` pods at once, highest
+ordinal first.
 """
 
 from __future__ import annotations
@@ -58,16 +59,20 @@ from wavetank.model.program import program
 from wavetank.model.sorts import ProcessName
 
 Working = Generator[Ask, Any, Response | None]
-"""Part of a sync; gives None to go on, else the answer after which to stop, failed or not."""
+"""One step of a sync. Returns None to continue, or a response (failed or not) to stop."""
 
 
 @frozen
 class Sync:
-    """What one sync goes by.
+    """Inputs to one sync.
 
-    ``view``: what the controller sees; ``owner``: the StatefulSet; ``members``: its pods.
-    ``versions``: all of them; ``current``: that from which it comes. ``in_order``: one pod after
-    the other. ``as_of_1_20``: as Kubernetes 1.20 did it.
+    - ``view``: the controller's caches.
+    - ``owner``: the StatefulSet.
+    - ``members``: its pods.
+    - ``versions``: its revision history.
+    - ``current``: its current revision, from which an update starts.
+    - ``in_order``: whether the pod management policy is OrderedReady.
+    - ``as_of_1_20``: whether to behave as Kubernetes 1.20 does.
     """
 
     view: View
@@ -79,23 +84,23 @@ class Sync:
     as_of_1_20: bool
 
     def is_healthy(self, pod: Pod | None) -> bool:
-        """Whether the pod is there, available, and stays."""
+        """Return whether the pod exists, is available and is not terminating."""
         return is_healthy(pod, self.owner.spec.min_ready_seconds, self.view.now)
 
     def runs(self, pod: Pod) -> bool:
-        """Whether the pod is available, whether it stays or not."""
+        """Return whether the pod is available, even if it is terminating."""
         return runs(pod, self.owner.spec.min_ready_seconds, self.view.now)
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Bring the pods one step nearer to what they should be, and report."""
+    """Move the pods one step toward the desired state, then update the status."""
     return (yield from _sync(view, key, as_of_1_20=False))
 
 
 @program
 def reconcile_1_20(view: View, key: str) -> Reconciling:
-    """The same as Kubernetes 1.20 does it: a failed pod is replaced within the sync."""
+    """Reconcile as Kubernetes 1.20 does: a failed pod is recreated within the same sync."""
     return (yield from _sync(view, key, as_of_1_20=True))
 
 
@@ -118,11 +123,11 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Reconciling:
         failed = yield from _work(sync)
     status = status_of(owner, pods, versions, current, view.now)
     if status != owner.status:
-        answer: Response = yield view.update_status(evolve(owner, status=status))
-        failed = failed if answer.ok else answer
+        response: Response = yield view.update_status(evolve(owner, status=status))
+        failed = failed if response.ok else response
     live = [current.metadata.name, *map(revision_of, pods)]
-    forgotten = yield from forget_old(view, versions, owner.spec.revision_history_limit, live)
-    failed = forgotten or failed
+    cleanup_failure = yield from forget_old(view, versions, owner.spec.revision_history_limit, live)
+    failed = cleanup_failure or failed
     if failed is not None and not failed.ok:
         return again_after(failed)
     wait = available_in(pods, owner.spec.min_ready_seconds, view.now)
@@ -130,17 +135,17 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Reconciling:
 
 
 def current_of(owner: StatefulSet, versions: Versions) -> ControllerRevision:
-    """The version from which the StatefulSet comes: that of its last finished update."""
+    """Return the current revision: that of the StatefulSet's last completed update."""
     name = owner.status.current_revision
     return next((each for each in versions.every if each.metadata.name == name), versions.wanted)
 
 
 STOP = Response()
-"""Nothing has failed, but nothing more is to be done in this sync."""
+"""Result that ends the sync without an error."""
 
 
 def _work(sync: Sync) -> Working:
-    """Pods that should be there, then those that are too many, then those that are outdated."""
+    """Process the desired replicas, then the condemned pods, then the outdated ones."""
     replicas = (_tend(sync, ordinal) for ordinal in sync.members.replicas)
     stopped = yield from _for_all(sync, replicas)
     if stopped is None:
@@ -155,35 +160,35 @@ def _work(sync: Sync) -> Working:
 
 
 def _for_all(sync: Sync, steps: Iterable[Working]) -> Working:
-    """One after the other until one stops; at once: in batches that double until one fails."""
+    """Run the steps in order until one stops, or (Parallel) in doubling batches until one fails."""
     failed: Response | None = None
-    for asked, step in enumerate(steps, 1):
+    for count, step in enumerate(steps, 1):
         stopped = yield from step
         if sync.in_order and stopped is not None:
             return stopped
         if stopped is not None and not stopped.ok:
             failed = stopped
-        if failed and ends_a_batch(asked):
+        if failed and ends_a_batch(count):
             break
     return failed
 
 
 def _tend(sync: Sync, ordinal: int) -> Working:
-    """One pod that should be there: made, made anew, waited for, or all right."""
+    """Process one desired replica: create, recreate, repair or wait for its pod."""
     pod = sync.members.replicas[ordinal]
     if pod is not None and is_over(pod, as_of_1_20=sync.as_of_1_20):
         if is_deleting(pod) and not sync.as_of_1_20:
-            return STOP  # the next one comes when this one is gone
-        gone: Response = yield sync.view.delete(pod)
-        if not gone.ok or not sync.as_of_1_20:
-            return gone
+            return STOP  # recreate it once it is gone
+        deleted: Response = yield sync.view.delete(pod)
+        if not deleted.ok or not sync.as_of_1_20:
+            return deleted
         pod = None
     if pod is None:
         return (yield from _make(sync, ordinal))
     if pod.status.phase == "Pending":
-        lacks = yield from make_claims(sync.view, sync.owner, ordinal)
-        if lacks is not None:
-            return lacks
+        claim_error = yield from make_claims(sync.view, sync.owner, ordinal)
+        if claim_error is not None:
+            return claim_error
         if sync.in_order:
             return (
                 yield from own_claims(sync.view, sync.owner, pod, ordinal, condemned=False)
@@ -192,27 +197,27 @@ def _tend(sync: Sync, ordinal: int) -> Working:
         return STOP
     if pod.metadata.labels.get(POD_NAME) != pod.metadata.name:
         labels = pod.metadata.labels.update({POD_NAME: pod.metadata.name, POD_INDEX: str(ordinal)})
-        named = evolve(pod, metadata=evolve(pod.metadata, labels=labels))
-        told: Response = yield sync.view.update(named)
-        return told
+        relabelled = evolve(pod, metadata=evolve(pod.metadata, labels=labels))
+        updated: Response = yield sync.view.update(relabelled)
+        return updated
     if not has_its_volumes(sync.owner, pod, ordinal):
         return (yield from _give_volumes(sync, pod, ordinal))
     return (yield from own_claims(sync.view, sync.owner, pod, ordinal, condemned=False))
 
 
 def _give_volumes(sync: Sync, pod: Pod, ordinal: int) -> Working:
-    """Write the volumes that the pod lacks; no API server lets them be changed (issue 141876)."""
+    """Try to add the pod's missing volumes. API servers always reject this (issue 141876)."""
     failed = yield from make_claims(sync.view, sync.owner, ordinal)
     if failed is not None:
         return failed
     rest = pod.spec.rest
     rest = rest.set("volumes", volumes_for(sync.owner, ordinal, rest))
-    told: Response = yield sync.view.update(evolve(pod, spec=evolve(pod.spec, rest=rest)))
-    return told
+    updated: Response = yield sync.view.update(evolve(pod, spec=evolve(pod.spec, rest=rest)))
+    return updated
 
 
 def is_over(pod: Pod, *, as_of_1_20: bool) -> bool:
-    """Whether the pod has come to an end, of which ever kind, and has to be made anew."""
+    """Return whether the pod is terminal and must be recreated. In 1.20, only Failed counts."""
     return pod.status.phase == "Failed" or (pod.status.phase == "Succeeded" and not as_of_1_20)
 
 
@@ -225,40 +230,41 @@ def _make(sync: Sync, ordinal: int) -> Working:
         return failed
     version = sync.current if keeps_version(owner, ordinal) else sync.versions.wanted
     template = template_in(version.data)
-    made: Response = yield Create(new_pod(owner, template, version.metadata.name, ordinal))
-    return made
+    created: Response = yield Create(new_pod(owner, template, version.metadata.name, ordinal))
+    return created
 
 
 def _bequeath(sync: Sync, pod: Pod) -> Working:
-    """The claims of a pod that is too many go with it, where the policy says so."""
+    """Make a condemned pod the owner of its claims if the retention policy requires it."""
     return (yield from own_claims(sync.view, sync.owner, pod, ordinal_of(pod), condemned=True))
 
 
 def _condemn(sync: Sync, pod: Pod) -> Working:
-    """One pod that is too many: it goes, in order only when all others are well.
+    """Delete one condemned pod.
 
-    But the first that is not well may go: it would hold up the others for ever.
+    With OrderedReady, an unavailable pod is deleted only if it is the first unhealthy one, which
+    would otherwise block the others forever.
     """
     if is_deleting(pod):
         return STOP
-    unwell = [each for each in sync.members.condemned if not sync.is_healthy(each)]
-    if sync.in_order and not sync.runs(pod) and pod is not unwell[-1]:
+    unhealthy = [each for each in sync.members.condemned if not sync.is_healthy(each)]
+    if sync.in_order and not sync.runs(pod) and pod is not unhealthy[-1]:
         return STOP
-    gone: Response = yield sync.view.delete(pod)
-    return gone
+    deleted: Response = yield sync.view.delete(pod)
+    return deleted
 
 
 def _replace(sync: Sync) -> Working:
-    """Delete outdated pods from the highest ordinal down, as many as may be unavailable."""
+    """Delete outdated pods from the highest ordinal down, within maxUnavailable."""
     for pod in outdated(sync):
-        gone: Response = yield sync.view.delete(pod)
-        if has_failed(gone):
-            return gone
+        deleted: Response = yield sync.view.delete(pod)
+        if has_failed(deleted):
+            return deleted
     return None
 
 
 def outdated(sync: Sync) -> list[Pod]:
-    """The pods to be replaced now."""
+    """Return the outdated pods to replace in this sync."""
     update, spec = sync.owner.spec.update_strategy.rolling_update, sync.owner.spec
     first = spec.start + (0 if update is None else update.partition)
     wanted = sync.versions.wanted.metadata.name
@@ -285,17 +291,18 @@ def outdated(sync: Sync) -> list[Pod]:
 
 
 def most_unavailable(owner: StatefulSet) -> int:
-    """How many pods may be unavailable for an update: at least one."""
+    """Resolve the rolling update's maxUnavailable to a pod count of at least 1."""
     update = owner.spec.update_strategy.rolling_update
-    said = 1 if update is None or update.max_unavailable is None else update.max_unavailable
-    return max(1, resolve_int_or_percent(said, owner.spec.replicas, round_up=False))
+    limit = 1 if update is None or update.max_unavailable is None else update.max_unavailable
+    return max(1, resolve_int_or_percent(limit, owner.spec.replicas, round_up=False))
 
 
 def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """Which StatefulSets are looked at again.
+    """Return the keys of the StatefulSets to enqueue for an event.
 
-    None for a claim (stateful_set.go handles no event of one): a pod that waits for its old claim
-    to go comes when something else happens to the StatefulSet or its pods.
+    Claim events enqueue nothing, because stateful_set.go has no handler for them. A pod that waits
+    for its old claim to be deleted is therefore created only after another event on the StatefulSet
+    or its pods.
     """
     if event.kind == StatefulSet.kind:
         return (event.key,)
@@ -314,4 +321,4 @@ STATEFUL_SET = Controller(
 )
 
 STATEFUL_SET_1_20 = evolve(STATEFUL_SET, reconcile=reconcile_1_20)
-"""The same controller as of Kubernetes 1.20."""
+"""The StatefulSet controller of Kubernetes 1.20."""

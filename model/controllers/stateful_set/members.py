@@ -1,7 +1,7 @@
-"""The pods of a StatefulSet: who is who, and who is one too many.
+"""StatefulSet pod identity: ordinals, membership and pod construction.
 
-Models ``stateful_set_utils.go`` (pkg/controller/statefulset). Rules of this file: a pod is its
-ordinal, the number at the end of its name; everything else that it has of its own follows from it.
+Models ``stateful_set_utils.go`` (pkg/controller/statefulset). A pod is identified by its ordinal,
+the numeric suffix of its name. The rest of its identity is derived from that.
 """
 
 from __future__ import annotations
@@ -23,22 +23,22 @@ POD_INDEX = "apps.kubernetes.io/pod-index"
 
 
 def ordinal_of(pod: Pod) -> int:
-    """The number at the end of its name; -1 for none."""
+    """Return the numeric suffix of the pod's name, or -1 if it has none."""
     digits = pod.metadata.name.rpartition("-")[2]
     return int(digits) if digits.isdecimal() else -1
 
 
 def is_member(owner: StatefulSet, pod: Pod) -> bool:
-    """Whether the pod is named as one of the StatefulSet's."""
+    """Return whether the pod's name has the form ``<statefulset>-<ordinal>``."""
     return pod.metadata.name.rpartition("-")[0] == owner.metadata.name and ordinal_of(pod) >= 0
 
 
 @frozen
 class Members:
-    """The pods that there are.
+    """A StatefulSet's pods, split into desired and condemned ones.
 
-    ``replicas``: those that there should be, by ordinal, None where there is none yet.
-    ``condemned``: those that are too many, the highest ordinal first.
+    ``replicas``: the desired pods by ordinal; None where the pod does not exist yet. ``condemned``:
+    the pods outside the desired range, highest ordinal first.
     """
 
     replicas: Mapping[int, Pod | None]
@@ -46,31 +46,33 @@ class Members:
 
     @classmethod
     def of(cls, spec: StatefulSetSpec, pods: Iterable[Pod]) -> Members:
-        """The pods of a StatefulSet, sorted out."""
-        there = {ordinal_of(pod): pod for pod in pods}
+        """Classify a StatefulSet's pods by ordinal."""
+        by_ordinal = {ordinal_of(pod): pod for pod in pods}
         wanted = range(spec.start, spec.start + spec.replicas)
-        others = sorted((ordinal for ordinal in there if ordinal not in wanted), reverse=True)
-        replicas = {ordinal: there.get(ordinal) for ordinal in wanted}
-        return cls(replicas, tuple(there[ordinal] for ordinal in others))
+        others = sorted((ordinal for ordinal in by_ordinal if ordinal not in wanted), reverse=True)
+        replicas = {ordinal: by_ordinal.get(ordinal) for ordinal in wanted}
+        return cls(replicas, tuple(by_ordinal[ordinal] for ordinal in others))
 
 
 def revision_of(pod: Pod) -> str:
-    """The name of the version that it is of, "" for none."""
+    """Return the name of the pod's revision, or ""."""
     return pod.metadata.labels.get(HASH, "")
 
 
 def is_healthy(pod: Pod | None, min_ready_seconds: int, now: int) -> bool:
-    """Whether the pod runs, has been ready for long enough, and nobody has deleted it."""
+    """Return whether the pod exists, is running, is available and is not terminating."""
     return pod is not None and not is_deleting(pod) and runs(pod, min_ready_seconds, now)
 
 
 def runs(pod: Pod, min_ready_seconds: int, now: int) -> bool:
-    """Whether the pod runs and has been ready for long enough."""
+    """Return whether the pod is running and has been ready for ``min_ready_seconds``."""
     return pod.status.phase == "Running" and is_available(pod, min_ready_seconds, now)
 
 
 def keeps_version(owner: StatefulSet, ordinal: int) -> bool:
-    """Whether a new pod of this ordinal is of the version before: the partition protects it."""
+    """Return whether a new pod with this ordinal uses the current revision (below the
+    partition).
+    """
     update = owner.spec.update_strategy.rolling_update
     if update is not None:
         return ordinal < owner.spec.start + update.partition
@@ -79,21 +81,21 @@ def keeps_version(owner: StatefulSet, ordinal: int) -> bool:
 
 
 def new_pod(owner: StatefulSet, template: PodTemplate, revision: str, ordinal: int) -> Pod:
-    """The pod of this ordinal, of a version."""
+    """Build the pod with this ordinal from a revision's template."""
     name = f"{owner.metadata.name}-{ordinal}"
-    own = {POD_NAME: name, POD_INDEX: str(ordinal), HASH: revision}
+    identity_labels = {POD_NAME: name, POD_INDEX: str(ordinal), HASH: revision}
     metadata = ObjectMeta(
         name=name,
         namespace=owner.metadata.namespace,
-        labels=template.labels.update(own),
+        labels=template.labels.update(identity_labels),
         annotations=template.annotations,
         finalizers=template.metadata.finalizers,
         owner_references=(owner_of(owner),),
     )
-    said: dict[str, object] = {"hostname": name}
+    fields: dict[str, object] = {"hostname": name}
     if owner.spec.service_name:
-        said["subdomain"] = owner.spec.service_name
+        fields["subdomain"] = owner.spec.service_name
     volumes = volumes_for(owner, ordinal, template.spec.rest)
     if volumes:
-        said["volumes"] = volumes
-    return Pod(metadata, evolve(template.spec, rest=template.spec.rest.update(said)))
+        fields["volumes"] = volumes
+    return Pod(metadata, evolve(template.spec, rest=template.spec.rest.update(fields)))

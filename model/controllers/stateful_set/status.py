@@ -1,8 +1,8 @@
-"""What a StatefulSet's controller tells of its pods.
+"""StatefulSet status calculation.
 
-Models ``computeReplicaStatus`` and ``completeRollingUpdate`` (pkg/controller/statefulset). Rules of
-this file: it counts the pods that the sync began with. An update is over when all pods are of the
-wanted version and ready; from then on that is the current one.
+Models ``computeReplicaStatus`` and ``completeRollingUpdate`` (pkg/controller/statefulset). The
+counts reflect the pods at the start of the sync. An update is complete when all pods are ready and
+at the update revision, which then becomes the current revision.
 """
 
 from __future__ import annotations
@@ -25,28 +25,30 @@ def status_of(
     current: ControllerRevision,
     now: int,
 ) -> StatefulSetStatus:
-    """The status after counting these pods."""
+    """Compute the status from the pods."""
     spec = owner.spec
     ready = [pod for pod in pods if pod.status.phase == "Running" and pod.status.ready]
-    staying = [revision_of(pod) for pod in pods if not is_deleting(pod)]
-    before, wanted = str(current.metadata.name), str(versions.wanted.metadata.name)
+    revisions = [revision_of(pod) for pod in pods if not is_deleting(pod)]
+    current_name, update_name = str(current.metadata.name), str(versions.wanted.metadata.name)
     status = evolve(
         owner.status,
         replicas=len(pods),
         ready_replicas=len(ready),
         available_replicas=sum(is_available(pod, spec.min_ready_seconds, now) for pod in ready),
-        current_replicas=staying.count(before),
-        updated_replicas=staying.count(wanted),
-        current_revision=before,
-        update_revision=wanted,
+        current_replicas=revisions.count(current_name),
+        updated_replicas=revisions.count(update_name),
+        current_revision=current_name,
+        update_revision=update_name,
         observed_generation=owner.metadata.generation,
         collision_count=versions.collisions,
     )
     if spec.update_strategy.type == "RollingUpdate" and is_complete(status, spec.replicas):
-        return evolve(status, current_revision=wanted, current_replicas=status.updated_replicas)
+        return evolve(
+            status, current_revision=update_name, current_replicas=status.updated_replicas
+        )
     return status
 
 
 def is_complete(status: StatefulSetStatus, replicas: int) -> bool:
-    """Whether all pods are there, of the wanted version, and ready."""
+    """Return whether all replicas exist, are at the update revision and are ready."""
     return status.updated_replicas == status.replicas == status.ready_replicas == replicas
