@@ -1,1 +1,1 @@
-"""The actors around the API server: processes with lagging informers, kubelets, users."""
+"""The clients of the API server: controller processes with lagging informers, kubelets, users."""

@@ -1,10 +1,12 @@
-"""The fair schedule of the control plane.
+"""The calm phase of the control plane: a fair, fault-free schedule.
 
-One round: heal and restart everything, the API servers first, list what was lost, let ten seconds
-pass, then twice: every process catches up, containers that can become ready do, those told to stop
-stop, those that run to their end come to it. Whoever has fallen out of an API server's window
-meanwhile lists again before it catches up, as a reflector does at once: else a cluster whose nodes
-renew more leases at once than the window holds would be behind at the end of every round.
+One round heals and restarts everything (API servers first), relists the lost watches and advances
+time by ten seconds. Then, twice: every process catches up, and containers become ready, stop if
+they were told to, or run to completion.
+
+An informer that has meanwhile fallen out of an API server's watch window relists before it catches
+up, as a reflector does immediately. Otherwise a cluster whose nodes renew more leases at once than
+the window holds would be behind at the end of every round.
 """
 
 from __future__ import annotations
@@ -27,7 +29,7 @@ from wavetank.model.world import Action
 
 
 def happenings(plane: ControlPlane) -> tuple[Action, ...]:
-    """What containers do by themselves: stop, come to their end, become ready."""
+    """Return the containers' spontaneous actions: stopping, completing and becoming ready."""
     here = {box.key for machine in plane.machines.values() for box in machine.pods.values()}
     pods = tuple(dict.fromkeys((*sorted(here), *(key_of(pod) for pod in plane.objects("Pod")))))
     happens: tuple[type[OfPod], ...] = (StopContainer, BecomeReady)
@@ -37,7 +39,7 @@ def happenings(plane: ControlPlane) -> tuple[Action, ...]:
 
 
 def calm_round(plane: ControlPlane) -> tuple[Action, ...]:
-    """One fair round, as actions to try in order."""
+    """Return one fair round, as a sequence of actions to try in order."""
     everyone, containers = tuple(CatchUp(name) for name in plane.names), happenings(plane)
     answers = [
         ReceiveAnswer(name, program.name)

@@ -1,7 +1,7 @@
-"""The controllers of a world, by the name of the process that runs each.
+"""Registry that maps process names to the controllers they run.
 
-Rules of this file: functions live here, values in the world. Of what runs on each node, a kubelet
-at least, the name says which node it is.
+Controller functions are kept here, so that the state holds only values. The name of a per-node
+process, such as a kubelet, includes the name of its node.
 """
 
 from __future__ import annotations
@@ -16,24 +16,25 @@ from wavetank.model.kubelet.kubelet import kubelet
 from wavetank.model.sorts import NodeName, ProcessName
 
 REPLICA = "#"
-"""Between the name of a controller and the number of its second and further processes."""
+"""Separator between a controller's name and the number of its second or later replica."""
 
 KUBELET = "kubelet-"
-"""What the name of a kubelet begins with; the rest is its node."""
+"""Prefix of a kubelet's process name. The rest of the name is its node."""
 
 
 OnNodes = Mapping[str, Callable[[NodeName], Controller]]
-"""What runs on each node, by what the names of these processes begin with."""
+"""Factories for the controllers that run on each node, by process name prefix."""
 
 NOTHING_ELSE: OnNodes = {}
 
 
 class Cast:
-    """Finds the controller of a process. Those of nodes are made when first asked for.
+    """Lookup of the controller for each process. Per-node controllers are created on first use.
 
-    Those ``on_request`` run only in worlds that name them. ``brought``: kinds of objects that may
-    come into a world which has none at first, None for any. ``on_nodes``: what runs on each node
-    beside its kubelet.
+    - ``on_request``: controllers that run only in configurations that request them.
+    - ``brought``: kinds of objects that may appear although the initial state has none; None for
+      any kind.
+    - ``on_nodes``: the processes that run on each node besides its kubelet.
     """
 
     def __init__(
@@ -51,21 +52,21 @@ class Cast:
             raise ValueError(f"two controllers have one name: {sorted(self._by_name)}")
 
     def __getitem__(self, name: ProcessName) -> Controller:
-        """The controller that runs as the process ``name``."""
+        """Return the controller that runs as the process ``name``."""
         found = self._by_name.get(name)
         if found is None and REPLICA in name:
             of_component = self._by_name[component_of(name)]
             found = self._by_name[name] = evolve(of_component, name=name)
         if found is None:
-            begins = next((each for each in self._on_nodes if name.startswith(each)), None)
-            if begins is None:
+            prefix = next((each for each in self._on_nodes if name.startswith(each)), None)
+            if prefix is None:
                 raise KeyError(f"no process {name!r}; there are: {', '.join(self._by_name)}")
-            found = self._by_name[name] = self._on_nodes[begins](name.removeprefix(begins))
+            found = self._by_name[name] = self._on_nodes[prefix](name.removeprefix(prefix))
         return found
 
     def of_node(self, node: NodeName) -> tuple[ProcessName, ...]:
-        """The processes that run on a node, its kubelet first."""
-        return tuple(ProcessName(begins + node) for begins in self._on_nodes)
+        """Return the names of the processes that run on a node, its kubelet first."""
+        return tuple(ProcessName(prefix + node) for prefix in self._on_nodes)
 
     def playing(
         self,
@@ -74,12 +75,12 @@ class Cast:
         kinds: Iterable[str] = (),
         also: tuple[str, ...] = (),
     ) -> tuple[ProcessName, ...]:
-        """The processes of a world: the controllers named, those that run ``also``, then kubectl.
+        """Return the processes to run: the controllers in ``names`` and ``also``, then kubectl.
 
-        When none is named, all that have something to do where there are objects of these
-        ``kinds``; of those on request, those that are for one of them. ``replicas``: processes of
-        each controller; the first has the controller's own name. Raises ``KeyError`` with the name
-        that there is no controller of.
+        If ``names`` is empty, select every controller that has work when objects of ``kinds``
+        exist; an on-request controller is selected only if it handles one of those kinds.
+        ``replicas`` is the number of processes per controller, of which the first has the
+        controller's own name. Raises ``KeyError`` for an unknown controller name.
         """
         known = [each.name for each in self.controllers]
         for name in names:
@@ -87,8 +88,8 @@ class Cast:
                 raise KeyError(f"no controller {name!r}; there are: {', '.join(known)}")
         stock = self.controllers[: len(known) - len(self.on_request)]
         if not names:
-            there = {*kinds}
-            brought = (c for c in self.on_request if not there.isdisjoint(c.for_kinds))
+            present = {*kinds}
+            brought = (c for c in self.on_request if not present.isdisjoint(c.for_kinds))
             needed = (c for c in stock if not c.for_kinds or self.may_meet(c.for_kinds, kinds))
             names = tuple(each.name for each in (*needed, *brought))
         running = [name for name in known if name in names or name in also]
@@ -97,15 +98,17 @@ class Cast:
         return (*running, *more, KUBECTL)
 
     def may_meet(self, looked_for: Iterable[str], kinds: Iterable[str]) -> bool:
-        """Whether there can be an object of one of the kinds that are looked for.
+        """Return whether an object of one of the kinds in ``looked_for`` can exist.
 
-        ``kinds``: those that the world has objects of, or its users may bring.
+        ``kinds`` are the kinds that the state contains or that its users may create.
         """
         return self.brought is None or not {*kinds, *self.brought}.isdisjoint(looked_for)
 
 
 def brought_by(extra: Iterable[Controller]) -> frozenset[str] | None:
-    """The kinds of objects that a user's own controllers may make; clients make any: None."""
+    """Return the kinds that custom controllers may create, or None (any) if clients are
+    included.
+    """
     extra = tuple(extra)
     if any(each.name == CLIENTS for each in extra):
         return None
@@ -113,5 +116,5 @@ def brought_by(extra: Iterable[Controller]) -> frozenset[str] | None:
 
 
 def component_of(process: ProcessName) -> ProcessName:
-    """The controller that a process runs, by the name of its first process."""
+    """Return the controller that a process runs, identified by the name of its first replica."""
     return ProcessName(process.partition(REPLICA)[0])

@@ -102,8 +102,9 @@ def _written(operations: tuple[Operation, ...]) -> _Written | None:
 
 
 def _is_any_in(keys: Iterable[str], deleted: Iterable[tuple[str, str]]) -> bool:
-    r"""Return whether any key is in a deleted range. An end of "\\0" is literal and matches
-    none.
+    r"""Return whether any key is in a deleted range.
+
+    The open-ended range end "\0" is taken literally here, so such a range contains no keys.
     """
     return any(
         key == first if not end else first <= key < end for key in keys for first, end in deleted

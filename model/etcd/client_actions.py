@@ -1,8 +1,7 @@
-"""What clients of etcd ask for, as actions with their rules (etcd ``api/etcdserverpb/rpc.proto``).
+"""Client request actions and their rules (etcd ``api/etcdserverpb/rpc.proto``).
 
-Rules of this file: a client may stop waiting: then the outcome is unknown, and it may send the same
-again. Values are unique in a run, so a read tells which write
-it has seen.
+A client may stop waiting for a response. The outcome is then unknown, and the client may retry the
+request. Values are unique within a run, so a read identifies the write that it observed.
 """
 
 from __future__ import annotations
@@ -27,10 +26,10 @@ from wavetank.model.world import Action, Rule, Schedule, Steps, Transition
 
 Moved = Transition[EtcdWorld]
 ALL = ""
-"""The prefix of every key."""
+"""The prefix that matches every key."""
 
 KEPT_CALL = "k"
-"""How the ids of calls begin whose answers their client keeps."""
+"""Id prefix of the calls whose responses the client keeps."""
 
 BEHIND = (0, 1, 2)
 EXPECTED = (0, 2, 3, 4)
@@ -40,7 +39,7 @@ EXPECTED = (0, 2, 3, 4)
 class OfClient(Action):
     """An action of one client.
 
-    ``client``: its name.
+    ``client``: the client's name.
     """
 
     client: str
@@ -58,7 +57,7 @@ class Ask(OfClient):
 
 @frozen
 class AskKey(Ask):
-    """A client sends a request about ``key`` to ``server``."""
+    """A client sends a request for ``key`` to ``server``."""
 
     key: str
 
@@ -69,7 +68,7 @@ class AskKey(Ask):
 
 @frozen
 class Put(AskKey):
-    """Write a value that is used nowhere else."""
+    """A write of a value that is unique within the run."""
 
 
 @frozen
@@ -79,12 +78,12 @@ class Get(AskKey):
 
 @frozen
 class Delete(AskKey):
-    """Delete the key."""
+    """A delete of one key."""
 
 
 @frozen
 class CompareAndSet(AskKey):
-    """Write the key if its mod_revision is still ``expected`` (0: if there is no such key)."""
+    """A write that succeeds only if the key's mod_revision is ``expected`` (0: key absent)."""
 
     expected: Revision = 0
 
@@ -95,41 +94,41 @@ class CompareAndSet(AskKey):
 
 @frozen
 class List(Ask):
-    """A linearizable range over all keys."""
+    """A linearizable range read of all keys."""
 
 
 @frozen
 class PutAll(Ask):
-    """One transaction that writes every key."""
+    """A transaction that writes every key."""
 
 
 @frozen
 class DeleteAll(Ask):
-    """One range delete of every key."""
+    """A range delete of all keys."""
 
 
 @frozen
 class ReadLocally(Ask):
-    """A serializable range over all keys: from the store of this server, however old."""
+    """A serializable range read of all keys, from this server's possibly stale store."""
 
 
 @frozen
 class Compact(Ask):
-    """Drop the history up to ``behind`` revisions before the one that the server is at."""
+    """A compaction at ``behind`` revisions before the server's current revision."""
 
     behind: int = 0
 
 
 @frozen
 class Retry(Ask):
-    """A client that gave up on a write sends the same again."""
+    """A client resends a write that it stopped waiting for."""
 
 
 @frozen
 class AskFor(Ask):
-    """A client asks for something special.
+    """A client sends one of the predefined special requests.
 
-    ``wish``: what, one of ``WISHES``.
+    ``wish``: the request's name, a key of ``WISHES``.
     """
 
     wish: str
@@ -140,9 +139,9 @@ class AskFor(Ask):
 
 @frozen
 class AskForAll(Ask):
-    """A client goes through ``WISHES``, from ``wish`` on and round, with nothing in between.
+    """A client sends every request in ``WISHES`` in a row, starting at ``wish`` and wrapping.
 
-    ``backwards``: so that each wish meets other keys than those that its forerunners leave.
+    ``backwards``: reverse the order, so that each request runs against different key states.
     """
 
     wish: str
@@ -155,14 +154,14 @@ class AskForAll(Ask):
 
 @frozen
 class GiveUp(OfClient):
-    """A client stops waiting for an answer."""
+    """A client stops waiting for a response."""
 
     def sentence(self) -> str:
         return f"{self.client} stops waiting"
 
 
 def cannot_ask(world: EtcdWorld, action: Ask) -> str | None:
-    """Why the client cannot send, or why it would be in vain; None when it can."""
+    """Return why the client cannot send a request or it would be useless, or None if it can."""
     waits = world.clients[action.client].calls
     if len(waits) >= world.config.at_once:
         return f"{action.client} waits for {', '.join(waits)}"
@@ -192,7 +191,7 @@ def _cannot_retry(world: EtcdWorld, action: Retry) -> str | None:
 
 
 def request_of(world: EtcdWorld, action: Ask, value: str) -> Request:
-    """What the action asks; ``value`` is what it writes."""
+    """Build the action's request; ``value`` is the value to write."""
     match action:
         case Put():
             return requests.Put(action.key, value)
@@ -214,7 +213,10 @@ def request_of(world: EtcdWorld, action: Ask, value: str) -> Request:
 def send_next(
     world: EtcdWorld, action: Ask, request: Request, retry_of: str = "", *, is_kept: bool = False
 ) -> Moved:
-    """A call with the next id. Its client forgets what it was told before, but what ``is_kept``."""
+    """Send a call with the next id, and discard the client's earlier responses.
+
+    The response to a call sent with ``is_kept`` is exempt from that discarding.
+    """
     client = world.clients[action.client]
     kept = {each: reply for each, reply in client.answers.items() if each.startswith(KEPT_CALL)}
     client = evolve(client, answers=FrozenMap(kept))
@@ -225,7 +227,7 @@ def send_next(
 
 
 def ask(world: EtcdWorld, action: Ask) -> Moved:
-    """Send what the action says."""
+    """Send the action's request."""
     return send_next(world, action, request_of(world, action, f"v{world.asked + 1}"))
 
 
@@ -236,7 +238,7 @@ def compact(world: EtcdWorld, action: Compact) -> Moved:
 
 
 def ask_for(world: EtcdWorld, action: AskFor) -> Moved:
-    """A wish, about the first and the last of the keys."""
+    """Send a request from ``WISHES``, built for the first and last configured keys."""
     server, keys = world.server(action.server), world.config.keys
     assert server is not None
     about = About(keys[0], keys[-1], f"v{world.asked + 1}", server.store.revision)
@@ -255,7 +257,7 @@ def _ask_for_all(world: EtcdWorld, action: AskForAll) -> Steps[EtcdWorld]:
 
 
 def retry(world: EtcdWorld, action: Retry) -> Moved:
-    """The same request, as a call of its own: etcd does not tell them apart."""
+    """Resend the abandoned request as a new call; etcd does not deduplicate it."""
     client = world.clients[action.client]
     first = client.gave_up
     assert first is not None
@@ -264,7 +266,7 @@ def retry(world: EtcdWorld, action: Retry) -> Moved:
 
 
 def oldest_call(client: Client) -> Call | None:
-    """The call that the client has waited for longest; None when it waits for nothing."""
+    """Return the client's oldest pending call, or None if there is none."""
     return min(client.calls.values(), key=lambda call: int(call.id[1:]), default=None)
 
 
@@ -273,7 +275,7 @@ def _cannot_give_up(world: EtcdWorld, action: GiveUp) -> str | None:
 
 
 def stop_waiting(world: EtcdWorld, action: GiveUp) -> Moved:
-    """For the oldest of its calls."""
+    """Give up on the client's oldest pending call."""
     oldest = oldest_call(world.clients[action.client])
     assert oldest is not None
     return give_up(world, action.client, oldest.id)
@@ -284,7 +286,7 @@ _Rule = Rule[EtcdWorld]
 
 
 def clients_of(world: EtcdWorld) -> Domains:
-    """The clients, in order of their names."""
+    """Return the parameter domain of a client action: the client names, sorted."""
     return (tuple(world.clients),)
 
 
@@ -297,7 +299,7 @@ def _keys(world: EtcdWorld) -> Domains:
 
 
 def _may_ask(world: EtcdWorld) -> Iterator[tuple[str, MemberId]]:
-    """(client, server) of whom can ask whom, without looking at what."""
+    """Yield the (client, server) pairs between which a request can be sent."""
     if world.asked < world.config.requests:
         servers = [
             server
@@ -310,7 +312,7 @@ def _may_ask(world: EtcdWorld) -> Iterator[tuple[str, MemberId]]:
 
 
 def _asking(action: type[Ask], domains: Callable[[EtcdWorld], Domains], weight: int) -> _Rule:
-    """A rule for what clients ask; who can ask whom is found before what is tried."""
+    """Build a client request rule that enumerates usable client-server pairs first."""
 
     def there(world: EtcdWorld) -> Iterator[Action]:
         _, _, *others = domains(world)
@@ -353,7 +355,7 @@ CLIENT_RULES: tuple[_Rule, ...] = (
     Rule(GiveUp, stop_waiting, clients_of, _cannot_give_up, weight=1),
     Rule(Retry, retry, _servers, _cannot_retry, weight=1, candidates=_unless_used_up),
 )
-"""What clients ask for; the requests of a run are bounded."""
+"""Rules for client requests. The number of requests per run is bounded."""
 
 ASK_FOR_ALL: Schedule[EtcdWorld] = Schedule(
     AskForAll,
@@ -363,4 +365,4 @@ ASK_FOR_ALL: Schedule[EtcdWorld] = Schedule(
     weight=24,
     allowed=lambda world: world.config.requests >= 2 * len(WISHES),
 )
-"""Only where a run has requests enough."""
+"""The schedule for :class:`AskForAll`, enabled only if the run's request limit is high enough."""

@@ -1,9 +1,8 @@
-"""Etcd servers over a Raft group, and their clients, as one world.
+"""State of an etcd cluster: the servers on top of a Raft group, and their clients.
 
-Rules of this file: the servers are the group's application (``server.py``), the group's own rules
-run unchanged (``lift``); what is here is how calls and watches get to a server, and how what a
-server has to say gets to its clients. A call that writes travels to the leader as a message, and
-its log entry carries it.
+The servers are the group's application (``server.py``), and the group's own rules run unchanged
+(``lift``). This module routes calls and watches to a server, and the server's responses back to its
+clients. A write travels to the leader as a message and is carried by its log entry.
 """
 
 from __future__ import annotations
@@ -47,24 +46,26 @@ from wavetank.model.world import Observation, Transition
 Moved = Transition["EtcdWorld"]
 
 CHOSEN_LEASES = 101
-"""The first id that servers choose for a lease."""
+"""The first lease id that servers assign."""
 
 
 @frozen
 class EtcdConfig:
-    """How many clients ask how often, about which keys; and the group below.
+    """Configuration of an etcd cluster and its client workload.
 
-    ``clients``: how many there are at the start.
-    ``at_once``: calls that one client has under way at most.
-    ``requests``: calls that a run may make in all.
-    ``watches``: watches that a run may open in all.
-    ``watch_ids``: what clients call their watches; one of each is open at most.
-    ``keys``: the keys that they write.
-    ``stream_capacity``: responses that a watch's stream holds; a slow client's watch waits then.
-    ``raft``: the group below. Its members can change where ``changes`` is not 0.
-    ``servers``: what they are started with. ``operator``: what he asks of them.
-    ``lease_ttl``: seconds that clients want their own leases for.
-    ``filters``: kinds of event, of which a watch may ask to be spared one.
+    - ``clients``: number of initial clients.
+    - ``at_once``: maximum concurrent calls per client.
+    - ``requests``: maximum calls per run.
+    - ``watches``: maximum watches opened per run.
+    - ``watch_ids``: the watch ids that clients use. A client has at most one open watch per id.
+    - ``keys``: the keys that clients write.
+    - ``stream_capacity``: responses buffered per watch stream. A slow client's watch waits when it
+      is full.
+    - ``raft``: the Raft group's configuration. Membership can change if its ``changes`` is not 0.
+    - ``servers``: the servers' startup configuration.
+    - ``operator``: the requests that an operator may send.
+    - ``lease_ttl``: the TTL in seconds that clients request for their leases.
+    - ``filters``: event types, of which a watch may filter out one.
     """
 
     clients: int = 2
@@ -83,15 +84,15 @@ class EtcdConfig:
 
 @frozen(slots=False)
 class EtcdWorld:
-    """The group, whose members' applications are the servers, and the clients.
+    """The state of an etcd cluster and its clients.
 
-    It keeps the contract of :class:`wavetank.model.etcd.client.Etcd`.
+    It implements :class:`wavetank.model.etcd.client.Etcd`.
 
-    ``config``: how it is set up.
-    ``group``: the members with their disks, and the network.
-    ``clients``: by name.
-    ``asked``: calls made so far.
-    ``watched``: watches opened so far.
+    - ``config``: the cluster's configuration.
+    - ``group``: the Raft group, with disks and network. Each member's application is a server.
+    - ``clients``: the clients by name.
+    - ``asked``: number of calls made so far.
+    - ``watched``: number of watches opened so far.
     """
 
     config: EtcdConfig
@@ -101,39 +102,39 @@ class EtcdWorld:
     watched: int = 0
 
     def server(self, server_id: MemberId) -> Server | None:
-        """The running server; None while it is down."""
+        """Return the running server, or None while it is down."""
         return server_of(self.group.members[server_id])
 
     def backend(self, server_id: MemberId) -> Backend:
-        """What a server that starts again finds of its keys."""
+        """Return the server's committed backend, which it loads on restart."""
         return backend_of(self.group.members[server_id])
 
     def servers(self) -> Iterator[tuple[MemberId, Server]]:
-        """(id, server) of those that run, ascending."""
+        """Yield (id, server) for each running server, in ascending order."""
         return servers_of(self.group.members)
 
     def with_server(self, server_id: MemberId, server: Server) -> EtcdWorld:
-        """The same with another state of a server that runs."""
+        """Return the state with one running server replaced."""
         return evolve(self, group=hosting(self.group, server))
 
     def with_client(self, name: str, client: Client) -> EtcdWorld:
-        """The same with another state of a client."""
+        """Return the state with one client replaced."""
         return evolve(self, clients=self.clients.set(name, client))
 
     def client(self, name: str) -> Client:
-        """What the client holds now; an empty one for a name that is not known."""
+        """Return the client's current state, or an empty one if the name is unknown."""
         return self.clients.get(name, _NOBODY)
 
     def call(self, name: str, call_id: str, request: Request, server: MemberId) -> Moved:
-        """The client sends a request to a server."""
+        """Send a request from a client to a server."""
         return send(self, Call(call_id, name, request), server)
 
     def give_up(self, name: str, call_id: str) -> Moved:
-        """The client waits no longer for an answer."""
+        """Stop waiting for the response to a call."""
         return give_up(self, name, call_id)
 
     def take_answer(self, name: str, call_id: str) -> tuple[EtcdWorld, Reply]:
-        """The client takes an answer that has arrived."""
+        """Remove and return a response that has arrived."""
         client, reply = taken(self.client(name), call_id)
         return self.with_client(name, client), reply
 
@@ -146,59 +147,63 @@ class EtcdWorld:
         server: MemberId,
         *filters: str,
     ) -> Moved:
-        """The client watches ``prefix`` on a server for changes after the revision ``after``.
+        """Open a watch on ``prefix`` at a server, for changes after the revision ``after``.
 
-        The server must be up. ``filters``: the kinds of event that are not wanted.
+        The server must be up. ``filters`` are the event types to omit.
         """
         world = self.close_watch(name, watch_id)
-        there = world.server(server)
-        assert there is not None
-        watch = Watch(prefix, start_position(after, there.store.revision), filters=filters)
-        world = world.with_watch(there, name, watch_id, watch)
+        running = world.server(server)
+        assert running is not None
+        watch = Watch(prefix, start_position(after, running.store.revision), filters=filters)
+        world = world.with_watch(running, name, watch_id, watch)
         world = world._subscribed(name, watch_id, Subscription(prefix, server, after))
         opened = WatchOpened(name, server, prefix, after, watch_id, filters)
         return Transition(evolve(world, watched=world.watched + 1), (opened,))
 
     def close_watch(self, name: str, watch_id: str) -> EtcdWorld:
-        """The client closes a watch; what is on its stream is lost."""
+        """Close a watch, discarding any responses on its stream."""
         world, client = self._without_watch(name, watch_id), self.client(name)
         if watch_id not in client.watches:
             return world
         return world.with_client(name, evolve(client, watches=client.watches.discard(watch_id)))
 
     def next_response(self, name: str, watch_id: str) -> Response | None:
-        """What the client would receive next on a watch; None when nothing is there."""
+        """Return the next response on a watch without receiving it, or None if there is none."""
         found = self.watch_of(name, watch_id)
         return found[1].stream[0] if found is not None and found[1].stream else None
 
     def receive(self, name: str, watch_id: str) -> Moved:
-        """The client receives the next response on a watch, which must be there."""
+        """Deliver the next watch response to the client. A response must be available."""
         found = self.watch_of(name, watch_id)
         assert found is not None
         server, watch = found
         first, rest = watch.stream[0], watch.stream[1:]
         world = self.with_watch(server, name, watch_id, evolve(watch, stream=rest))
-        known = self.client(name).watches[watch_id]
+        subscription = self.client(name).watches[watch_id]
         seen: ProgressSeen | Watched | WatchCancelled
         match first:
             case Progress():
-                known = evolve(known, seen=max(known.seen, first.revision))
+                subscription = evolve(subscription, seen=max(subscription.seen, first.revision))
                 seen = ProgressSeen(name, first.revision, watch_id)
             case Cancelled():
                 world = world._without_watch(name, watch_id)
-                known = evolve(known, server=NONE, seen=max(known.seen, first.compact_revision - 1))
+                subscription = evolve(
+                    subscription,
+                    server=NONE,
+                    seen=max(subscription.seen, first.compact_revision - 1),
+                )
                 seen = WatchCancelled(name, first.compact_revision, watch_id)
             case _:
-                known = evolve(known, seen=max(known.seen, first[0].revision))
+                subscription = evolve(subscription, seen=max(subscription.seen, first[0].revision))
                 seen = Watched(name, watch.key, first, watch_id)
-        return Transition(world._subscribed(name, watch_id, known), (seen,))
+        return Transition(world._subscribed(name, watch_id, subscription), (seen,))
 
     def is_open(self, name: str, watch_id: str) -> bool:
-        """Whether a server still has the watch."""
+        """Return whether a server still has the watch."""
         return self.watch_of(name, watch_id) is not None
 
     def watch_of(self, name: str, watch_id: str) -> tuple[Server, Watch] | None:
-        """The server and the watch of a client, while both exist."""
+        """Return the server and its side of a client's watch, or None if either is gone."""
         subscription = self.client(name).watches.get(watch_id)
         server = self.server(subscription.server) if subscription and subscription.server else None
         if server is None:
@@ -207,7 +212,7 @@ class EtcdWorld:
         return None if watch is None else (server, watch)
 
     def with_watch(self, server: Server, name: str, watch_id: str, watch: Watch) -> EtcdWorld:
-        """The same with another state of a watch of that server."""
+        """Return the state with one watch on ``server`` replaced."""
         watches = server.watches.set((name, watch_id), watch)
         return self.with_server(server.id, evolve(server, watches=watches))
 
@@ -229,9 +234,10 @@ _NOBODY = Client()
 
 
 def start_etcd(config: EtcdConfig, store: Store | None = None) -> EtcdWorld:
-    """All servers up, all clients idle; every server's disk has the same ``store``, empty if None.
+    """Return a new cluster with all servers up and all clients idle.
 
-    The store stands for a backup that all members were restored from.
+    Every server's disk starts with ``store`` (default: empty), as if all members had been restored
+    from the same backup.
     """
     store, raft = Store() if store is None else store, config.raft
     clients = FrozenMap({f"client {i + 1}": Client() for i in range(config.clients)})
@@ -244,7 +250,7 @@ def start_etcd(config: EtcdConfig, store: Store | None = None) -> EtcdWorld:
 
 
 def react(world: EtcdWorld, moved: Transition[RaftGroup]) -> Moved:
-    """The world after a step of its group: what servers have to say reaches their clients."""
+    """Update the state after a step of the Raft group, delivering responses to the clients."""
     before = world.group.members
     world = evolve(world, group=moved.world)
     if moved.world.members is before:
@@ -271,7 +277,7 @@ def _knowing_who_leads(server: Server, node: Node, config: ServerConfig) -> Serv
 def _with_answers(
     world: EtcdWorld, server_id: MemberId, server: Any, seen: list[Observation]
 ) -> EtcdWorld:
-    """The clients that still wait have the answers of a server."""
+    """Deliver a server's responses to the clients that are still waiting for them."""
     for call, reply in server.answers:
         client = world.client(call.client)
         if call.id in client.calls:
@@ -281,7 +287,7 @@ def _with_answers(
 
 
 def send(world: EtcdWorld, call: Call, server_id: MemberId) -> Moved:
-    """A client sends a call to a server; a lease that has no id gets one."""
+    """Send a client's call to a server. A lease grant without an id is assigned one."""
     if isinstance(call.request, LeaseGrant) and not call.request.id:
         call = evolve(call, request=evolve(call.request, id=CHOSEN_LEASES + world.asked))
     client = world.client(call.client)
@@ -292,7 +298,7 @@ def send(world: EtcdWorld, call: Call, server_id: MemberId) -> Moved:
 
 
 def give_up(world: EtcdWorld, name: str, call_id: str) -> Moved:
-    """The client waits no longer: the call may have taken effect, may yet, or never will."""
+    """Stop waiting for a call. The request may take effect, now or later, or never."""
     client = world.client(name)
     call = client.calls[call_id]
     client = evolve(
@@ -304,7 +310,7 @@ def give_up(world: EtcdWorld, name: str, call_id: str) -> Moved:
 
 
 def cannot_commit_backend(world: EtcdWorld, server_id: MemberId) -> str | None:
-    """Why a commit of this server's backend would change nothing; None when it would."""
+    """Return why committing this server's backend would have no effect, or None if it would."""
     server = world.server(server_id)
     if server is None:
         return f"server {server_id} is down"
@@ -314,7 +320,7 @@ def cannot_commit_backend(world: EtcdWorld, server_id: MemberId) -> str | None:
 
 
 def commit_backend(world: EtcdWorld, server_id: MemberId) -> EtcdWorld:
-    """The server's backend commits: what is applied is on disk, with its consistent index."""
+    """Commit the server's backend, persisting the applied state with its consistent index."""
     server, node = world.server(server_id), world.group.running(server_id)
     assert server is not None
     being_applied = server.applied + 1 if node.commit > server.applied else server.applied

@@ -1,4 +1,4 @@
-"""How etcd's servers are set up, and what their clients and operators may ask in a run."""
+"""Configuration of the etcd servers and of the operator's requests in a run."""
 
 from __future__ import annotations
 
@@ -16,19 +16,20 @@ SUBJECTS = (
     "users",
     "corruption",
 )
-"""What an operator can be busy with."""
+"""The categories of operator tasks."""
 
 
 @frozen
 class ServerConfig:
-    """What every server is started with.
+    """The startup configuration of every server.
 
-    ``counts_leases``: seconds pass, and the leader revokes what has expired.
-    ``checkpoint_interval``: seconds after which it tells the log what a lease has left; 0: never.
-    ``works_behind``: to run a compaction and to open a snapshot are steps of their own.
-    ``quota``: bytes that a database may have (``--quota-backend-bytes``); 0: any number.
-    ``max_request_bytes``: bytes of keys and values that a write may have; 0: any number.
-    ``slow_applies``: an apply loop often stands still for whole rounds of replication.
+    - ``counts_leases``: time passes, and the leader revokes expired leases.
+    - ``checkpoint_interval``: seconds between lease checkpoints written to the log; 0 disables
+      them.
+    - ``works_behind``: running a compaction and opening a snapshot are separate background steps.
+    - ``quota``: maximum database size in bytes (``--quota-backend-bytes``); 0 for no limit.
+    - ``max_request_bytes``: maximum bytes of keys and values in a write; 0 for no limit.
+    - ``slow_applies``: an apply loop often stalls for whole rounds of replication.
     """
 
     counts_leases: bool = False
@@ -41,7 +42,11 @@ class ServerConfig:
 
 @frozen
 class OperatorConfig:
-    """``subjects``: of ``SUBJECTS``, none for no operator. ``requests``: his in a run, at most."""
+    """Configuration of the operator.
+
+    ``subjects``: the enabled task categories from ``SUBJECTS``; empty for no operator.
+    ``requests``: maximum operator requests per run.
+    """
 
     subjects: tuple[str, ...] = field(default=(), validator=deep_iterable(in_(SUBJECTS)))
     requests: int = 6

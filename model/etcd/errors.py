@@ -1,6 +1,6 @@
-"""What etcd refuses with (etcd ``api/v3rpc/rpctypes/error.go``): messages, and their gRPC codes.
+"""etcd error messages and their gRPC status codes (etcd ``api/v3rpc/rpctypes/error.go``).
 
-Rules of this file: a refusal is known by its message, as clients know it.
+An error is identified by its message, as it is in etcd clients.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ BAD_TRANSFEREE = "etcdserver: bad leader transferee"
 
 EMPTY_WATCH = "mvcc: watcher range is empty"
 WATCH_EXISTS = "mvcc: duplicate watch ID provided on the WatchStream"
-"""The reasons of a watch that cannot begin; they come without a code."""
+"""Reasons why a watch cannot be created. They have no gRPC status code."""
 
 GRPC_CODES: Mapping[str, str] = {
     EMPTY_KEY: "INVALID_ARGUMENT",
@@ -100,4 +100,4 @@ GRPC_CODES: Mapping[str, str] = {
     NOT_LEADER: "FAILED_PRECONDITION",
     BAD_TRANSFEREE: "FAILED_PRECONDITION",
 }
-"""The status code of gRPC that goes with each message."""
+"""The gRPC status code of each error message."""

@@ -1,4 +1,4 @@
-"""A server within its member of the Raft group: how it is found there, put back and saved."""
+"""Functions to read, update and persist the etcd server inside a Raft group member."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from wavetank.model.world import Transition
 
 
 def server_of(member: Member) -> Server | None:
-    """The server of a member; None while it is down."""
+    """Return a member's server, or None while the member is down."""
     if member.memory is None:
         return None
     server = member.memory.state
@@ -31,21 +31,21 @@ def server_of(member: Member) -> Server | None:
 
 
 def backend_of(member: Member) -> Backend:
-    """What a member's server has on disk of its own."""
+    """Return the committed backend of a member's server."""
     saved = member.saved
     assert isinstance(saved, Backend)
     return saved
 
 
 def servers_of(members: FrozenMap[MemberId, Member]) -> Iterator[tuple[MemberId, Server]]:
-    """(id, server) of the members that run, ascending."""
+    """Yield (id, server) for each running member, in ascending order."""
     for member_id, member in members.items():
         if member.memory is not None:
             yield member_id, member.memory.state
 
 
 def hosting(group: RaftGroup, server: Server) -> RaftGroup:
-    """The group with another state of a server that runs."""
+    """Return the group with one running server's state replaced."""
     member: Member = group.members[server.id]
     assert member.memory is not None
     memory = evolve(member.memory, state=server)
@@ -55,32 +55,32 @@ def hosting(group: RaftGroup, server: Server) -> RaftGroup:
 
 
 def saving(group: RaftGroup, server: Server, consistent_index: Index) -> RaftGroup:
-    """The group once all that a server has applied is on its disk."""
+    """Return the group with the server's applied state persisted in its backend."""
     backend = Backend(server.store, consistent_index, server.file)
     return group.with_member(server.id, evolve(group.members[server.id], saved=backend))
 
 
 def answering(group: RaftGroup, server: Server, call: Call, reply: Reply) -> Transition[RaftGroup]:
-    """The server answers at once."""
+    """Respond to a call immediately from ``server``."""
     return Transition(hosting(group, evolve(server, answers=(*server.answers, (call, reply)))))
 
 
 def proposing(
     group: RaftGroup, member: MemberId, call: Call, change: ConfChange | None = None
 ) -> Transition[RaftGroup]:
-    """A member proposes a call, with the ``change`` of the configuration that goes with it."""
+    """Propose a call at a member, together with its configuration ``change``, if any."""
     entries = (unplaced(call, change=change),)
     return give(group, member, Message(MessageType.PROP, member, member, entries=entries))
 
 
 def reaches(group: RaftGroup, source: MemberId, target: MemberId) -> bool:
-    """Whether the target is up, and the two can talk to each other."""
+    """Return whether ``target`` is up and the links in both directions work."""
     is_cut = group.network.is_cut
     return group.node(target) is not None and not (is_cut(source, target) or is_cut(target, source))
 
 
 def leader_for(group: RaftGroup, member: MemberId) -> Server | None:
-    """To whom a member passes what only a leader can do; None where that would be lost."""
+    """Return the leader to which a member forwards leader-only requests, or None if unreachable."""
     leader = group.running(member).leader
     if not leader or not reaches(group, member, leader) or group.running(leader).leader != leader:
         return None
@@ -88,19 +88,22 @@ def leader_for(group: RaftGroup, member: MemberId) -> Server | None:
 
 
 def founded(configuration: Configuration) -> Membership:
-    """The members of a group that begins like this."""
+    """Return the etcd membership that corresponds to an initial Raft configuration."""
     ids, learners = configuration.members(), configuration.learners
     return Membership(FrozenMap({i: peer_of(i, is_learner=i in learners) for i in ids}))
 
 
 def membership_at(group: RaftGroup, server: Server) -> Membership:
-    """The members as a server knows them."""
+    """Return the cluster membership as known to ``server``."""
     known = server.store.membership
     return known if known.peers else founded(group.config.founders())
 
 
 def newest_configuration(group: RaftGroup) -> Configuration:
-    """That of the running member that has applied most; the first where none runs."""
+    """Return the configuration of the running member with the highest applied index.
+
+    If no member is running, return the initial configuration.
+    """
     nodes = [node for member in group.ids if (node := group.node(member)) is not None]
     furthest = max(nodes, key=attrgetter("applied"), default=None)
     return group.config.founders() if furthest is None else furthest.configuration

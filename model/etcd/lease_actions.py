@@ -1,8 +1,8 @@
-"""Leases in time, as actions with their rules: seconds pass, lessors work, clients take a lock.
+"""Lease actions and their rules: the passage of time, lease expiry, and client locks.
 
-Rules of this file: all clocks go at one rate, and no second passes while a lessor has something to
-propose. A client knows its lease and its lock from the answers that it has kept, and nothing else:
-not that they have ended meanwhile.
+All clocks run at the same rate, and time does not advance while a lessor has something to propose.
+A client knows its lease and lock only from the responses it has kept, so it does not learn that
+they have expired.
 """
 
 from __future__ import annotations
@@ -33,15 +33,15 @@ from wavetank.model.world import Action, Rule, Transition
 Moved = Transition[EtcdWorld]
 
 LOCK = "lock"
-"""The key that whoever holds the lock has created."""
+"""The lock key. The client that created it holds the lock."""
 
 USES = ("a lease", "a keepalive", "the lock", "a fenced write", "its time to live", "its end")
-"""What a client can ask for with a lease of its own."""
+"""The operations that a client can perform with its own lease."""
 
 
 @frozen
 class PassSecond(Action):
-    """A second passes for every lease."""
+    """One second passes for every lease."""
 
     def sentence(self) -> str:
         return "a second passes"
@@ -49,7 +49,7 @@ class PassSecond(Action):
 
 @frozen
 class RunLessor(Action):
-    """The lessor of ``server`` proposes what is due: the end of a lease, or a checkpoint."""
+    """The lessor of ``server`` proposes a lease revocation or checkpoint that is due."""
 
     server: MemberId
 
@@ -59,7 +59,7 @@ class RunLessor(Action):
 
 @frozen
 class UseLease(Ask):
-    """A client asks for a lease of its own, or for something with it; ``use``: one of ``USES``."""
+    """A client requests a lease, or uses the one it has. ``use`` is one of ``USES``."""
 
     use: str
 
@@ -108,7 +108,7 @@ def _run(world: EtcdWorld, action: RunLessor) -> Moved:
 
 
 def _held(client: Client) -> tuple[LeaseId, Revision]:
-    """The client's newest lease, and the revision at which it last got the lock; 0 for none."""
+    """Return the client's newest lease and the revision at which it last got the lock, or 0s."""
     kept = [reply for call_id, reply in client.answers.items() if call_id.startswith(KEPT_CALL)]
     leases = [reply.id for reply in kept if isinstance(reply, LeaseGrantReply)]
     locks = [reply.revision for reply in kept if isinstance(reply, TxnReply) and reply.succeeded]
@@ -127,7 +127,7 @@ def _cannot_use(world: EtcdWorld, action: UseLease) -> str | None:
 def _use(world: EtcdWorld, action: UseLease) -> Moved:
     lease, token = _held(world.clients[action.client])
     write = Put(world.config.keys[0], f"v{world.asked + 1}")
-    asked: Mapping[str, Request] = {
+    requests: Mapping[str, Request] = {
         "a lease": LeaseGrant(world.config.lease_ttl, 0),
         "a keepalive": LeaseKeepAlive(lease),
         "the lock": Txn((Compare(LOCK, "create_revision", 0),), (Put(LOCK, action.client, lease),)),
@@ -136,12 +136,12 @@ def _use(world: EtcdWorld, action: UseLease) -> Moved:
         "its end": LeaseRevoke(lease),
     }
     return send_next(
-        world, action, asked[action.use], is_kept=action.use in ("a lease", "the lock")
+        world, action, requests[action.use], is_kept=action.use in ("a lease", "the lock")
     )
 
 
 def counts_leases(world: EtcdWorld) -> bool:
-    """Whether seconds pass in this world."""
+    """Return whether time passes for leases in this configuration."""
     return world.config.servers.counts_leases
 
 
@@ -164,4 +164,4 @@ LEASE_RULES: tuple[Rule[EtcdWorld], ...] = (
         allowed=counts_leases,
     ),
 )
-"""Only where servers count the seconds of leases."""
+"""The lease rules, enabled only if the servers track lease expiry."""

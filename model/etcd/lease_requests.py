@@ -1,6 +1,6 @@
-"""What etcd is asked about leases, and what it answers (etcd ``api/etcdserverpb/rpc.proto``).
+"""Requests and responses of etcd's Lease API (etcd ``api/etcdserverpb/rpc.proto``).
 
-Rules of this file: times are whole seconds, as in the API. Who counts them is in ``lessor.py``.
+Times are whole seconds, as in the API. ``lessor.py`` tracks expiry.
 """
 
 from __future__ import annotations
@@ -12,84 +12,84 @@ from wavetank.model.sorts import LeaseId, Revision
 
 @frozen(cache_hash=True)
 class LeaseGrant:
-    """Grant a lease.
+    """Request to grant a lease.
 
-    ``ttl``: for how many seconds, unless it is kept alive. ``id``: what it is called; the server
-    that is asked chooses one for 0.
+    ``ttl``: the lease's lifetime in seconds unless it is kept alive. ``id``: the lease id; if 0,
+    the server that receives the request assigns one.
     """
 
     ttl: int
     id: LeaseId
 
     def sentence(self) -> str:
-        """``grant lease 7 for 60 s``."""
+        """Describe the request, for example ``grant lease 7 for 60 s``."""
         return f"grant lease {self.id} for {self.ttl} s"
 
 
 @frozen(cache_hash=True)
 class LeaseRevoke:
-    """End the lease ``id``: its keys are deleted, at one revision."""
+    """Request to revoke the lease ``id``, which deletes its keys in a single revision."""
 
     id: LeaseId
 
     def sentence(self) -> str:
-        """``revoke lease 7``."""
+        """Describe the request, for example ``revoke lease 7``."""
         return f"revoke lease {self.id}"
 
 
 @frozen(cache_hash=True)
 class LeaseTimeToLive:
-    """How long the lease ``id`` has yet to live; ``keys``: and which keys go with it."""
+    """Request for the remaining TTL of the lease ``id`` and, if ``keys`` is set, its keys."""
 
     id: LeaseId
     keys: bool = False
 
     def sentence(self) -> str:
-        """``ask after lease 7``."""
+        """Describe the request, for example ``ask after lease 7``."""
         return f"ask after lease {self.id}"
 
 
 @frozen(cache_hash=True)
 class LeaseLeases:
-    """Which leases there are."""
+    """Request to list all leases."""
 
     def sentence(self) -> str:
-        """``list the leases``."""
+        """Describe the request: ``list the leases``."""
         return "list the leases"
 
 
 @frozen(cache_hash=True)
 class LeaseKeepAlive:
-    """The lease ``id`` is to live for all its time again."""
+    """Request to renew the lease ``id`` for its full TTL."""
 
     id: LeaseId
 
     def sentence(self) -> str:
-        """``keep lease 7 alive``."""
+        """Describe the request, for example ``keep lease 7 alive``."""
         return f"keep lease {self.id} alive"
 
 
 @frozen(cache_hash=True)
 class LeaseCheckpoint:
-    """The lease ``id`` has ``remaining_ttl`` seconds left; only a leader asks this."""
+    """A leader's request to record that the lease ``id`` has ``remaining_ttl`` seconds left."""
 
     id: LeaseId
     remaining_ttl: int
 
     def sentence(self) -> str:
-        """``note that lease 7 has 3 s left``."""
+        """Describe the request, for example ``note that lease 7 has 3 s left``."""
         return f"note that lease {self.id} has {self.remaining_ttl} s left"
 
 
 LeaseRequest = (
     LeaseCheckpoint | LeaseGrant | LeaseRevoke | LeaseTimeToLive | LeaseLeases | LeaseKeepAlive
 )
-"""Everything that can be asked about leases."""
+"""Any request of the Lease API."""
 
 
 @frozen
 class LeaseGrantReply:
-    """The lease ``id`` is granted for ``ttl`` seconds; ``revision`` is the store's."""
+    """Response: the lease ``id`` was granted for ``ttl`` seconds, at store ``revision``."""
 
     revision: Revision
     id: LeaseId
@@ -98,18 +98,20 @@ class LeaseGrantReply:
 
 @frozen
 class LeaseRevokeReply:
-    """The lease is over; ``revision``: the store's, later by one if keys went with it."""
+    """Response to a revoke. ``revision``: the store's revision, one higher if keys were deleted."""
 
     revision: Revision
 
 
 @frozen
 class LeaseTimeToLiveReply:
-    """How a lease stands.
+    """Response with the status of a lease.
 
-    ``revision``: the store's. ``id``: the lease. ``ttl``: seconds that it has left; -1 where there
-    is no such lease. ``granted_ttl``: those it was granted for. ``keys``: that go with it,
-    ascending, where that was asked for.
+    - ``revision``: the store's revision.
+    - ``id``: the lease id.
+    - ``ttl``: the remaining seconds, or -1 if the lease does not exist.
+    - ``granted_ttl``: the TTL in seconds with which it was granted.
+    - ``keys``: the attached keys, sorted, if they were requested.
     """
 
     revision: Revision
@@ -121,7 +123,7 @@ class LeaseTimeToLiveReply:
 
 @frozen
 class LeaseLeasesReply:
-    """The ``leases`` that there are, ascending; ``revision`` is the store's."""
+    """Response with the ids of all ``leases``, sorted, at store ``revision``."""
 
     revision: Revision
     leases: tuple[LeaseId, ...] = ()
@@ -129,9 +131,10 @@ class LeaseLeasesReply:
 
 @frozen
 class LeaseKeepAliveReply:
-    """The lease ``id`` has ``ttl`` seconds again; 0 where there is no such lease.
+    """Response to a keepalive for the lease ``id``.
 
-    ``revision``: the store's.
+    ``ttl``: the renewed TTL in seconds, or 0 if the lease does not exist. ``revision``: the store's
+    revision.
     """
 
     revision: Revision
@@ -146,4 +149,4 @@ LeaseReply = (
     | LeaseLeasesReply
     | LeaseKeepAliveReply
 )
-"""The answer to a request about leases."""
+"""Any response of the Lease API."""

@@ -1,7 +1,7 @@
-"""Leases: keys that go when nobody asks for them any more (etcd ``server/lease/lessor.go``).
+"""Leases in the store, and the keys attached to them (etcd ``server/lease/lessor.go``).
 
-Rules of this file: a key names its lease; the way back is made anew from that. A store knows no
-time: a lease is over when it is revoked, and who counts the seconds is a server that leads.
+Each key records its lease, and the index from lease to keys is rebuilt from that. The store has no
+clock: a lease ends only when it is revoked, and the leader tracks expiry.
 """
 
 from __future__ import annotations
@@ -31,18 +31,20 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Ascending, LeaseId, Revision
 
 TTL_LEAST = 2
-"""Seconds that a lease is granted for at least: one and a half election timeouts of a second."""
+"""Minimum lease TTL in seconds: one and a half election timeouts of one second, rounded up."""
 
 TTL_MOST = 9_000_000_000
-"""Seconds that a lease is granted for at most (``MaxLeaseTTL``)."""
+"""Maximum lease TTL in seconds (``MaxLeaseTTL``)."""
 
 
 @frozen
 class Lease:
-    """A lease that is granted.
+    """A granted lease.
 
-    ``ttl``: the seconds that it lives unless it is kept alive. ``keys``: that go with it.
-    ``remaining_ttl``: the seconds that it had at its last checkpoint; 0 for none since a keepalive.
+    - ``ttl``: its lifetime in seconds unless it is kept alive.
+    - ``keys``: the attached keys.
+    - ``remaining_ttl``: the seconds left at its last checkpoint; 0 if there has been no checkpoint
+      since the last keepalive.
     """
 
     ttl: int
@@ -55,7 +57,7 @@ _Done = tuple[Leases, tuple[KeyValue, ...], LeaseReply | EmptyReply | Refused]
 
 
 def attached(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
-    """The leases of a database that was just opened, each with the keys that name it."""
+    """Rebuild each lease's list of keys from the keys of a newly opened database."""
     held: dict[LeaseId, list[str]] = {}
     for kv in keys.values():
         held.setdefault(kv.lease, []).append(kv.key)
@@ -63,7 +65,7 @@ def attached(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
 
 
 def reattached(leases: Leases, key: str, old: LeaseId, new: LeaseId) -> Leases:
-    """The leases once a key goes with ``new`` and no longer with ``old``; 0 is none."""
+    """Move ``key`` from the lease ``old`` to the lease ``new``; 0 means no lease."""
     if old in leases:
         left = tuple([each for each in leases[old].keys if each != key])
         leases = leases.set(old, evolve(leases[old], keys=left))
@@ -81,7 +83,7 @@ def _noted(leases: Leases, lease: LeaseId, remaining_ttl: int) -> Leases:
 def answer_about_leases(
     request: LeaseRequest, revision: Revision, leases: Leases, keys: FrozenMap[str, KeyValue]
 ) -> _Done:
-    """The leases after the request, the keys that go with it, and the answer."""
+    """Execute a lease request. Return the new leases, the keys to delete and the response."""
     match request:
         case LeaseGrant(ttl, lease):
             if ttl > TTL_MOST:

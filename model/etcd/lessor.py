@@ -1,7 +1,7 @@
-"""Who counts the seconds of leases: the leader alone, in memory (etcd ``server/lease/lessor.go``).
+"""The lessor: in-memory tracking of lease expiry on the leader (etcd ``server/lease/lessor.go``).
 
-Rules of this file: a lessor deletes nothing. It proposes to revoke what has expired, and to note
-how long a lease has left (a *checkpoint*); a new leader knows only what went through the log.
+The lessor deletes nothing itself. It proposes the revocation of expired leases, and *checkpoints*
+of a lease's remaining TTL. A new leader knows only what was written to the log.
 """
 
 from __future__ import annotations
@@ -16,31 +16,35 @@ from wavetank.model.raft.node import Node, Role
 from wavetank.model.sorts import LeaseId
 
 FAILOVER_EXTENSION = 1
-"""Seconds that a new leader adds to every lease: one election timeout."""
+"""Seconds by which a new leader extends every lease: one election timeout."""
 
 
 @frozen
 class Countdown:
-    """``left``: seconds that a lease has. ``noted``: those last told to the log, 0: its end."""
+    """The expiry timer of one lease.
+
+    ``left``: the remaining seconds. ``noted``: the remaining seconds last written to the log; 0
+    once the revocation has been proposed.
+    """
 
     left: int
     noted: int
 
 
 Lessor = FrozenMap[LeaseId, Countdown]
-"""What the primary lessor counts."""
+"""The primary lessor's timers, by lease id."""
 
 
 def is_primary(node: Node, was_primary: bool) -> bool:
-    """Whether a member counts: it leads, and has applied all that earlier leaders have left.
+    """Return whether a member is the primary lessor: a leader that has applied earlier terms.
 
-    One that was deposed must not, for what it proposes is passed on (etcd issue 15247).
+    A deposed leader must not be primary, because its proposals are forwarded (etcd issue 15247).
     """
     return node.role is Role.LEADER and node.log.term_at(node.applied) == node.term
 
 
 def following(lessor: Lessor | None, node: Node, leases: Leases) -> Lessor | None:
-    """The lessor of a member with this node and these leases; None where it is not the primary."""
+    """Return the lessor updated for ``node`` and ``leases``, or None if it is not the primary."""
     if not is_primary(node, lessor is not None):
         return None
     if lessor is None:
@@ -56,12 +60,14 @@ def _begun(lease: Lease, extension: int) -> Countdown:
 
 
 def a_second_later(lessor: Lessor) -> Lessor:
-    """Every lease has a second less."""
+    """Return the lessor with one second taken off every lease."""
     return FrozenMap({n: evolve(each, left=max(each.left - 1, 0)) for n, each in lessor.items()})
 
 
 def due(lessor: Lessor, checkpoint_interval: int) -> LeaseRevoke | LeaseCheckpoint | None:
-    """What the lessor has to propose next; None for nothing. The interval is 0 for never."""
+    """Return the lessor's next request to propose, or None. An interval of 0 disables
+    checkpoints.
+    """
     for lease, each in lessor.items():
         if each.noted and not each.left:
             return LeaseRevoke(lease)

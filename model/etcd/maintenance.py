@@ -1,7 +1,9 @@
-"""What a server does for operators (etcd ``api/v3rpc/maintenance.go``, ``etcdserver/server.go``).
+"""Server-side handling of maintenance and membership requests.
 
-Rules of this file: a leader takes a change of the members only when it has applied all before it,
-so it knows whether the stores will refuse it; one that they will changes no configuration of Raft.
+Sources: etcd ``api/v3rpc/maintenance.go`` and ``etcdserver/server.go``.
+
+A leader accepts a membership change only after it has applied all earlier ones, so it knows whether
+the stores will reject it. A change that they will reject leaves the Raft configuration unchanged.
 """
 
 from __future__ import annotations
@@ -56,11 +58,11 @@ from wavetank.model.world import Transition
 Moved = Transition[RaftGroup]
 
 READY_PERCENT = 90
-"""How much of the leader's log a learner must have to be promoted."""
+"""Percentage of the leader's log that a learner must have before it can be promoted."""
 
 
 def maintain(group: RaftGroup, server: Server, call: Call) -> Moved:
-    """A server is asked about itself, or for a change of the members."""
+    """Handle a request that the server executes locally, or a membership change."""
     request, store = call.request, server.store
     why = why_denied(store, call.user, request)
     reply: Reply
@@ -103,7 +105,7 @@ def _move_leader(group: RaftGroup, server: Server, call: Call, target: MemberId)
 
 
 def with_move_answered(server: Server, node: Node) -> Server:
-    """Who has asked for another leader is answered once the server has heard from that."""
+    """Respond to a pending MoveLeader call once the server sees the target as leader."""
     call = server.moving
     if call is None or call.request != MoveLeader(node.leader):
         return server
@@ -131,7 +133,7 @@ def _change(group: RaftGroup, server: Server, call: Call, change: MemberChange) 
 def _why_risky(
     change: MemberChange, voters: tuple[MemberId, ...], active: tuple[MemberId, ...]
 ) -> str:
-    """Why the change might cost the quorum (``--strict-reconfig-check``)."""
+    """Return an error if the change could cause loss of quorum (``--strict-reconfig-check``)."""
     if isinstance(change, MemberAdd):
         return UNHEALTHY if active != voters else ""
     if not isinstance(change, MemberRemove) or change.id not in active:
@@ -144,8 +146,8 @@ def _why_risky(
 def _why_not_ready(change: MemberChange, leader: Node) -> str:
     if not isinstance(change, MemberPromote) or change.id not in leader.progress:
         return ""
-    has = leader.progress[change.id].match
-    return LEARNER_NOT_READY if 100 * has < READY_PERCENT * leader.log.last_index else ""
+    match_index = leader.progress[change.id].match
+    return LEARNER_NOT_READY if 100 * match_index < READY_PERCENT * leader.log.last_index else ""
 
 
 def _single(change: MemberChange) -> ConfChangeSingle:

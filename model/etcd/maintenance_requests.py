@@ -1,4 +1,4 @@
-"""What operators ask of a server, and what it answers (``rpc.proto``, service Maintenance)."""
+"""Requests and responses of etcd's Maintenance API (``rpc.proto``, service Maintenance)."""
 
 from __future__ import annotations
 
@@ -8,17 +8,19 @@ from wavetank.model.etcd.member_requests import MemberList
 from wavetank.model.sorts import Ascending, Index, MemberId, Revision, Term
 
 NOSPACE, CORRUPT = "NOSPACE", "CORRUPT"
-"""The kinds of alarm."""
+"""The alarm types."""
 
 Alarms = Ascending[tuple[MemberId, str]]
-"""Alarms that are raised: for which member, and of which kind."""
+"""Active alarms, as (member, alarm type) pairs."""
 
 
 @frozen
 class Alarm:
-    """``action``: ``get``, ``activate`` or ``deactivate`` an alarm of a ``kind`` for a ``member``.
+    """Request to list, raise or clear alarms.
 
-    ``get`` tells those of all members; without a kind, of all kinds.
+    - ``action``: ``get``, ``activate`` or ``deactivate``.
+    - ``kind``: the alarm type. If it is empty, ``get`` lists all types.
+    - ``member``: the member that the alarm is for. ``get`` lists the alarms of all members.
     """
 
     action: str = "get"
@@ -26,7 +28,7 @@ class Alarm:
     member: MemberId = MemberId(0)
 
     def sentence(self) -> str:
-        """``activate alarm NOSPACE of member 1``."""
+        """Describe the request, for example ``activate alarm NOSPACE of member 1``."""
         if self.action == "get":
             return f"list the alarms {self.kind}".rstrip()
         return f"{self.action} alarm {self.kind} of member {self.member}"
@@ -34,51 +36,51 @@ class Alarm:
 
 @frozen
 class HashKV:
-    """The hash of all that the server stores up to ``revision``; 0 for up to now."""
+    """Request for the hash of the server's keys up to ``revision``; 0 means the current one."""
 
     revision: Revision = 0
 
     def sentence(self) -> str:
-        """``hash the keys up to revision 5``."""
+        """Describe the request, for example ``hash the keys up to revision 5``."""
         return "hash the keys" + (f" up to revision {self.revision}" if self.revision else "")
 
 
 @frozen
 class Status:
-    """How the server stands."""
+    """Request for the server's status."""
 
     def sentence(self) -> str:
-        """``tell the status``."""
+        """Describe the request: ``tell the status``."""
         return "tell the status"
 
 
 @frozen
 class Defragment:
-    """The server writes its database anew, without the room that compactions have freed."""
+    """Request to rewrite the server's database, releasing the space freed by compactions."""
 
     def sentence(self) -> str:
-        """``defragment``."""
+        """Describe the request: ``defragment``."""
         return "defragment"
 
 
 @frozen
 class MoveLeader:
-    """The server, which must lead, lets the voter ``target`` lead."""
+    """Request to transfer leadership to the voter ``target``. Only the leader accepts it."""
 
     target: MemberId
 
     def sentence(self) -> str:
-        """``let member 2 lead``."""
+        """Describe the request, for example ``let member 2 lead``."""
         return f"let member {self.target} lead"
 
 
 LocalRequest = HashKV | Status | Defragment | MoveLeader | MemberList
-"""What the server that is asked does by itself, without the log."""
+"""A request that the receiving server handles itself, without a log entry."""
 
 
 @frozen
 class AlarmReply:
-    """The ``alarms`` that were asked for, raised or ended; ``revision`` is the store's."""
+    """Response with the ``alarms`` that were listed, raised or cleared, at store ``revision``."""
 
     revision: Revision
     alarms: Alarms = ()
@@ -86,7 +88,12 @@ class AlarmReply:
 
 @frozen
 class HashKVReply:
-    """``hash``: of 32 bits. ``revision``: the store's. ``compact_revision``: -1 for none."""
+    """Response to a HashKV request.
+
+    - ``revision``: the store's revision.
+    - ``hash``: the 32-bit hash.
+    - ``compact_revision``: the revision of the last compaction, or -1.
+    """
 
     revision: Revision
     hash: int
@@ -95,12 +102,15 @@ class HashKVReply:
 
 @frozen
 class StatusReply:
-    """How a server stands.
+    """Response with a server's status.
 
-    ``revision``, ``alarms``: of its store. ``leader``: whom it takes for that; 0 for nobody.
-    ``is_learner``: it has no vote. ``raft_term``: its term. ``raft_index``, ``raft_applied_index``:
-    up to where its log is committed, and applied. ``db_size``, ``db_size_in_use``: bytes of its
-    database, with and without what a defragmentation would free.
+    - ``revision``, ``alarms``: the store's revision and active alarms.
+    - ``leader``: the leader that the server knows, or 0.
+    - ``is_learner``: whether the server is a learner.
+    - ``raft_term``, ``raft_index``, ``raft_applied_index``: its term, commit index and applied
+      index.
+    - ``db_size``, ``db_size_in_use``: the database size in bytes, with and without the space that
+      defragmentation would free.
     """
 
     revision: Revision
@@ -116,10 +126,10 @@ class StatusReply:
 
 @frozen
 class EmptyReply:
-    """It is done. ``revision``: always 0, etcd tells none here."""
+    """A success response with no content. ``revision`` is always 0, as etcd reports none here."""
 
     revision: Revision = 0
 
 
 MaintenanceReply = AlarmReply | HashKVReply | StatusReply | EmptyReply
-"""The answer to an operator."""
+"""Any response of the Maintenance API."""

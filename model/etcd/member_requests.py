@@ -1,4 +1,4 @@
-"""What etcd is asked about its members, and what it answers (``rpc.proto``, service Cluster)."""
+"""Requests and responses of etcd's membership API (``rpc.proto``, service Cluster)."""
 
 from __future__ import annotations
 
@@ -9,9 +9,11 @@ from wavetank.model.sorts import MemberId, Revision
 
 @frozen
 class Peer:
-    """A member as the others know it.
+    """A cluster member as its peers know it.
 
-    ``id``: its own. ``peer_urls``: where they reach it. ``is_learner``: it has no vote.
+    - ``id``: the member's id.
+    - ``peer_urls``: the URLs at which its peers reach it.
+    - ``is_learner``: whether it is a learner.
     """
 
     id: MemberId
@@ -21,65 +23,68 @@ class Peer:
 
 @frozen
 class MemberAdd:
-    """Make ``peer`` a member. A real server draws its id; here it is that of a spare."""
+    """Request to add ``peer`` as a member. etcd generates the id; here it is a spare's id."""
 
     peer: Peer
 
     def sentence(self) -> str:
-        """``add learner 4``."""
+        """Describe the request, for example ``add learner 4``."""
         return f"add {'learner' if self.peer.is_learner else 'member'} {self.peer.id}"
 
 
 @frozen
 class MemberRemove:
-    """Remove the member ``id``, for good."""
+    """Request to remove the member ``id`` permanently."""
 
     id: MemberId
 
     def sentence(self) -> str:
-        """``remove member 2``."""
+        """Describe the request, for example ``remove member 2``."""
         return f"remove member {self.id}"
 
 
 @frozen
 class MemberPromote:
-    """Give the learner ``id`` a vote."""
+    """Request to promote the learner ``id`` to a voter."""
 
     id: MemberId
 
     def sentence(self) -> str:
-        """``promote learner 4``."""
+        """Describe the request, for example ``promote learner 4``."""
         return f"promote learner {self.id}"
 
 
 @frozen
 class MemberUpdate:
-    """The member ``id`` is reached at ``peer_urls`` from now on."""
+    """Request to set the ``peer_urls`` of the member ``id``."""
 
     id: MemberId
     peer_urls: tuple[str, ...]
 
     def sentence(self) -> str:
-        """``move member 2 to http://b:2380``."""
+        """Describe the request, for example ``move member 2 to http://b:2380``."""
         return f"move member {self.id} to {', '.join(self.peer_urls) or 'no address'}"
 
 
 @frozen
 class MemberList:
-    """Which members there are, as far as the server that is asked knows."""
+    """Request to list the members known to the receiving server."""
 
     def sentence(self) -> str:
-        """``list the members``."""
+        """Describe the request: ``list the members``."""
         return "list the members"
 
 
 MemberChange = MemberAdd | MemberRemove | MemberPromote | MemberUpdate
-"""What changes the configuration of the group."""
+"""Any request that changes the cluster's membership."""
 
 
 @frozen
 class MembersReply:
-    """The ``members`` afterwards, ascending by id. ``revision``: always 0, etcd tells none here."""
+    """Response with the resulting ``members``, sorted by id.
+
+    ``revision`` is always 0, as etcd reports none here.
+    """
 
     members: tuple[Peer, ...]
     revision: Revision = 0

@@ -1,4 +1,4 @@
-"""Who is a member and who once was (etcd ``server/etcdserver/api/membership/cluster.go``)."""
+"""Current and removed cluster members (etcd ``server/etcdserver/api/membership/cluster.go``)."""
 
 from __future__ import annotations
 
@@ -24,25 +24,26 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Ascending, MemberId
 
 LEARNERS_MOST = 1
-"""Learners that a cluster may have at once (``--max-learners``)."""
+"""Maximum number of learners in a cluster (``--max-learners``)."""
 
 
 @frozen
 class Membership:
-    """``peers``: the members, by id; none in a store whose members never change.
+    """The cluster membership recorded in a store.
 
-    ``removed``: the ids of those that were members; they are never given again.
+    ``peers``: the members by id; empty in a store whose membership never changes. ``removed``: the
+    ids of former members, which are never reused.
     """
 
     peers: FrozenMap[MemberId, Peer] = FrozenMap()
     removed: Ascending[MemberId] = ()
 
     def voters(self) -> tuple[MemberId, ...]:
-        """The ids of those that vote, ascending."""
+        """Return the ids of the voting members, in ascending order."""
         return tuple([peer.id for peer in self.peers.values() if not peer.is_learner])
 
     def why_not(self, change: MemberChange) -> str:
-        """Why the change is refused; "" when it is not."""
+        """Return the error with which the change is rejected, or "" if it is accepted."""
         if isinstance(change, MemberAdd):
             return self._why_not_add(change.peer)
         if change.id not in self.peers:
@@ -68,7 +69,7 @@ class Membership:
         return any(url in peer.peer_urls for peer in others for url in urls)
 
     def after(self, change: MemberChange) -> Membership:
-        """The same after a change that is not refused."""
+        """Return the membership after an accepted change."""
         match change:
             case MemberRemove(gone):
                 return Membership(self.peers.discard(gone), tuple(sorted((*self.removed, gone))))
@@ -82,10 +83,10 @@ class Membership:
 
 
 def updated(peer: Peer, peer_urls: tuple[str, ...]) -> Peer:
-    """A member at other addresses; a learner stays one."""
+    """Return ``peer`` with new URLs. A learner remains a learner."""
     return evolve(peer, peer_urls=peer_urls)
 
 
 def peer_of(member: MemberId, *, is_learner: bool = False) -> Peer:
-    """A member at the address that it has unless it is given another."""
+    """Return a peer with the member's default URL."""
     return Peer(member, (f"http://member-{member}:2380",), is_learner)

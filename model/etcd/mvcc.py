@@ -1,9 +1,9 @@
-"""The multi-version key-value store (etcd ``server/storage/mvcc``, "KV API guarantees").
+"""The MVCC key-value store (etcd ``server/storage/mvcc``, "KV API guarantees").
 
-It is the *atomic store*: the specification that the replicated servers are held against, and what
-the ``kube`` layer keeps its objects in. Rules of this file: a store is a value. One main revision
-a write transaction, none for reads and for transactions that write nothing. Each decision that a
-real store got wrong once is a small function of its own.
+This is the *atomic store*: the specification against which the replicated servers are checked, and
+the storage of the ``kube`` model. A store is immutable. Each write transaction gets one main
+revision; reads and transactions that write nothing get none. Each decision in which etcd has had a
+bug is a small function of its own.
 """
 
 from __future__ import annotations
@@ -58,9 +58,12 @@ from wavetank.model.sorts import LeaseId, Revision
 
 @frozen(cache_hash=True)
 class Event:
-    """A change: ``kind`` is ``put`` or ``delete``; ``previous`` is the key before it, if any.
+    """A change to one key.
 
-    For a delete, ``current`` is the key as it was, and ``revision`` that of the delete.
+    - ``kind``: ``put`` or ``delete``.
+    - ``revision``: the revision of the change.
+    - ``current``: the key after a put, or the key as it was before a delete.
+    - ``previous``: the key before the change, if it existed.
     """
 
     kind: str
@@ -78,21 +81,23 @@ _revision = attrgetter("revision")
 
 
 NEVER = -1
-"""What etcd holds for the revision of a compaction that has not been (``compactMainRev``)."""
+"""etcd's compaction revision before the first compaction (``compactMainRev``)."""
 
 
 @frozen(slots=False)
 class Store:
-    """The keys as they are now, and every change that was not compacted away.
+    """The current keys, and the history of all changes that have not been compacted.
 
-    ``revision``: that of the last write, 1 for a store that was never written.
-    ``keys``: what is there now.
-    ``history``: the events from ``compact_revision`` on, oldest first.
-    ``compact_revision``: that of the last compaction, 0 for none.
-    ``leases``: those that are granted and not over, by id.
-    ``auth``: users and roles. ``alarms``: those that are raised. ``membership``: of the cluster.
-    ``sub_revisions``: by key, where in its transaction the last write before the history stood,
-    if not first; only its hash tells.
+    - ``revision``: the revision of the last write; 1 if there has been none.
+    - ``keys``: the current keys.
+    - ``history``: the events from ``compact_revision`` on, oldest first.
+    - ``compact_revision``: the revision of the last compaction, or 0.
+    - ``leases``: the granted leases that have not been revoked, by id.
+    - ``auth``: the users and roles.
+    - ``alarms``: the active alarms.
+    - ``membership``: the cluster's members.
+    - ``sub_revisions``: by key, the non-zero sub revision of its last write before ``history``. It
+      affects only the store's hash.
     """
 
     revision: Revision = 1
@@ -106,29 +111,29 @@ class Store:
     sub_revisions: FrozenMap[str, int] = FrozenMap()
 
     def get(self, key: str) -> KeyValue | None:
-        """The key as it is now; None when it is not there."""
+        """Return the current version of the key, or None if it does not exist."""
         return self.keys.get(key)
 
     def range(self, prefix: str) -> tuple[KeyValue, ...]:
-        """All keys that begin with ``prefix``, ascending."""
+        """Return all keys with the given prefix, in ascending order."""
         return tuple(within(self.keys, *prefixed(prefix)))
 
     def put(self, key: str, value: Any) -> Store:
-        """The store with ``key`` written, one revision later."""
+        """Return the store with ``key`` written at the next revision."""
         return self.do(Put(key, value))[0]
 
     def delete(self, key: str) -> Store:
-        """The store without ``key``, one revision later; itself when the key is not there."""
+        """Return the store with ``key`` deleted at the next revision; unchanged if it is absent."""
         return self.do(DeleteRange(key))[0]
 
     def txn(self, txn: Txn) -> tuple[Store, TxnReply]:
-        """The store after the transaction, and its result."""
+        """Execute a transaction and return the new store and the response."""
         store, reply = self.do(txn)
         assert isinstance(reply, TxnReply)
         return store, reply
 
     def do(self, request: Request) -> tuple[Store, Reply]:
-        """The store after the request, and the answer to it."""
+        """Execute a request and return the new store and the response."""
         if not isinstance(request, Operation):
             return self._do_other(request)
         why = self.why_not(request)
@@ -156,8 +161,8 @@ class Store:
             changed = self if after == self.auth else evolve(self, auth=after)
             return changed, self.auth.reply(request, self.revision)
         if isinstance(request, Alarm):
-            alarms, told = after_alarm(self.alarms, request)
-            return evolve(self, alarms=alarms), alarm_reply(self.revision, told)
+            alarms, reported = after_alarm(self.alarms, request)
+            return evolve(self, alarms=alarms), alarm_reply(self.revision, reported)
         assert isinstance(request, MemberChange), "a server does that, and no store"
         why = self.membership.why_not(request)
         if why:
@@ -175,19 +180,20 @@ class Store:
         return evolve(writer.store(), leases=leases), reply
 
     def why_not(self, request: Operation) -> str:
-        """Why the store refuses it; "" when it does not. Nothing is written where it does.
+        """Return the error with which the store rejects an operation, or "" if it accepts it.
 
-        Of a transaction everything that it would do is looked at first.
+        A rejected operation writes nothing: all operations on a transaction's chosen path are
+        checked first.
         """
         if not isinstance(request, Txn):
             if isinstance(request, Range) and request.revision < 0:
-                return ""  # what is no revision is none, but in a transaction
+                return ""  # a negative revision counts as unset, except in a transaction
             return first_refusal(tuple(self._refusals(request)), alone=True)
         refusals = [each for done in self._chosen(request) for each in self._refusals(done)]
         return first_refusal(tuple(refusals), alone=False)
 
     def _chosen(self, txn: Txn) -> Iterator[Operation]:
-        """What a transaction will do, that of nested ones too, in order."""
+        """Yield the operations that a transaction will execute, including nested ones, in order."""
         for operation in txn.success if self.succeeds(txn) else txn.failure:
             if isinstance(operation, Txn):
                 yield from self._chosen(operation)
@@ -208,27 +214,27 @@ class Store:
                 yield COMPACTED
 
     def find(self, request: Range) -> tuple[KeyValue, ...]:
-        """The keys of the range, ascending, as they were at the revision that it asks for."""
+        """Return the keys in the range as of the requested revision, in ascending order."""
         now = within(self.keys, request.key, request.range_end)
         if not 0 < request.revision < self.revision:
             return tuple(now)
         return as_they_were(now, self.events_after(request.revision), request)
 
     def succeeds(self, txn: Txn) -> bool:
-        """Whether all compares of a transaction hold now."""
+        """Return whether all compares of a transaction currently hold."""
         return all(map(self.holds, txn.compares))
 
     def holds(self, compare: Compare) -> bool:
-        """Whether one compare holds now, of every key that it is about."""
+        """Return whether a compare currently holds for every key in its range."""
         found = tuple(within(self.keys, compare.key, compare.range_end))
-        if not found:  # a value that is not there is not even another one
+        if not found:  # a value compare on a missing key always fails, even with !=
             return compare.target != "value" and _stands(compare, 0)
         return all(_stands(compare, getattr(kv, compare.target)) for kv in found)
 
     def events_after(self, revision: int, until: int | None = None) -> tuple[Event, ...]:
-        """The changes after ``revision``, oldest first, as far as they were not compacted.
+        """Return the uncompacted events after ``revision``, oldest first.
 
-        ``until``: the last revision that is wanted.
+        ``until`` is the last revision to include.
         """
         return self.history.after(revision, _revision, until)
 
@@ -238,33 +244,33 @@ class Store:
         return FUTURE_REVISION if revision > self.revision else ""
 
     def compact(self, revision: int) -> Store:
-        """The store without the history before ``revision``."""
+        """Return the store without the history before ``revision``."""
         history = self.history
         older = bisect_left(history, revision, key=_revision)
         newer = bisect_right(history, revision, key=_revision)
-        of_it = history[older:newer]
-        kept = tuple(event for event in of_it if is_kept(event, revision))
-        if kept == of_it:
+        at_revision = history[older:newer]
+        kept = tuple(event for event in at_revision if is_kept(event, revision))
+        if kept == at_revision:
             left = history.drop(older)
         else:
             left = FrozenList((*kept, *history[newer:]))
         subs = self.sub_revisions
         for sub, event in numbered(history[:older]):
-            is_told = sub and event.kind == "put"
-            subs = subs.set(event.key, sub) if is_told else subs.discard(event.key)
+            is_recorded = sub and event.kind == "put"
+            subs = subs.set(event.key, sub) if is_recorded else subs.discard(event.key)
         return evolve(self, history=left, compact_revision=revision, sub_revisions=subs)
 
 
 def numbered(events: Iterable[Event]) -> Iterator[tuple[int, Event]]:
-    """Each event with its sub revision: its place in its transaction, from 0."""
+    """Yield each event with its sub revision: its position in its transaction, from 0."""
     for _, together in groupby(events, _revision):
         yield from enumerate(together)
 
 
 def first_refusal(refusals: tuple[str, ...], alone: bool) -> str:
-    """What is said where there are several reasons to refuse, in the order of the operations.
+    """Choose the error to report among ``refusals``, which are in operation order.
 
-    ``alone``: whether it is no transaction.
+    ``alone`` is true if the request is not a transaction.
     """
     return refusals[0] if refusals else ""
 
@@ -281,7 +287,7 @@ def _stands(compare: Compare, actual: Any) -> bool:
 
 
 class _Writer:
-    """The one write of a transaction, while it goes on."""
+    """Mutable state of a write transaction in progress."""
 
     def __init__(self, before: Store) -> None:
         self.before = before
@@ -291,11 +297,11 @@ class _Writer:
 
     @property
     def now(self) -> int:
-        """The revision that what is done now is answered with."""
+        """The revision to report in the response to the current operation."""
         return self.events[-1].revision if self.events else self.before.revision
 
     def do(self, request: Operation) -> Reply:
-        """One operation; it sees what those before it have written."""
+        """Execute one operation, which sees the writes of the earlier ones."""
         match request:
             case Range():
                 return self._range(request)
@@ -305,14 +311,14 @@ class _Writer:
                 gone = tuple(within(self.keys, request.key, request.range_end))
                 for position, kv in enumerate(gone):
                     of_range = sub_revision_of_range(self.revision, position)
-                    one = sub_revision(self.revision, len(self.events))
-                    self.delete(kv, of_range if request.range_end else one)
+                    of_key = sub_revision(self.revision, len(self.events))
+                    self.delete(kv, of_range if request.range_end else of_key)
                 return DeleteRangeReply(self.now, len(gone), gone if request.prev_kv else ())
             case Txn():
                 return self._txn(request)
 
     def _range(self, request: Range) -> RangeReply:
-        """The past is that of the store as it was, the present that of the transaction."""
+        """Read a range: a given revision from the original store, else the transaction's view."""
         if request.revision > 0:
             found = self.before.find(request)
         else:
@@ -320,9 +326,9 @@ class _Writer:
         return answer(request, found, self.now)
 
     def _txn(self, txn: Txn) -> TxnReply:
-        """Conditions are about the keys as they were before anything was written.
+        """Execute a transaction, evaluating its compares against the keys before any write.
 
-        Those of nested transactions too (etcd ``apply_txn.go``, compareToPath).
+        This also holds for nested transactions (etcd ``apply_txn.go``, compareToPath).
         """
         succeeded = self.before.succeeds(txn)
         replies = tuple([self.do(each) for each in (txn.success if succeeded else txn.failure)])
@@ -330,26 +336,26 @@ class _Writer:
 
     def _put(self, request: Put) -> PutReply:
         key = request.key
-        was = self.keys.get(key)
+        existing = self.keys.get(key)
         previous = predecessor(self.before.history, self.keys, key)
         revision = sub_revision(self.revision, len(self.events))
-        now = next_version(previous, key, request.value, revision)
-        if was is not None and request.ignore_value:
-            now = evolve(now, value=was.value)
-        lease = was.lease if was is not None and request.ignore_lease else request.lease
+        written = next_version(previous, key, request.value, revision)
+        if existing is not None and request.ignore_value:
+            written = evolve(written, value=existing.value)
+        lease = existing.lease if existing is not None and request.ignore_lease else request.lease
         if lease:
-            now = evolve(now, lease=lease)
-        self.events.append(Event("put", revision, now, was))
-        self.keys = self.keys.set(key, now)
-        return PutReply(self.now, was if request.prev_kv else None)
+            written = evolve(written, lease=lease)
+        self.events.append(Event("put", revision, written, existing))
+        self.keys = self.keys.set(key, written)
+        return PutReply(self.now, existing if request.prev_kv else None)
 
     def delete(self, found: KeyValue, revision: int) -> None:
-        """A key that is there goes."""
+        """Delete an existing key."""
         self.keys = self.keys.discard(found.key)
         self.events.append(Event("delete", revision, found, found))
 
     def store(self) -> Store:
-        """The store after it; the same as before when nothing was written."""
+        """Return the resulting store, which is the original one if nothing was written."""
         if not self.events:
             return self.before
         before = self.before
@@ -364,33 +370,33 @@ class _Writer:
 
 
 def sub_revision(main: int, position: int) -> int:
-    """The main revision of the write at ``position`` in a transaction: one for all of them."""
+    """Return the main revision of the write at ``position`` in a transaction: the same for all."""
     return main
 
 
 def sub_revision_of_range(main: int, position: int) -> int:
-    """The main revision at which a range delete removes its key number ``position``."""
+    """Return the main revision at which a range delete removes its key number ``position``."""
     return main
 
 
 def predecessor(
     history: FrozenList[Event], keys: FrozenMap[str, KeyValue], key: str
 ) -> KeyValue | None:
-    """What a put goes on from: the key as it is; nothing of what it was before a delete."""
+    """Return the version that a put builds on: the current key, never one from before a delete."""
     return keys.get(key)
 
 
 def next_version(previous: KeyValue | None, key: str, value: Any, revision: int) -> KeyValue:
-    """The key after a put; a key that was deleted starts again at version 1."""
+    """Return the key after a put. A deleted key starts again at version 1."""
     if previous is None:
         return KeyValue(key, value, revision, revision, 1)
     return KeyValue(key, value, previous.create_revision, revision, previous.version + 1)
 
 
 def is_kept(event: Event, compact_revision: int) -> bool:
-    """Whether a compaction leaves an event of its own revision: a watch may begin there.
+    """Return whether a compaction keeps an event at its own revision, where a watch may start.
 
-    What is older goes, what is newer stays. A delete's tombstone stays too, when the delete is of
-    that revision (etcd issues 18089 and 19179).
+    Older events are removed and newer ones kept. The tombstone of a delete at the compaction
+    revision is kept too (etcd issues 18089 and 19179).
     """
     return event.revision >= compact_revision

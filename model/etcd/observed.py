@@ -1,4 +1,4 @@
-"""What can be seen of etcd from outside: requests and answers, watch events; and each apply."""
+"""Observations of an etcd cluster: requests, responses, watch events and applied entries."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from wavetank.model.world import Observation
 
 @frozen
 class Invoked(Observation):
-    """A client has sent a request to a server.
+    """A client sent a request to a server.
 
-    ``request``: the call; ``server``: its member's id.
+    ``request``: the call. ``server``: the server's member id.
     """
 
     request: Call
@@ -25,15 +25,17 @@ class Invoked(Observation):
 
     def sentence(self) -> str:
         request = self.request
-        asked = request.request.sentence()
-        return f"{request.client} asks server {self.server}: {asked} ({request.id})"
+        description = request.request.sentence()
+        return f"{request.client} asks server {self.server}: {description} ({request.id})"
 
 
 @frozen
 class Returned(Observation):
-    """A client has its answer.
+    """A client received a response.
 
-    ``request``: the call; ``server``: the id of who has answered; ``result``: the answer.
+    - ``request``: the call.
+    - ``server``: the id of the responding server.
+    - ``result``: the response.
     """
 
     request: Call
@@ -48,7 +50,7 @@ class Returned(Observation):
 
 @frozen
 class GaveUp(Observation):
-    """A client stops waiting: its request may have taken effect, may yet, or never will.
+    """A client stopped waiting. Its request may take effect, now or later, or never.
 
     ``request``: the call.
     """
@@ -61,9 +63,12 @@ class GaveUp(Observation):
 
 @frozen
 class Executed(Observation):
-    """A server has applied a request; ``store`` is what it has after it, ``result`` the outcome.
+    """A server applied a request.
 
-    ``server``: its member's id; ``index``: of the log entry that carries ``request``, the call.
+    - ``server``: the server's member id.
+    - ``index``: the index of the log entry that carries the call.
+    - ``request``: the call.
+    - ``store``, ``result``: the resulting store and response.
     """
 
     server: MemberId
@@ -81,10 +86,13 @@ class Executed(Observation):
 
 @frozen
 class WatchOpened(Observation):
-    """A client watches a prefix on a server, from the change after ``after``.
+    """A client opened a watch on a server.
 
-    ``client``: its name; ``watch``: the client's id of it; ``server``: the member's id; ``prefix``:
-    that of the keys, "" for all; ``filters``: the kinds of event that are not wanted.
+    - ``client``, ``watch``: the client's name and its id for the watch.
+    - ``server``: the server's member id.
+    - ``prefix``: the watched key prefix; "" for all keys.
+    - ``after``: the watch starts with the first change after this revision.
+    - ``filters``: the event types to omit.
     """
 
     client: str
@@ -101,10 +109,10 @@ class WatchOpened(Observation):
 
 @frozen
 class WatchCancelled(Observation):
-    """A client is told that its watch is over: what it has yet to see was compacted away.
+    """A client was notified that its watch is cancelled because its next events are compacted.
 
-    ``client``: its name; ``watch``: the client's id of it; ``compact_revision``: up to which
-    revision changes are gone.
+    - ``client``, ``watch``: the client's name and its id for the watch.
+    - ``compact_revision``: the revision up to which the history is compacted.
     """
 
     client: str
@@ -117,10 +125,11 @@ class WatchCancelled(Observation):
 
 @frozen
 class Watched(Observation):
-    """A client has received the events of one revision.
+    """A client received the watch events of one revision.
 
-    ``client``: its name; ``watch``: the client's id of it; ``prefix``: what it is about;
-    ``events``: at least one, in order.
+    - ``client``, ``watch``: the client's name and its id for the watch.
+    - ``prefix``: the watched key prefix.
+    - ``events``: one or more events, in order.
     """
 
     client: str
@@ -135,9 +144,9 @@ class Watched(Observation):
 
 @frozen
 class ProgressSeen(Observation):
-    """A client has been told that it has seen all changes up to ``revision``.
+    """A client received a progress notification: it has seen all changes up to ``revision``.
 
-    ``client``: its name; ``watch``: the client's id of it.
+    ``client``, ``watch``: the client's name and its id for the watch.
     """
 
     client: str
@@ -150,14 +159,14 @@ class ProgressSeen(Observation):
 
 @frozen
 class SecondPassed(Observation):
-    """A second has passed, on every clock."""
+    """One second passed on every clock."""
 
     def sentence(self) -> str:
         return "leases are a second older"
 
 
 def reply_sentence(reply: Reply) -> str:
-    """``done at revision 3``, ``condition failed at revision 3 a=v1@2``."""
+    """Describe a response: ``done at revision 3``, ``condition failed at revision 3 a=v1@2``."""
     match reply:
         case Refused():
             outcome = reply.error

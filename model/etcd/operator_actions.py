@@ -1,7 +1,7 @@
-"""What an operator asks of etcd, as an action with its rule.
+"""The action and rule for an operator's requests to etcd.
 
-Rules of this file: a task is known by its name, which traces carry. The operator is root, and waits
-for no answer that does not come at once.
+A task is identified by its name, which is stored in traces. The operator acts as root and gives up
+on any response that does not arrive immediately.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action, Rule, Transition
 
 OPERATOR = "operator"
-"""His name as a client."""
+"""The operator's client name."""
 
 _USER = "client 1"
 
@@ -115,14 +115,14 @@ _TASKS: Mapping[str, Mapping[str, _Task]] = {
         "end CORRUPT for {}": lambda store, member: Alarm("deactivate", CORRUPT, member),
     },
 }
-"""By subject and name; ``{}`` stands for a member."""
+"""Request builders by subject and task name. ``{}`` in a name stands for a member."""
 
 
 @frozen
 class Operate(Action):
-    """An operator asks ``server`` to do a ``task``.
+    """An operator sends the request for ``task`` to ``server``.
 
-    ``target``: the member that it is about; the server itself where it is about none.
+    ``target``: the member that the task concerns, or ``server`` itself if it concerns none.
     """
 
     server: MemberId
@@ -135,15 +135,15 @@ class Operate(Action):
 
 
 def tasks_of(world: EtcdWorld) -> Mapping[str, _Task]:
-    """Those that the operator of this world has, by name."""
+    """Return the operator tasks enabled in this configuration, by name."""
     subjects = world.config.operator.subjects
     return {name: task for subject in subjects for name, task in _TASKS[subject].items()}
 
 
 def _cannot_operate(world: EtcdWorld, action: Operate) -> str | None:
-    most, node = world.config.operator.requests, world.group.node(action.server)
-    if world.group.used.get(OPERATOR, 0) >= most:
-        return f"the run is bounded to {most} requests of an operator"
+    limit, node = world.config.operator.requests, world.group.node(action.server)
+    if world.group.used.get(OPERATOR, 0) >= limit:
+        return f"the run is bounded to {limit} requests of an operator"
     if node is None or not node.leader:
         return f"server {action.server} is down or knows no leader"
     if action.task not in tasks_of(world):
@@ -176,4 +176,4 @@ OPERATE: Rule[EtcdWorld] = Rule(
     weight=12,
     allowed=lambda world: bool(world.config.operator.subjects),
 )
-"""Only where the configuration has an operator."""
+"""The operator's rule, enabled only if the configuration has an operator."""

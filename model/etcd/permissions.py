@@ -1,7 +1,7 @@
-"""Who may ask what once authentication is enabled (etcd ``apply_auth.go``).
+"""Permission checks for requests when authentication is enabled (etcd ``apply_auth.go``).
 
-Rules of this file: a user is a name, "" for whoever has shown no token. A transaction needs leave
-for both of its branches, whichever is taken.
+A user is identified by name; "" is a caller without a token. A transaction needs permission for
+both of its branches, whichever one is taken.
 """
 
 from __future__ import annotations
@@ -37,14 +37,14 @@ from wavetank.model.etcd.requests import (
 )
 
 _LAST = "\U0010ffff"
-"""After every key."""
+"""A key that sorts after every other key."""
 
 Need = tuple[str, str, str]
-"""``read`` or ``write``, and of which keys: ``key`` and ``range_end``, as in a range."""
+"""A required permission: ``read`` or ``write``, then ``key`` and ``range_end`` as in a range."""
 
 
 def why_denied(store: Store, user: str, request: Request) -> str:
-    """Why this user may not ask this; "" when he may, and when authentication is not enabled."""
+    """Return the error if ``user`` may not send the request; "" if allowed or auth is disabled."""
     auth = store.auth
     if not auth.enabled or is_open_to_all(request):
         return ""
@@ -57,13 +57,13 @@ def why_denied(store: Store, user: str, request: Request) -> str:
 
 
 def is_open_to_all(request: Request) -> bool:
-    """Whether no token is even looked at."""
+    """Return whether the request is served without checking a token."""
     of_leases = LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
     return isinstance(request, Authenticate | Status | MemberList | MoveLeader | of_leases)
 
 
 def _may(store: Store, user: str, roles: tuple[str, ...], request: Request) -> bool:
-    """Whether somebody may who has not the role root."""
+    """Return whether a user without the root role may send the request."""
     if isinstance(request, UserGet):
         return request.name == user
     if isinstance(request, RoleGet):
@@ -75,7 +75,10 @@ def _may(store: Store, user: str, roles: tuple[str, ...], request: Request) -> b
 
 
 def _needs(store: Store, request: Request) -> Iterator[Need]:
-    """Who ends a lease, or gives it another key, must have leave to write all that it has."""
+    """Yield the permissions that a request requires.
+
+    Revoking a lease, or attaching a key to it, requires write permission on all keys of the lease.
+    """
     if isinstance(request, Put | LeaseRevoke):
         lease = store.leases.get(request.lease if isinstance(request, Put) else request.id)
         yield from (("write", key, "") for key in (() if lease is None else lease.keys))
@@ -94,12 +97,12 @@ def _needs(store: Store, request: Request) -> Iterator[Need]:
 
 
 def checked_operations(txn: Txn) -> tuple[Operation, ...]:
-    """The operations of a transaction that need leave: all, nested transactions too."""
+    """Return the transaction's operations that need permission: all, including nested ones."""
     return (*txn.success, *txn.failure)
 
 
 def _covers(granted: list[Permission], kind: str, key: str, range_end: str) -> bool:
-    """Whether the permissions of this kind leave no gap in the range."""
+    """Return whether the granted permissions of this kind cover the whole range."""
     reached, end = _interval(key, range_end)
     for first, last in sorted(_interval(p.key, p.range_end) for p in granted if kind in p.kind):
         if first <= reached < last:

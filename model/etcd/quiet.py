@@ -1,7 +1,7 @@
-"""Lets the servers work until nothing moves any more: what often happens without interference.
+"""Compound actions that run replication until the cluster is quiescent, as it does undisturbed.
 
-Rules of this file: a schedule of the group's own small steps (deliver, sync, hear the disk, apply)
-and nothing else. No clock ticks and no timer fires, so what needs a new leader goes on waiting.
+They schedule only the Raft group's primitive steps: deliver, sync, receive storage responses and
+apply. No clock ticks and no timer fires, so work that needs a new leader keeps waiting.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from wavetank.model.world import Action, Schedule, Steps
 
 @frozen
 class Replicate(Action):
-    """The servers deliver, sync and apply until nothing moves.
+    """The servers deliver, sync and apply until the cluster is quiescent.
 
-    A sequence of smaller steps that often comes without anything in between.
+    This bundles primitive steps that often occur without interleaving.
     """
 
     def sentence(self) -> str:
@@ -28,7 +28,9 @@ class Replicate(Action):
 
 @frozen
 class ReplicateAround(Action):
-    """The same, but the apply loop of ``server`` is busy: it hears, syncs, and applies nothing."""
+    """Replication runs to quiescence, but ``server`` only receives and syncs; it applies
+    nothing.
+    """
 
     server: MemberId
 
@@ -37,14 +39,14 @@ class ReplicateAround(Action):
 
 
 def is_quiet(world: EtcdWorld, but: Action | None = None) -> bool:
-    """Whether nothing moves without a clock, a client or a fault, ``but`` for one step."""
+    """Return whether no background action is enabled, ignoring the action ``but``."""
     return not any(
         is_possible(world.group, action) and action != but for action in turns(world.group)
     )
 
 
 def replication(world: EtcdWorld, but: Action | None = None) -> Steps[EtcdWorld]:
-    """Deliver, sync and apply in turn until all is quiet (or for so many passes); never ``but``."""
+    """Deliver, sync and apply until quiescent or for ``PASSES_MOST`` passes, skipping ``but``."""
     for _ in range(PASSES_MOST):
         moved = False
         for action in tuple(turns(world.group)):

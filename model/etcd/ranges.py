@@ -1,7 +1,7 @@
-"""What a range finds (etcd ``server/etcdserver/txn``, "RangeRequest" of the API reference).
+"""Evaluation of range requests (etcd ``server/etcdserver/txn``, API reference "RangeRequest").
 
-Rules of this file: keys as they are, as they were, and which of them are wanted in which order. It
-knows no store, only its keys and its history.
+Selects current or historical keys, then filters, sorts and limits them. The functions take keys and
+history, and do not depend on the store.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from wavetank.model.sorts import Revision
 
 
 class Changed(Protocol):
-    """What a change in the history tells: its key, and that key before it."""
+    """A history event as seen by a range: the changed key and its previous version."""
 
     @property
     def key(self) -> str: ...
@@ -26,7 +26,7 @@ class Changed(Protocol):
 
 
 def within(keys: FrozenMap[str, KeyValue], key: str, range_end: str) -> Iterator[KeyValue]:
-    """The keys from ``key`` up to ``range_end``, ascending; ``key`` alone where that is ""."""
+    """Yield the keys from ``key`` up to ``range_end``, ascending; only ``key`` if the end is ""."""
     if not range_end:
         found = keys.get(key)
         if found is not None:
@@ -39,7 +39,7 @@ def within(keys: FrozenMap[str, KeyValue], key: str, range_end: str) -> Iterator
 
 
 def is_within(name: str, key: str, range_end: str) -> bool:
-    """Whether ``name`` is in the range."""
+    """Return whether the key ``name`` is in the range."""
     if not range_end:
         return name == key
     return key <= name and (range_end == TO_THE_END or name < range_end)
@@ -48,20 +48,20 @@ def is_within(name: str, key: str, range_end: str) -> bool:
 def as_they_were(
     now: Iterator[KeyValue], since: Sequence[Changed], request: Range
 ) -> tuple[KeyValue, ...]:
-    """The keys of a range before the changes ``since``, which are in order."""
-    was = {kv.key: kv for kv in now}
+    """Return the keys of a range as they were before the ordered events ``since``."""
+    versions = {kv.key: kv for kv in now}
     for event in reversed(since):
         if not is_within(event.key, request.key, request.range_end):
             continue
         if event.previous is None:
-            was.pop(event.key, None)
+            versions.pop(event.key, None)
         else:
-            was[event.key] = event.previous
-    return tuple([was[key] for key in sorted(was)])
+            versions[event.key] = event.previous
+    return tuple([versions[key] for key in sorted(versions)])
 
 
 def answer(request: Range, found: tuple[KeyValue, ...], revision: Revision) -> RangeReply:
-    """The reply, where the range has ``found`` these at the store's ``revision``."""
+    """Build the response to a range that matched ``found`` at the store's ``revision``."""
     if request.count_only:
         return RangeReply(revision, (), len(found))
     wanted = in_order(request, [kv for kv in found if is_wanted(request, kv)])
@@ -74,7 +74,7 @@ def answer(request: Range, found: tuple[KeyValue, ...], revision: Revision) -> R
 
 
 def is_wanted(request: Range, kv: KeyValue) -> bool:
-    """Whether a key is within the revisions that are asked for; 0 bounds nothing."""
+    """Return whether a key passes the request's revision filters. A bound of 0 is unset."""
     return (
         request.min_mod_revision <= kv.mod_revision
         and (not request.max_mod_revision or kv.mod_revision <= request.max_mod_revision)
@@ -84,7 +84,7 @@ def is_wanted(request: Range, kv: KeyValue) -> bool:
 
 
 def in_order(request: Range, kvs: list[KeyValue]) -> list[KeyValue]:
-    """The keys, which come ascending, as they are asked for; equals stay as they come."""
+    """Sort keys, given in ascending key order, as the request specifies. The sort is stable."""
     if request.sorted_by == "key" and request.order != "descending":
         return kvs
     reverse = request.order == "descending"

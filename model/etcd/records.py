@@ -1,7 +1,7 @@
-"""A store as the records of etcd's database, and their hash (``mvcc/hash.go``, ``kv.proto``).
+"""Encoding of a store as etcd database records, and their hash (``mvcc/hash.go``, ``kv.proto``).
 
-Rules of this file: byte for byte as in a real server, so that HashKV is the very number that etcd
-tells. A value that is no text stands for its digest.
+The encoding matches a real server's byte for byte, so HashKV returns the same number as etcd. A
+value that is not text is represented by its digest.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ def _varint(number: int) -> bytes:
 
 
 def encoded(*fields: int | bytes) -> bytes:
-    """A message of protocol buffers with these fields, numbered from 1."""
+    """Encode a protobuf message with the given fields, numbered from 1."""
     return b"".join(
         bytes([number << 3]) + _varint(each)
         if isinstance(each, int)
@@ -31,7 +31,7 @@ def encoded(*fields: int | bytes) -> bytes:
 
 
 def encoded_key(kv: KeyValue) -> bytes:
-    """The message ``mvccpb.KeyValue``."""
+    """Encode a key as an ``mvccpb.KeyValue`` message."""
     value = kv.value if isinstance(kv.value, str) else digest(kv.value)
     numbers = (kv.create_revision, kv.mod_revision, kv.version)
     return encoded(kv.key.encode(), *numbers, value.encode(), kv.lease)
@@ -42,10 +42,10 @@ def _place(revision: Revision, sub: int) -> bytes:
 
 
 def records(store: Store, upto: Revision, alive_at: Revision) -> list[bytes]:
-    """The records in the order of the database, each its place followed by its content.
+    """Return the store's records in database order, each as its revision key plus its content.
 
-    Every change after the last compaction up to ``upto``; of what is older, the versions that are
-    the newest of their keys at ``alive_at``.
+    The result has every change after the last compaction up to ``upto``, and those older versions
+    that are current at the revision ``alive_at``.
     """
     found, compacted, subs = [], store.compact_revision, dict(store.sub_revisions)
     for sub, event in numbered(store.history):
@@ -65,24 +65,25 @@ def _alive(store: Store, revision: Revision) -> tuple[KeyValue, ...]:
 
 
 def hash_kv(store: Store, revision: Revision) -> HashKVReply | Refused:
-    """The answer to HashKV up to a revision; 0 for up to now."""
+    """Return the HashKV response up to ``revision``; 0 means the current revision."""
     if revision > store.revision:
         return Refused(store.revision, FUTURE_REVISION)
     if revision > 0 and is_too_old_to_hash(revision, store.compact_revision):
         return Refused(store.revision, COMPACTED)
     upto = revision or store.revision
-    alive_at = upto if _alive(store, upto) else store.compact_revision  # etcd leaves none out then
+    # etcd omits nothing if no key is live
+    alive_at = upto if _alive(store, upto) else store.compact_revision
     hashed = b"".join(records(store, upto, alive_at)) if upto > 0 else b""
     return HashKVReply(store.revision, _crc32c(b"key" + hashed), store.compact_revision or NEVER)
 
 
 def is_too_old_to_hash(revision: Revision, compact_revision: Revision) -> bool:
-    """Whether there is no hash up to this revision any more."""
+    """Return whether the revision is compacted, so that its hash is unavailable."""
     return revision < compact_revision
 
 
 def _crc32c(data: bytes) -> int:
-    """The checksum of Castagnoli (RFC 3720, appendix B.4)."""
+    """Return the CRC-32C (Castagnoli) checksum of ``data`` (RFC 3720, appendix B.4)."""
     rest = 0xFFFFFFFF
     for byte in data:
         rest ^= byte

@@ -1,8 +1,8 @@
-"""What etcd is asked, and what it answers (etcd ``api/etcdserverpb/rpc.proto``).
+"""Requests and responses of etcd's KV API (etcd ``api/etcdserverpb/rpc.proto``).
 
-Rules of this file: one frozen class a request, one a reply; a server and the specification match on
-them and share nothing else. What a request does is in ``mvcc.py``. Keys are text, ascending by
-code point; values are any hashable value.
+Each request and each response is a frozen class. A server and the specification both match on these
+classes and share nothing else. ``mvcc.py`` executes the requests. Keys are strings, ordered by code
+point; a value can be any hashable object.
 """
 
 from __future__ import annotations
@@ -26,19 +26,19 @@ from wavetank.model.etcd.member_requests import MemberChange, MembersReply
 from wavetank.model.sorts import LeaseId, Revision, Version
 
 TO_THE_END = "\0"
-"""As ``range_end``: every key from ``key`` on."""
+"""The ``range_end`` that selects every key from ``key`` on."""
 
 TARGETS = ("mod_revision", "create_revision", "version", "value", "lease")
-"""What of a key a transaction can compare (``Compare.CompareTarget``)."""
+"""The fields of a key that a transaction can compare (``Compare.CompareTarget``)."""
 
 RELATIONS = ("=", "!=", "<", ">")
-"""How (``Compare.CompareResult``)."""
+"""The comparison operators (``Compare.CompareResult``)."""
 
 ORDERS = ("", "ascending", "descending")
-"""In which order a range answers (``RangeRequest.SortOrder``); "" for as it comes."""
+"""The sort orders of a range (``RangeRequest.SortOrder``); "" means unspecified."""
 
 SORTED_BY = ("key", "version", "create_revision", "mod_revision", "value")
-"""By what (``RangeRequest.SortTarget``)."""
+"""The fields by which a range can be sorted (``RangeRequest.SortTarget``)."""
 
 _SORTS = {
     "mod_revision": Revision,
@@ -50,13 +50,13 @@ _SORTS = {
 
 @frozen(cache_hash=True)
 class KeyValue:
-    """A key as it is stored.
+    """A stored key with its metadata.
 
-    ``key``, ``value``: as they were put.
-    ``create_revision``: the revision at which it was last created.
-    ``mod_revision``: the revision at which it was last written, at least ``create_revision``.
-    ``version``: writes since it was created, from 1.
-    ``lease``: that which it goes with; 0 for none.
+    - ``key``, ``value``: the key and value as they were put.
+    - ``create_revision``: the revision at which the key was last created.
+    - ``mod_revision``: the revision of its last write, at least ``create_revision``.
+    - ``version``: the number of writes since its creation, from 1.
+    - ``lease``: the id of the attached lease, or 0.
     """
 
     key: str
@@ -72,18 +72,19 @@ class KeyValue:
 
 @frozen(cache_hash=True)
 class Range:
-    """Read keys.
+    """Request to read keys.
 
-    ``key``: the key to read, or the first of a range.
-    ``range_end``: the key that ends the range and is not in it; "" for one key alone,
-    ``TO_THE_END`` for all that follow.
-    ``serializable``: it may be answered from the local store, however old.
-    ``revision``: as the keys were then; 0 for as they are now.
-    ``limit``: so many at most; 0 for all.
-    ``order``, ``sorted_by``: one of ``ORDERS``, of ``SORTED_BY``.
-    ``keys_only``: without values. ``count_only``: nothing but how many there are.
-    ``min_mod_revision``, ``max_mod_revision``, ``min_create_revision``, ``max_create_revision``:
-    only keys last written, or created, within these; 0 for no bound.
+    - ``key``: the key to read, or the first key of a range.
+    - ``range_end``: the exclusive end of the range; "" for a single key, ``TO_THE_END`` for all
+      following keys.
+    - ``serializable``: the read may be served from the local store, even if that is stale.
+    - ``revision``: the revision to read at; 0 for the current one.
+    - ``limit``: the maximum number of keys to return; 0 for no limit.
+    - ``order``, ``sorted_by``: one of ``ORDERS`` and one of ``SORTED_BY``.
+    - ``keys_only``: omit the values.
+    - ``count_only``: return only the number of keys.
+    - ``min_mod_revision``, ``max_mod_revision``, ``min_create_revision``, ``max_create_revision``:
+      return only keys last written, or created, within these bounds; 0 for no bound.
     """
 
     key: str
@@ -101,7 +102,7 @@ class Range:
     max_create_revision: Revision = 0
 
     def sentence(self) -> str:
-        """``get a``, ``range all keys at revision 5, limit 2``."""
+        """Describe the request: ``get a``, ``range all keys at revision 5, limit 2``."""
         words = f"range {keys_in_words(self)}" if self.range_end else f"get {self.key}"
         if self.serializable:
             words = f"serializable {words}"
@@ -125,11 +126,12 @@ _BOUNDS = ("min_mod_revision", "max_mod_revision", "min_create_revision", "max_c
 
 @frozen(cache_hash=True)
 class Put:
-    """Write ``value`` under ``key``.
+    """Request to write ``value`` under ``key``.
 
-    ``lease``: the key goes when this lease does; 0 for none.
-    ``prev_kv``: the answer has the key as it was.
-    ``ignore_value``, ``ignore_lease``: it keeps its value, its lease; refused when it is not there.
+    - ``lease``: the lease to attach, whose end deletes the key; 0 for none.
+    - ``prev_kv``: include the key's previous version in the response.
+    - ``ignore_value``, ``ignore_lease``: keep the current value or lease. The request is rejected
+      if the key does not exist.
     """
 
     key: str
@@ -140,22 +142,22 @@ class Put:
     ignore_lease: bool = False
 
     def sentence(self) -> str:
-        """``put a v1``, ``put a v1 with lease 7``."""
+        """Describe the request: ``put a v1``, ``put a v1 with lease 7``."""
         value = self.value
         words = value if isinstance(value, str | int) else type(value).__name__
         if isinstance(words, str) and len(words) > 1000:
             words = f"({len(words):,} characters)"
-        told = f"put {self.key} {'(its value)' if self.ignore_value else words}"
+        description = f"put {self.key} {'(its value)' if self.ignore_value else words}"
         if self.ignore_lease:
-            told += " with its lease"
-        return f"{told} with lease {self.lease}" if self.lease else told
+            description += " with its lease"
+        return f"{description} with lease {self.lease}" if self.lease else description
 
 
 @frozen(cache_hash=True)
 class DeleteRange:
-    """Delete ``key``, or all keys from there up to ``range_end`` (as in :class:`Range`).
+    """Request to delete ``key``, or the keys from there to ``range_end`` (as in :class:`Range`).
 
-    ``prev_kv``: the answer has the keys as they were.
+    ``prev_kv``: include the deleted keys in the response.
     """
 
     key: str
@@ -163,7 +165,7 @@ class DeleteRange:
     prev_kv: bool = False
 
     def sentence(self) -> str:
-        """``delete a``, ``delete range all keys``."""
+        """Describe the request: ``delete a``, ``delete range all keys``."""
         return f"delete range {keys_in_words(self)}" if self.range_end else f"delete {self.key}"
 
 
@@ -171,12 +173,13 @@ class DeleteRange:
 class Compare:
     """A condition of a transaction.
 
-    ``key``: the key that it looks at.
-    ``target``: what of the key, one of ``TARGETS``; all but the value are 0 for a key that is not
-    there, and a value that is not there stands in no relation to any.
-    ``value``: what to compare it with.
-    ``relation``: how the target must stand to the value, one of ``RELATIONS``.
-    ``range_end``: it must hold of all keys from ``key`` up to there (as in :class:`Range`).
+    - ``key``: the key to test.
+    - ``target``: the field to compare, one of ``TARGETS``. For a missing key, a compare of the
+      value always fails and the other fields are 0.
+    - ``value``: the operand to compare the field with.
+    - ``relation``: the operator, one of ``RELATIONS``.
+    - ``range_end``: if set, the condition must hold for all keys in the range (as in
+      :class:`Range`).
     """
 
     key: str
@@ -186,15 +189,16 @@ class Compare:
     range_end: str = ""
 
     def sentence(self) -> str:
-        """``mod_revision of a = 2``."""
+        """Describe the condition, for example ``mod_revision of a = 2``."""
         return f"{self.target} of {keys_in_words(self)} {self.relation} {self.value}"
 
 
 @frozen(cache_hash=True)
 class Txn:
-    """If all ``compares`` hold, do ``success``, else ``failure``; at one revision, all or nothing.
+    """A transaction: run ``success`` if all ``compares`` hold, otherwise ``failure``.
 
-    An operation sees what those before it have written. Transactions can be nested.
+    It is atomic and takes one revision. Each operation sees the writes of the earlier ones.
+    Transactions can be nested.
     """
 
     compares: tuple[Compare, ...] = ()
@@ -202,7 +206,7 @@ class Txn:
     failure: tuple[Operation, ...] = ()
 
     def sentence(self) -> str:
-        """``if mod_revision of a = 2: put a v3, else get a``."""
+        """Describe the request, for example ``if mod_revision of a = 2: put a v3, else get a``."""
         words = ", ".join(operation.sentence() for operation in self.success)
         if self.compares:
             words = f"if {', '.join(each.sentence() for each in self.compares)}: {words}"
@@ -213,20 +217,20 @@ class Txn:
 
 @frozen(cache_hash=True)
 class Compact:
-    """Drop the history before ``revision``."""
+    """Request to discard the history before ``revision``."""
 
     revision: Revision
 
     def sentence(self) -> str:
-        """``compact at revision 5``."""
+        """Describe the request, for example ``compact at revision 5``."""
         return f"compact at revision {self.revision}"
 
 
 Operation = Range | Put | DeleteRange | Txn
-"""What can be part of a transaction."""
+"""A request that can be part of a transaction."""
 
 Request = Operation | Compact | LeaseRequest | AuthRequest | Alarm | MemberChange | LocalRequest
-"""Everything that a client can ask of a server."""
+"""Any request that a client can send to a server."""
 
 
 class _OfKeys(Protocol):
@@ -237,7 +241,7 @@ class _OfKeys(Protocol):
 
 
 def keys_in_words(request: _OfKeys) -> str:
-    """``a``, ``all keys``, ``a...`` for those that begin with it, ``a to c``."""
+    """Describe a key range: ``a``, ``all keys``, ``a...`` for a prefix, or ``a to c``."""
     if not request.range_end:
         return request.key
     if (request.key, request.range_end) == prefixed(""):
@@ -249,14 +253,14 @@ def keys_in_words(request: _OfKeys) -> str:
 
 
 def prefixed(prefix: str) -> tuple[str, str]:
-    """``key`` and ``range_end`` of the keys that begin with ``prefix`` (``WithPrefix``)."""
+    """Return the ``key`` and ``range_end`` that select a prefix (``WithPrefix``)."""
     if not prefix:
         return TO_THE_END, TO_THE_END
     return prefix, prefix[:-1] + chr(ord(prefix[-1]) + 1)
 
 
 def is_read(request: Request) -> bool:
-    """Whether it writes nothing, whatever its compares say."""
+    """Return whether the request writes nothing, regardless of how its compares evaluate."""
     match request:
         case Range():
             return True
@@ -268,7 +272,7 @@ def is_read(request: Request) -> bool:
 
 
 def is_serializable(request: Request) -> bool:
-    """Whether it may be answered from the local store: all that it does is reads that may."""
+    """Return whether the request has only serializable reads, so the local store may serve it."""
     match request:
         case Range():
             return request.serializable
@@ -283,11 +287,12 @@ def is_serializable(request: Request) -> bool:
 
 @frozen(cache_hash=True)
 class RangeReply:
-    """What a range has found: ``kvs``, ascending by key unless it was asked otherwise.
+    """Response to a range request.
 
-    ``revision``: the store's now, also where the past was asked for.
-    ``left_out``: how many keys of the range are not among ``kvs``.
-    ``more``: whether that is for the limit.
+    - ``revision``: the store's current revision, even for a read at an earlier one.
+    - ``kvs``: the keys found, in ascending key order unless another order was requested.
+    - ``left_out``: the number of keys in the range that are not in ``kvs``.
+    - ``more``: whether the limit cut off any keys.
     """
 
     revision: Revision
@@ -297,15 +302,15 @@ class RangeReply:
 
     @property
     def count(self) -> int:
-        """How many keys there are in the range, whatever was wanted of them."""
+        """The total number of keys in the range, regardless of filters and limit."""
         return len(self.kvs) + self.left_out
 
 
 @frozen
 class PutReply:
-    """The key is written, at ``revision``.
+    """Response to a put, which was written at ``revision``.
 
-    ``prev_kv``: the key as it was; None where it was not there, or not asked for.
+    ``prev_kv``: the key's previous version; None if there was none or it was not requested.
     """
 
     revision: Revision
@@ -314,9 +319,11 @@ class PutReply:
 
 @frozen
 class DeleteRangeReply:
-    """So many keys were ``deleted``; ``revision`` is the store's afterwards.
+    """Response to a delete.
 
-    ``prev_kvs``: the keys as they were, where that was asked for.
+    - ``revision``: the store's revision after the delete.
+    - ``deleted``: the number of keys deleted.
+    - ``prev_kvs``: the deleted keys, if they were requested.
     """
 
     revision: Revision
@@ -326,9 +333,11 @@ class DeleteRangeReply:
 
 @frozen(cache_hash=True)
 class TxnReply:
-    """Whether the compares held (``succeeded``), and the ``replies`` to what was done then.
+    """Response to a transaction.
 
-    ``revision``: the store's after the transaction; 0 in the reply to a nested one.
+    - ``revision``: the store's revision after the transaction; 0 for a nested transaction.
+    - ``succeeded``: whether all compares held.
+    - ``replies``: the responses to the operations of the executed branch.
     """
 
     revision: Revision
@@ -338,16 +347,17 @@ class TxnReply:
 
 @frozen
 class CompactReply:
-    """The history is dropped; ``revision`` is the store's."""
+    """Response to a compaction. ``revision`` is the store's revision."""
 
     revision: Revision
 
 
 @frozen
 class Refused:
-    """Nothing was done; ``error`` says why in etcd's words (``errors.py``).
+    """An error response: the request had no effect.
 
-    ``revision``: the store's; 0 where the store was not asked.
+    ``error``: etcd's error message (``errors.py``). ``revision``: the store's revision, or 0 if the
+    request did not reach the store.
     """
 
     revision: Revision
@@ -366,11 +376,11 @@ Reply = (
     | MembersReply
     | Refused
 )
-"""The answer to a request."""
+"""Any response to a request."""
 
 
 def ranges_in(reply: Reply) -> tuple[RangeReply, ...]:
-    """What its ranges have found, in order, those of a transaction too."""
+    """Return the range results in a response, in order, including those inside transactions."""
     match reply:
         case RangeReply():
             return (reply,)

@@ -1,12 +1,14 @@
 """One server of the replicated store (etcd ``server/etcdserver``, ``server/storage/backend``).
 
-It is what Raft's members replicate: an application (``raft/group/application.py``). Rules of this
-file: each server applies committed entries to its own ``Store``. A write is answered by the server
-that proposed it, once it has applied it; a linearizable read once the index that Raft confirmed is
-applied there; a serializable read at once. What it has applied is in memory until its backend
-commits: then the keys and the index of the last entry in them, the *consistent index*, are on disk
-together. After a crash the store is what the backend has, or a snapshot if that is newer, and the
-log's entries above the consistent index are applied again.
+The server is the application that Raft replicates (``raft/group/application.py``): each one applies
+committed entries to its own ``Store``. The server that proposed a write responds once it has
+applied it. A linearizable read is served once the read index confirmed by Raft is applied locally,
+and a serializable read immediately.
+
+Applied state stays in memory until the backend commits, which atomically persists the keys and the
+*consistent index*, the index of the last entry they include. After a crash the store is loaded from
+the backend, or from a snapshot if that is newer, and the log entries above the consistent index are
+applied again.
 """
 
 from __future__ import annotations
@@ -39,21 +41,22 @@ from wavetank.model.sorts import Index, MemberId
 
 @frozen(slots=False)
 class Server:
-    """What one running server holds in memory.
+    """The in-memory state of a running server.
 
-    ``id``: its member of the group.
-    ``store``: what it has applied.
-    ``applied``: up to which log index.
-    ``writes``: its clients' calls that wait to be applied, by id.
-    ``reads``: those that wait for Raft to confirm an index, by id.
-    ``ready``: by id, the index that must be applied before a confirmed read is answered.
-    ``watches``: by client and the client's id of the watch.
-    ``answers``: what it has to tell its clients now, in order; they are on their way at once.
-    ``file``: how far its compactions have come.
-    ``lessor``: the seconds of leases, while it is the one that counts them.
-    ``received``: snapshots that are on its disk and that it has not opened yet, oldest first.
-    ``moving``: the call that waits for another member to lead.
-    ``panic``: why a real server would have ended here; "" for no reason.
+    - ``id``: its member id in the Raft group.
+    - ``store``: the applied state.
+    - ``applied``: the index of the last applied log entry.
+    - ``writes``: its clients' calls waiting to be applied, by id.
+    - ``reads``: its clients' pending linearizable reads, by id.
+    - ``ready``: the read index of each confirmed read, by call id. The read is served once that
+      index is applied.
+    - ``watches``: the watches, by client name and watch id.
+    - ``answers``: the responses to send to clients, in order. They are sent immediately.
+    - ``file``: the progress of compaction.
+    - ``lessor``: the lease timers, while this server is the primary lessor.
+    - ``received``: snapshots that are on disk but not yet opened, oldest first.
+    - ``moving``: the MoveLeader call waiting for the target to become leader.
+    - ``panic``: the reason why a real server would have panicked, or "".
     """
 
     id: MemberId
@@ -73,15 +76,15 @@ class Server:
 
 @frozen
 class EtcdServers:
-    """What the members of etcd's Raft group replicate; a member's state is a :class:`Server`.
+    """The Raft application of etcd. Each member's application state is a :class:`Server`.
 
-    ``works_behind``: to run a compaction and to open a snapshot are steps of their own.
+    ``works_behind``: running a compaction and opening a snapshot are separate background steps.
     """
 
     works_behind: bool = False
 
     def boot(self, member: MemberId, saved: Hashable) -> Server:
-        """A server that has just been started from what its backend has."""
+        """Return a newly started server, loaded from its backend."""
         assert isinstance(saved, Backend)
         store = saved.store
         if self.works_behind:
@@ -89,7 +92,7 @@ class EtcdServers:
         return Server(member, store, saved.consistent_index, file=saved.file)
 
     def apply(self, server: Server, entries: tuple[Entry, ...]) -> Done:
-        """The entries that are not applied yet are, and what waited for them is answered."""
+        """Apply the entries not yet applied, and respond to the calls that waited for them."""
         seen: list[Executed] = []
         if server.received:
             server = with_snapshots_opened(server)
@@ -102,20 +105,21 @@ class EtcdServers:
         return with_reads_served(server), tuple(seen)
 
     def confirm(self, server: Server, reads: tuple[ReadState, ...]) -> Done:
-        """Reads are confirmed; those are answered whose index is applied."""
+        """Record confirmed reads, and serve those whose read index is applied."""
         ready = {each.context: each.index for each in reads if each.context in server.reads}
         return with_reads_served(evolve(server, ready=server.ready.update(ready))), ()
 
     def snapshot(self, server: Server) -> Backend:
-        """The whole store, with its history and its own consistent index.
+        """Return the whole store, with its history and its own consistent index.
 
-        After a restart that may be beyond what the node knows applied, and so beyond the snapshot.
+        After a restart, that index can be ahead of the node's applied index, and so of the
+        snapshot's.
         """
         server = with_snapshots_opened(server)
         return Backend(server.store, server.applied)
 
     def restore(self, server: Server, snapshot: Snapshot) -> Server:
-        """The store is that of the snapshot, if it is newer; watches go on where they stand."""
+        """Restore the store from the snapshot if that is newer. Watches keep their positions."""
         if snapshot.index <= server.applied:
             return server
         server = evolve(server, received=(*kept_snapshots(server.received), snapshot))
@@ -123,15 +127,15 @@ class EtcdServers:
 
 
 def kept_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
-    """What stays on disk when a newer snapshot arrives: all that is yet to be opened.
+    """Return the snapshots that stay on disk when a newer one arrives: all unopened ones.
 
-    The apply loop will ask for each (etcd issue 18055).
+    The apply loop will open each of them (etcd issue 18055).
     """
     return received
 
 
 def with_snapshots_opened(server: Server) -> Server:
-    """The server with the store of the last snapshot that it has received."""
+    """Open the received snapshots, leaving the server with the store of the last one."""
     for snapshot in server.received:
         if not isinstance(snapshot.data, Backend):
             server = evolve(server, panic=f"the file of snapshot {snapshot.index} is not there")
@@ -146,21 +150,21 @@ def with_snapshots_opened(server: Server) -> Server:
 
 
 def recovered_store(own: Store, received: Store) -> Store:
-    """The store after a snapshot: nothing of its ``own`` stays in memory (etcd issue 14571)."""
+    """Return the store after a snapshot. Nothing of ``own`` stays in memory (etcd issue 14571)."""
     if not received.leases:
         return received
     return evolve(received, leases=attached(received.leases, received.keys))
 
 
 def recovered_watch(watch: Watch, store: Store) -> Watch:
-    """A watch after a snapshot: it goes on where it stands (etcd issue 15271)."""
+    """Return a watch after a snapshot: it continues from its position (etcd issue 15271)."""
     return watch
 
 
 def _applied(server: Server, entry: Entry, seen: list[Executed]) -> Server:
-    """The server with one entry applied."""
+    """Apply one entry to the server."""
     call = entry.data
-    if not isinstance(call, Call):  # the empty entry of a new leader, a change of the group
+    if not isinstance(call, Call):  # a new leader's empty entry, or a Raft configuration change
         return evolve(server, applied=entry.index)
     store, reply = execute(server.store, call if call.id in server.writes else of_another(call))
     seen.append(Executed(server.id, entry.index, call, store, reply))
@@ -176,7 +180,7 @@ def _applied(server: Server, entry: Entry, seen: list[Executed]) -> Server:
 
 
 def with_reads_served(server: Server) -> Server:
-    """The server with its confirmed reads answered, as far as their index is applied."""
+    """Serve the confirmed reads whose read index has been applied."""
     for call_id, index in server.ready.items():
         if is_read_ready(server, index):
             call = server.reads[call_id]
@@ -189,38 +193,39 @@ def with_reads_served(server: Server) -> Server:
 
 
 def read_locally(server: Server, call: Call) -> Server:
-    """The server with a read answered from what its store has now."""
+    """Serve a read from the server's current store."""
     _, reply = apply_call(server.store, call)
     if server.lessor and isinstance(reply, LeaseTimeToLiveReply) and reply.id in server.lessor:
-        is_there = reply.id in server.store.leases  # the lessor hears of a revocation after this
-        reply = evolve(reply, ttl=server.lessor[reply.id].left) if is_there else reply
+        exists = reply.id in server.store.leases  # the lessor learns of a revocation later
+        reply = evolve(reply, ttl=server.lessor[reply.id].left) if exists else reply
     return evolve(server, answers=(*server.answers, (call, reply)))
 
 
 def should_apply(index: Index, applied: Index) -> bool:
-    """Whether the entry at ``index`` is still to be applied: not if the backend has it already."""
+    """Return whether the entry at ``index`` must be applied: the store does not include it yet."""
     return index > applied
 
 
 def of_another(call: Call) -> Call:
-    """What is applied of a call that another server answers: all of it.
+    """Return the part of a call to apply when another server responds to it: the whole call.
 
-    Its ranges too, for which it may be refused (etcd issue 18667).
+    This includes its ranges, because they can cause it to be rejected (etcd issue 18667).
     """
     return call
 
 
 def is_read_ready(server: Server, index: Index) -> bool:
-    """Whether a read that was confirmed at ``index`` may be answered: not before it is applied."""
+    """Return whether a read with read index ``index`` may be served: that index is applied."""
     return server.applied >= index
 
 
 def apply_call(store: Store, call: Call) -> tuple[Store, Reply]:
-    """What a call does to a store, if alarms and permissions let it: the same on every server."""
+    """Execute a call on a store, subject to alarms and permissions, identically on all servers."""
     request = call.request
     why = why_alarmed(store.alarms, request) if store.alarms else ""
     if store.auth.enabled and call.client != ITSELF and not isinstance(request, MemberChange):
-        why = why or why_denied(store, call.user, request)  # for members it was asked before
+        # Membership changes are authorized before they are proposed.
+        why = why or why_denied(store, call.user, request)
     return (store, Refused(0, why)) if why else store.do(request)
 
 
@@ -230,8 +235,8 @@ def _executed(store: Same[Store], call: Same[Call]) -> tuple[Store, Reply]:
 
 
 def execute(store: Store, call: Call) -> tuple[Store, Reply]:
-    """``apply_call``, remembered: servers that apply the same to the same share the outcome.
+    """Run ``apply_call`` with memoization, so that servers with identical inputs share the result.
 
-    Equal stores are then one object, which makes comparing members free.
+    Equal stores are then the same object, which makes comparing members cheap.
     """
     return _executed(Same(store), Same(call))

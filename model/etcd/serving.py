@@ -1,8 +1,8 @@
-"""Which way a call takes from the server that is asked (etcd ``etcdserver/v3_server.go``).
+"""Request routing in the server that receives a call (etcd ``etcdserver/v3_server.go``).
 
-Rules of this file: a write goes through the log, a linearizable read by ReadIndex, a serializable
-one to the local store. A server that is down or no member never answers, and neither does one that
-Raft makes drop the call. What etcd passes to the leader over HTTP is there at once, or lost.
+A write goes through the log, a linearizable read uses ReadIndex, and a serializable read goes to
+the local store. A server never responds if it is down or not a member, or if Raft drops the call. A
+request that etcd forwards to the leader over HTTP either arrives immediately or is lost.
 """
 
 from __future__ import annotations
@@ -33,7 +33,9 @@ Moved = Transition[RaftGroup]
 
 
 def serve(group: RaftGroup, config: ServerConfig, member: MemberId, call: Call) -> Moved:
-    """A call arrives at a member; what is answered at once is in its server's ``answers``."""
+    """Handle a call that arrives at a member. Immediate responses go to its server's
+    ``answers``.
+    """
     server, request = server_of(group.members[member]), call.request
     if server is None:
         return Transition(group)
@@ -61,7 +63,7 @@ def serve(group: RaftGroup, config: ServerConfig, member: MemberId, call: Call) 
 
 
 def is_for_learners(request: Request) -> bool:
-    """Whether a learner serves it: its status, and serializable ranges."""
+    """Return whether a learner serves the request: only Status and serializable ranges."""
     return isinstance(request, Status) or (isinstance(request, Range) and request.serializable)
 
 
@@ -70,15 +72,15 @@ def _exceeds(server: Server, request: Request, quota: int) -> bool:
     return charged > 0 and db_size(server.store, server.file) + charged >= quota
 
 
-def _why_too_large(call: Call, most: int) -> str:
-    return TOO_LARGE if most and not call.is_read and call.size() > most else ""
+def _why_too_large(call: Call, limit: int) -> str:
+    return TOO_LARGE if limit and not call.is_read and call.size() > limit else ""
 
 
 def _is_starting_alone(node: Node) -> bool:
-    """Whether the only voter has committed nothing in its term: Raft would confirm a stale read.
+    """Return whether the sole voter has committed nothing in its term, so a read could be stale.
 
-    No read gets that far, for etcd serves clients only once it has published its addresses through
-    the log (``embed/serve.go`` waits for ``ReadyNotify``).
+    Raft would confirm such a read, but none reaches it: etcd serves clients only after publishing
+    its addresses through the log (``embed/serve.go`` waits for ``ReadyNotify``).
     """
     return node.leader == node.id and is_singleton(node.configuration) and not may_serve_reads(node)
 
@@ -97,10 +99,10 @@ def _by_raft(group: RaftGroup, server: Server, call: Call, *, is_logged: bool) -
 
 
 def _to_the_lessor(group: RaftGroup, config: ServerConfig, member: MemberId, call: Call) -> Moved:
-    """The leader answers once it knows that it still leads.
+    """Forward a lease request to the leader, which responds after confirming its leadership.
 
-    A keepalive goes through the log where it has a checkpoint to clear, or must wait for the end
-    of a lease that has expired.
+    A keepalive goes through the log if it has a checkpoint to clear, or if it must wait for the
+    revocation of an expired lease.
     """
     leader, request = leader_for(group, member), call.request
     if leader is None or leader.lessor is None:

@@ -1,4 +1,4 @@
-"""How a server that has fallen behind gets a snapshot and opens it, as actions with their rows."""
+"""Actions and rules with which a lagging server receives and opens a snapshot."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from wavetank.model.world import Action, Rule, Schedule, Steps, Transition
 
 @frozen
 class OpenSnapshot(Action):
-    """The apply loop of ``server`` comes to the snapshots that its member has received."""
+    """The apply loop of ``server`` opens the snapshots that its member has received."""
 
     server: MemberId
 
@@ -28,10 +28,10 @@ class OpenSnapshot(Action):
 
 @frozen
 class HealLate(Action):
-    """Links are healed only after the leader, ``server``, has dropped the log that others lack.
+    """Links heal only after the leader ``server`` has compacted entries that others still need.
 
-    A sequence of smaller steps that ends with a snapshot for whoever was cut off. What has waited
-    on those links is lost, as far as the budget of ``drop`` goes.
+    This compound action ends with a snapshot for each partitioned member. Messages queued on the
+    cut links are lost, up to the limit of the ``drop`` fault.
     """
 
     server: MemberId
@@ -41,7 +41,7 @@ class HealLate(Action):
 
 
 def works_behind(world: EtcdWorld) -> bool:
-    """Whether to run compactions and to open snapshots are steps of their own in this world."""
+    """Return whether running compactions and opening snapshots are separate background steps."""
     return world.config.servers.works_behind
 
 

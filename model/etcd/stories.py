@@ -1,6 +1,6 @@
-"""Long ways to rare states of etcd, each as one action.
+"""Compound actions that reach rare states of an etcd cluster.
 
-Rules of this file: as in ``raft/group/stories.py``.
+They follow the conventions in ``raft/group/stories.py``.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ def _one_by_one(world: EtcdWorld, *actions: Action) -> _Part:
 
 
 def _around(world: EtcdWorld, server: MemberId) -> _Part:
-    """All is replicated; the server applies none of it."""
+    """Replicate until quiescent, with ``server`` applying nothing."""
     busy = raft.Apply(server)
     for _ in range(PASSES_MOST):
         if is_quiet(world, busy):
@@ -52,10 +52,10 @@ def _around(world: EtcdWorld, server: MemberId) -> _Part:
 
 @frozen
 class MissChanges(Ask):
-    """The server that a client watches is cut off, and learns from a snapshot what it has missed.
+    """The server that a client watches is partitioned, and then catches up from a snapshot.
 
-    That is a write, a lease, an alarm and an operator's ``task``. ``restarts``: the leader makes
-    the snapshot just after a restart, when its backend is ahead of what its node has applied.
+    It misses a write, a lease, an alarm and the operator's ``task``. ``restarts``: the leader takes
+    the snapshot just after a restart, when its backend is ahead of its node's applied index.
     """
 
     task: str
@@ -87,9 +87,9 @@ def _miss(world: EtcdWorld, action: MissChanges) -> Steps[EtcdWorld]:
         world = yield from _try(
             world, CommitBackend(leader), raft.Crash(leader), raft.Restart(leader)
         )
-        has = world.group.members[server].disk.written.log.last_index
-        lacks = has + 1 - node.applied if (node := world.group.node(leader)) else 0
-        world = yield from _try(world, *[raft.ApplyEntry(leader)] * lacks)
+        last_index = world.group.members[server].disk.written.log.last_index
+        missing = last_index + 1 - node.applied if (node := world.group.node(leader)) else 0
+        world = yield from _try(world, *[raft.ApplyEntry(leader)] * missing)
     world = yield from _try(world, raft.Compact(leader), raft.TimeOut(leader))
     world = yield from _around(world, leader)
     network = world.group.network
@@ -102,7 +102,10 @@ def _miss(world: EtcdWorld, action: MissChanges) -> Steps[EtcdWorld]:
 
 @frozen
 class AskAfterTask(Ask):
-    """A client has keys with a lease and without; an operator does a ``task``; all is asked for."""
+    """A client sends every request in ``WISHES`` after an operator has performed ``task``.
+
+    The client first writes one key with a lease and one without.
+    """
 
     task: str
 
@@ -129,7 +132,7 @@ def _ask_after(world: EtcdWorld, action: AskAfterTask) -> Steps[EtcdWorld]:
 
 @frozen
 class RenewLate(Ask):
-    """A client takes the lock with a new lease, and renews that after ``seconds``."""
+    """A client takes the lock with a new lease, and renews the lease after ``seconds``."""
 
     seconds: int
 
@@ -175,4 +178,4 @@ STORIES: tuple[Schedule[EtcdWorld], ...] = (
         allowed=lambda world: world.group.config.stories and counts_leases(world),
     ),
 )
-"""Only where the group's configuration has ``stories``."""
+"""The compound actions, enabled only if the Raft group's configuration sets ``stories``."""

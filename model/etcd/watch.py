@@ -1,9 +1,9 @@
-"""Watches: streams of events from one server to one client (etcd ``server/storage/mvcc/watcher``).
+"""Watches: event streams from one server to one client (etcd ``server/storage/mvcc/watcher``).
 
-Rules of this file: a watch has a position of its own, so it can lag behind what its server has
-applied. Events of one revision travel together. What is on the stream arrives in that order, or
-not at all when the server goes down. "Watch API guarantees": ordered, unique, reliable, atomic,
-resumable, bookmarkable.
+A watch has its own position, so it can lag behind its server's applied state. The events of one
+revision are sent together. Responses on a stream arrive in order, or are lost if the server goes
+down. This follows the "Watch API guarantees": ordered, unique, reliable, atomic, resumable,
+bookmarkable.
 """
 
 from __future__ import annotations
@@ -25,27 +25,28 @@ class Progress:
 
 @frozen
 class Cancelled:
-    """The watch is over: it would need events from before ``compact_revision``."""
+    """A watch cancellation: the watch needs events from before ``compact_revision``."""
 
     compact_revision: Revision
 
 
 Batch = tuple[Event, ...]
-"""The events of one revision that concern a watch."""
+"""The events of one revision that match a watch."""
 
 Response = Batch | Progress | Cancelled
-"""What a client receives on a watch."""
+"""Any response that a client receives on a watch."""
 
 
 @frozen
 class Watch:
-    """One watch of a client on one server.
+    """The server's side of one watch.
 
-    ``key``: it is about all keys that begin with this; "" for all.
-    ``sent``: the revision up to which events were put on the stream.
-    ``stream``: what is on its way to the client, oldest first.
-    ``range_end``: where it is given, it is about the keys from ``key`` up to there, as a range is.
-    ``filters``: the kinds of events that the client does not want, ``put`` or ``delete``.
+    - ``key``: the watched key prefix; "" for all keys.
+    - ``sent``: the revision up to which events have been put on the stream.
+    - ``stream``: the responses in flight to the client, oldest first.
+    - ``range_end``: if not None, the watch covers the range from ``key`` to here instead of a
+      prefix.
+    - ``filters``: the event types to omit, ``put`` or ``delete``.
     """
 
     key: str
@@ -56,55 +57,56 @@ class Watch:
 
     @property
     def is_cancelled(self) -> bool:
-        """Whether the last response that it will ever give is on its stream."""
+        """Whether the watch's final response, a cancellation, is on its stream."""
         return bool(self.stream) and isinstance(self.stream[-1], Cancelled)
 
 
 def start_position(after: int, revision: int) -> int:
-    """Up to which revision a new watch wants nothing, on a server that is at ``revision``.
+    """Return the revision after which a new watch starts, on a server at ``revision``.
 
-    What the client asks for, also when the server has not got there yet (etcd issue 20221).
+    This is the requested revision, even if the server has not reached it yet (etcd issue 20221).
     """
     return after
 
 
 def has_lost_history(sent: int, compact_revision: int) -> bool:
-    """Whether the next revision that a watch needs was compacted away.
+    """Return whether the next revision that a watch needs has been compacted.
 
-    One that begins at the very revision of the compaction still gets all of it.
+    A watch that starts exactly at the compaction revision still gets all events of that revision.
     """
     return sent + 1 < compact_revision
 
 
 def notify_progress(watch: Watch, applied_revision: int) -> Progress | None:
-    """The progress notification that may go on a watch's stream now; None when not yet.
+    """Return the progress notification that may be sent on a watch now, or None.
 
-    It promises that all events up to its revision were sent, so it must not overtake events that
-    are applied but not on the stream yet (etcd issue 15220), nor go back behind a watch that
-    began at a revision that its server has yet to reach (etcd issue 20221).
+    A notification promises that all events up to its revision were sent. It must not overtake
+    events that are applied but not yet on the stream (etcd issue 15220). Nor may it report a
+    revision before the start of a watch that the server has not reached yet (etcd issue 20221).
     """
     return Progress(applied_revision) if watch.sent == applied_revision else None
 
 
 def position_after(sent: tuple[Batch, ...], left: tuple[Batch, ...], revision: int) -> int:
-    """Where a watch stands once the batches ``sent`` are on its stream and ``left`` found no room.
+    """Return a watch's position after the batches ``sent`` were queued and ``left`` did not fit.
 
-    ``revision`` is the server's. What found no room must be sent later (etcd issue 17529).
+    ``revision`` is the server's revision. Batches that did not fit must be sent later (etcd issue
+    17529).
     """
     return left[0][0].revision - 1 if left else revision
 
 
 def events_for(watch: Watch, store: Store) -> tuple[Event, ...]:
-    """The events that a watch still has to send, oldest first; deletes like any other.
+    """Return the events that a watch has yet to send, including deletes, oldest first.
 
-    A watch that begins at the revision of the last compaction gets the deletes of that revision
-    too (etcd issue 19179).
+    A watch that starts at the last compaction's revision also gets the deletes of that revision
+    (etcd issue 19179).
     """
     return tuple([event for event in store.events_after(watch.sent) if concerns(watch, event)])
 
 
 def concerns(watch: Watch, event: Event) -> bool:
-    """Whether the watch is about the key that has changed, and wants to hear of such a change."""
+    """Return whether the event matches the watch's keys and is not filtered out."""
     if event.kind in watch.filters:
         return False
     if watch.range_end is None:
@@ -113,10 +115,10 @@ def concerns(watch: Watch, event: Event) -> bool:
 
 
 def fill_stream(watch: Watch, store: Store, room: int) -> Watch:
-    """The watch with what the store has for it on its stream, at most ``room`` batches."""
+    """Put the watch's pending events on its stream, at most ``room`` batches."""
     if has_lost_history(watch.sent, store.compact_revision):
         return evolve(watch, stream=(*watch.stream, Cancelled(store.compact_revision)))
-    if watch.sent >= store.revision:  # it has all there is, or waits for what is to come
+    if watch.sent >= store.revision:  # caught up, or waiting for a future revision
         return watch
     batches: list[Batch] = []
     for event in events_for(watch, store):

@@ -1,4 +1,4 @@
-"""How watches move, as actions with their rules: open, fill, ask for progress, receive."""
+"""Watch actions and their rules: open, fill the stream, request progress, receive."""
 
 from __future__ import annotations
 
@@ -15,18 +15,20 @@ from wavetank.model.world import Rule, Transition
 
 Moved = Transition[EtcdWorld]
 AHEAD = (0, 1)
-"""Where a watch begins: where its client has seen all, or after the next write."""
+"""Start offsets of a watch: 0 resumes from the client's position, 1 starts after the next write."""
 
 
 @frozen
 class OpenWatch(OfClient):
-    """A client opens its watch ``watch`` of ``prefix`` on a server, from where it has seen all.
+    """A client opens a watch on a server, resuming after the last revision that it has seen.
 
-    For another prefix than before it begins after the last change that it has seen.
+    It resumes from that revision even if the prefix has changed.
 
-    ``server``: its member's id. ``ahead``: where it is not 0, the watch begins so many revisions
-    after the one that the server is at, which are still to come. ``without``: the kind of
-    event that it does not want; "" for none.
+    - ``server``: the server's member id.
+    - ``prefix``: the key prefix to watch.
+    - ``watch``: the client's id for the watch.
+    - ``ahead``: if not 0, the watch starts this many revisions after the server's current one.
+    - ``without``: the event type to filter out, or "".
     """
 
     server: MemberId
@@ -44,9 +46,9 @@ class OpenWatch(OfClient):
 
 @frozen
 class OfWatch(OfClient):
-    """An action of one watch, named by its client's id of it.
+    """An action on one of a client's watches.
 
-    ``watch``: that id.
+    ``watch``: the client's id for the watch.
     """
 
     watch: str = "w1"
@@ -54,7 +56,7 @@ class OfWatch(OfClient):
 
 @frozen
 class FillStream(OfWatch):
-    """The server of a client's watch puts new events on its stream, as many as there is room."""
+    """The server puts new events on a watch's stream, up to the stream's capacity."""
 
     def sentence(self) -> str:
         return f"the events for {self.client} are put on its stream"
@@ -62,7 +64,7 @@ class FillStream(OfWatch):
 
 @frozen
 class AskProgress(OfWatch):
-    """A client asks for a progress notification on its watch."""
+    """A client requests a progress notification on its watch."""
 
     def sentence(self) -> str:
         return f"{self.client} asks for a progress notification"
@@ -85,8 +87,8 @@ def _cannot_watch(world: EtcdWorld, action: OpenWatch) -> str | None:
 
 
 def open_watch(world: EtcdWorld, action: OpenWatch) -> Moved:
-    known = world.clients[action.client].watches.get(action.watch)
-    after = 1 if known is None else known.seen
+    subscription = world.clients[action.client].watches.get(action.watch)
+    after = 1 if subscription is None else subscription.seen
     if action.ahead:
         server = world.server(action.server)
         assert server is not None
@@ -98,7 +100,7 @@ def open_watch(world: EtcdWorld, action: OpenWatch) -> Moved:
 
 
 def cannot_fill(world: EtcdWorld, action: FillStream) -> str | None:
-    """Why nothing can be put on the stream of a watch; None when something can."""
+    """Return why nothing can be put on a watch's stream, or None if something can."""
     found = world.watch_of(action.client, action.watch)
     if found is None:
         return f"{action.client} has no watch"
@@ -148,14 +150,15 @@ def ask_progress(world: EtcdWorld, action: AskProgress) -> Moved:
 def _cannot_receive(world: EtcdWorld, action: ReceiveWatch) -> str | None:
     if not world.is_open(action.client, action.watch):
         return f"{action.client} has no watch"
-    there = world.next_response(action.client, action.watch) is not None
-    return None if there else "the stream is empty"
+    has_response = world.next_response(action.client, action.watch) is not None
+    return None if has_response else "the stream is empty"
 
 
 def receive(world: EtcdWorld, action: ReceiveWatch) -> Moved:
-    """The oldest response on the stream reaches the client, which notes how far it has seen.
+    """Deliver the oldest response on the stream to the client, which records its position.
 
-    One whose watch is cancelled reads what there is, and can go on from the compaction.
+    A client whose watch is cancelled is assumed to read the current state, and can resume from the
+    compaction revision.
     """
     return world.receive(action.client, action.watch)
 
@@ -177,12 +180,12 @@ def _opening(world: EtcdWorld) -> tuple[Sequence[object], ...]:
 
 
 FILL_RULE: Rule[EtcdWorld] = Rule(FillStream, fill, _watches, cannot_fill, weight=4)
-"""What a server does by itself for its watches."""
+"""The rule for a server's background work on its watches."""
 
 PROGRESS_RULE: Rule[EtcdWorld] = Rule(
     AskProgress, ask_progress, _watches, _cannot_ask_progress, weight=1
 )
-"""A client wants to know how far its watch is."""
+"""The rule for a client's progress requests."""
 
 WATCH_RULES: tuple[Rule[EtcdWorld], ...] = (
     Rule(
@@ -197,4 +200,4 @@ WATCH_RULES: tuple[Rule[EtcdWorld], ...] = (
     Rule(ReceiveWatch, receive, _watches, _cannot_receive, weight=6),
     PROGRESS_RULE,
 )
-"""What happens to watches; a run opens a bounded number of them."""
+"""All watch rules. The number of watches opened per run is bounded."""

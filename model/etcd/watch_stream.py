@@ -1,8 +1,7 @@
-"""Several watches of one client on one stream, as etcd's API has them (``api/v3rpc/watch.go``).
+"""etcd's Watch API: several watches of one client on one stream (``api/v3rpc/watch.go``).
 
-Rules of this file: what a watch is told is decided in ``watch.py``; here are its number, and what
-the client hears of its beginning and its end. Nothing waits: what there is to tell is told with
-the next response.
+``watch.py`` decides which events a watch gets. This module adds watch ids and the created and
+canceled responses. Nothing is delayed: everything pending is sent with the next response.
 """
 
 from __future__ import annotations
@@ -27,23 +26,23 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Revision
 
 FRAGMENT_BYTES = 2 * 1024 * 1024
-"""Bytes of a response from which on it is too large: a request's most, and gRPC's overhead."""
+"""Response size in bytes at which fragmenting starts: the request limit plus gRPC overhead."""
 
 NO_WATCH = -1
-"""As ``watch_id``: none, or all of the stream (``InvalidWatchID``)."""
+"""The ``watch_id`` that means no watch, or all watches of the stream (``InvalidWatchID``)."""
 
 
 @frozen
 class WatchCreate:
-    """Open a watch.
+    """Request to create a watch.
 
-    ``key``, ``range_end``: of which keys, as in a range; "" as the key for the smallest there is.
-    ``start_revision``: from which on; 0 for what comes now.
-    ``prev_kv``: the keys as they were before each change, too.
-    ``filters``: kinds of events that are not wanted, ``put`` or ``delete``.
-    ``watch_id``: its number; 0 for one that the server chooses.
-    ``progress_notify``: it is told from time to time how far it is, while nothing happens.
-    ``fragment``: a response that is too large comes in several.
+    - ``key``, ``range_end``: the keys to watch, as in a range. An empty key means the smallest key.
+    - ``start_revision``: the first revision to report; 0 for changes from now on.
+    - ``prev_kv``: include the previous version of the key in each event.
+    - ``filters``: the event types to omit, ``put`` or ``delete``.
+    - ``watch_id``: the watch id; 0 lets the server assign one.
+    - ``progress_notify``: send periodic progress notifications while there are no events.
+    - ``fragment``: split a response that is too large into several.
     """
 
     key: str
@@ -56,41 +55,42 @@ class WatchCreate:
     fragment: bool = False
 
     def sentence(self) -> str:
-        """``watch a from revision 3``."""
+        """Describe the request, for example ``watch a from revision 3``."""
         since = f" from revision {self.start_revision}" if self.start_revision else ""
         return f"watch {self.key}{' to ' + self.range_end if self.range_end else ''}{since}"
 
 
 @frozen
 class WatchCancel:
-    """Close the watch of this number (``watch_id``)."""
+    """Request to cancel the watch ``watch_id``."""
 
     watch_id: int
 
     def sentence(self) -> str:
-        """``cancel watch 1``."""
+        """Describe the request, for example ``cancel watch 1``."""
         return f"cancel watch {self.watch_id}"
 
 
 @frozen
 class WatchProgress:
-    """Ask up to which revision all watches of the stream have been told everything."""
+    """Request for the revision up to which all watches of the stream have sent their events."""
 
     def sentence(self) -> str:
-        """``ask how far the watches are``."""
+        """Describe the request: ``ask how far the watches are``."""
         return "ask how far the watches are"
 
 
 WatchRequest = WatchCreate | WatchCancel | WatchProgress
-"""What a client says on the stream."""
+"""Any request that a client sends on the stream."""
 
 
 @frozen
 class WatchedEvent:
-    """A change as a client is told of it.
+    """A watch event as the client receives it.
 
-    ``kind``: ``put`` or ``delete``. ``kv``: the key afterwards; of a deleted one its name and the
-    revision. ``prev_kv``: the key before; None where there was none, or nobody asked.
+    - ``kind``: ``put`` or ``delete``.
+    - ``kv``: the key after the change; for a delete, only the key's name and the revision.
+    - ``prev_kv``: the previous version; None if there was none or it was not requested.
     """
 
     kind: str
@@ -100,14 +100,16 @@ class WatchedEvent:
 
 @frozen
 class WatchResponse:
-    """What a client hears on the stream.
+    """A response on the watch stream.
 
-    ``watch_id``: of which watch. ``events``: what has changed, oldest first.
-    ``created``, ``canceled``: it has begun, it has ended, or both for one that cannot begin.
-    ``revision``: the store's, where it begins or is closed.
-    ``compact_revision``: what it still needs was compacted away up to here.
-    ``cancel_reason``: why it ends, in etcd's words.
-    ``fragment``: its events go on in the next response.
+    - ``watch_id``: the watch that it belongs to.
+    - ``events``: the changes, oldest first.
+    - ``created``, ``canceled``: the watch was created or cancelled. Both are set if creation
+      failed.
+    - ``revision``: the store's revision, when a watch is created or closed or progress is reported.
+    - ``compact_revision``: the compaction revision, if events that the watch needs are compacted.
+    - ``cancel_reason``: etcd's reason for the cancellation.
+    - ``fragment``: the events continue in the next response.
     """
 
     watch_id: int
@@ -122,9 +124,11 @@ class WatchResponse:
 
 @frozen
 class Opened:
-    """A ``watch`` of the stream; ``asked``: how it was opened.
+    """An open watch of a stream.
 
-    ``is_idle``: it has told no event since the last interval of progress notifications.
+    - ``watch``: the watch's state.
+    - ``asked``: the request that created it.
+    - ``is_idle``: it has sent no event since the last progress notification interval.
     """
 
     watch: Watch
@@ -134,9 +138,11 @@ class Opened:
 
 @frozen
 class WatchStream:
-    """The ``watches`` of the stream by number, and the ``next_id`` that the server would give.
+    """The server's side of a watch stream.
 
-    ``user``: whose token it was opened with; "" for none.
+    - ``watches``: the open watches by id.
+    - ``next_id``: the next id that the server would assign.
+    - ``user``: the user whose token opened the stream, or "".
     """
 
     watches: FrozenMap[int, Opened] = FrozenMap()
@@ -144,7 +150,7 @@ class WatchStream:
     user: str = ""
 
     def ask(self, request: WatchRequest, store: Store) -> tuple[WatchStream, WatchResponse | None]:
-        """The stream after the request, and the response to it; None where there is none."""
+        """Handle a request. Return the new stream and the response, or None if there is none."""
         match request:
             case WatchCreate():
                 return self._create(request, store)
@@ -186,25 +192,25 @@ class WatchStream:
         return WatchStream(watches, next_id, self.user), response
 
     def tell(self, store: Store) -> tuple[WatchStream, tuple[WatchResponse, ...]]:
-        """The stream once it has told everything, and what that is; by number of the watch."""
-        watches, told = self.watches, []
+        """Send all pending events. Return the new stream and the responses, ordered by watch id."""
+        watches, responses = self.watches, []
         for number, opened in self.watches.items():
             if opened.watch.is_cancelled:
                 continue
             filled = fill_stream(opened.watch, store, store.revision)
             for response in filled.stream:
                 whole = _told(number, response, opened.asked.prev_kv, store.compact_revision)
-                told += fragments(whole) if opened.asked.fragment else [whole]
+                responses += fragments(whole) if opened.asked.fragment else [whole]
             stream = filled.stream if filled.is_cancelled else ()
             is_idle = opened.is_idle and not filled.stream
             watches = watches.set(
                 number, Opened(evolve(filled, stream=stream), opened.asked, is_idle)
             )
-        return evolve(self, watches=watches), tuple(told)
+        return evolve(self, watches=watches), tuple(responses)
 
     def after_interval(self, store: Store) -> tuple[WatchStream, tuple[WatchResponse, ...]]:
-        """The stream once the interval of progress notifications has passed, and those."""
-        told = [
+        """End a progress notification interval. Return the new stream and the notifications."""
+        notifications = [
             WatchResponse(number, revision=store.revision)
             for number, each in self.watches.items()
             if each.asked.progress_notify
@@ -212,47 +218,51 @@ class WatchStream:
             and notify_progress(each.watch, store.revision)
         ]
         idle = {number: evolve(each, is_idle=True) for number, each in self.watches.items()}
-        return evolve(self, watches=FrozenMap(idle)), tuple(told)
+        return evolve(self, watches=FrozenMap(idle)), tuple(notifications)
 
 
 def fragments(whole: WatchResponse) -> list[WatchResponse]:
-    """The response in parts of less than ``FRAGMENT_BYTES``; one event is never split."""
+    """Split a response into parts smaller than ``FRAGMENT_BYTES``, never splitting an event."""
     parts: list[list[WatchedEvent]] = [[]]
-    room = FRAGMENT_BYTES
+    remaining = FRAGMENT_BYTES
     for event in whole.events:
         size = sum(len(encoded_key(kv)) for kv in (event.kv, event.prev_kv) if kv is not None)
-        if parts[-1] and size >= room:
+        if parts[-1] and size >= remaining:
             parts.append([])
-            room = FRAGMENT_BYTES
+            remaining = FRAGMENT_BYTES
         parts[-1].append(event)
-        room -= size
+        remaining -= size
     return [evolve(whole, events=tuple(part), fragment=part is not parts[-1]) for part in parts]
 
 
 def watched_range(key: str, range_end: str) -> Range:
-    """What somebody must have leave to read who opens this watch."""
+    """Return the range that a user needs read permission for to open this watch."""
     return Range(key, range_end)
 
 
 def reason_when_denied(error: str) -> str:
-    """The error with its code, as gRPC prints it."""
+    """Format the error with its status code, as gRPC prints it."""
     return f"rpc error: code = {GRPC_CODES[error].title().replace('_', '')} desc = {error}"
 
 
 def id_when_denied(asked_for: int) -> int:
-    """Under which number a watch is refused for want of leave."""
+    """Return the watch id in the response to a watch rejected for lack of permission."""
     return NO_WATCH
 
 
 def is_told_of_progress(watches: tuple[Watch, ...], revision: Revision) -> bool:
-    """Whether a client hears how far its watches are: all have told everything, and have begun."""
+    """Return whether a progress request gets a response.
+
+    The stream must have watches, and none of them may be cancelled or start at a revision that the
+    store has not reached. Pending events are assumed to have been sent.
+    """
     return bool(watches) and all(
         not watch.is_cancelled and watch.sent <= revision for watch in watches
     )
 
 
 def refuses_to_start(start_revision: int) -> bool:
-    """Whether there can be no watch from this revision."""
+    """Return whether a watch from this revision is rejected."""
     return start_revision < 0
 
 
@@ -262,19 +272,21 @@ def _told(number: int, response: Response, prev_kv: bool, compacted: Revision) -
             return WatchResponse(number, canceled=True, compact_revision=compact_revision)
         case Progress(revision):
             return WatchResponse(number, revision=revision)
-    were = {event.key: event.previous for event in reversed(response) if prev_kv}
-    events = tuple([_as_told(event, were.get(event.key), compacted) for event in response])
+    previous = {event.key: event.previous for event in reversed(response) if prev_kv}
+    events = tuple([_as_told(event, previous.get(event.key), compacted) for event in response])
     return WatchResponse(number, events)
 
 
 def has_a_past(event: Event) -> bool:
-    """Whether the key before is looked up: not for one that is created."""
+    """Return whether the key's previous version is looked up. It is not for a newly created key."""
     return event.previous is not None
 
 
-def _as_told(event: Event, was: KeyValue | None, compacted: Revision) -> WatchedEvent:
-    """The key before is that of the revision before, which is gone before a compaction."""
-    before = was if has_a_past(event) and event.revision - 1 >= compacted else None
+def _as_told(event: Event, previous: KeyValue | None, compacted: Revision) -> WatchedEvent:
+    """Convert an event for the client. ``prev_kv`` is omitted if the prior revision is
+    compacted.
+    """
+    before = previous if has_a_past(event) and event.revision - 1 >= compacted else None
     if event.kind == "put":
         return WatchedEvent("put", event.current, before)
     return WatchedEvent("delete", KeyValue(event.key, "", 0, event.revision, 0), before)

@@ -1,7 +1,7 @@
-"""What clients ask for besides plain reads and writes: every option of the API has a wish.
+"""Predefined client requests that cover every API option beyond plain reads and writes.
 
-Rules of this file: a wish is known by its name, which traces carry. It is told how the store of the
-server stands, so that it asks for revisions that mean something. None is ill-formed.
+A request is identified by its name, which is stored in traces. Each is built from the state of the
+receiving server's store, so that it uses meaningful revisions. All of them are well-formed.
 """
 
 from __future__ import annotations
@@ -32,15 +32,16 @@ from wavetank.model.etcd.requests import (
 from wavetank.model.sorts import Revision
 
 LEASE = 1
-"""The lease that clients share."""
+"""The id of the lease that clients share."""
 
 
 @frozen
 class About:
-    """What a wish is about.
+    """The parameters from which a predefined request is built.
 
-    ``one``, ``other``: two keys, ascending, or one key twice. ``value``: one that is used nowhere
-    else. ``now``: the revision of the server that is asked.
+    - ``one``, ``other``: two keys in ascending order, or the same key twice.
+    - ``value``: a value that is unique within the run.
+    - ``now``: the revision of the receiving server.
     """
 
     one: str
@@ -59,7 +60,7 @@ def _if(compare: Compare, then: Operation, otherwise: Operation) -> Txn:
 
 
 def _write_and_look(about: About) -> Txn:
-    """Each operation sees what those before it have written."""
+    """Build a transaction whose operations read the writes of earlier ones."""
     written = (Put(about.one, about.value, prev_kv=True), Range(about.one), _all())
     if about.one == about.other:
         return Txn(success=written)
@@ -68,7 +69,7 @@ def _write_and_look(about: About) -> Txn:
 
 
 def _nested(about: About) -> Txn:
-    """What is inside compares with what was before all of it."""
+    """Build a nested transaction whose inner compare must see the state before the outer write."""
     inner = Txn((Compare(about.one, "version", 0, ">"),), (Range(about.one),), (_all(),))
     return Txn(success=(Put(about.one, about.value), inner))
 
@@ -135,4 +136,4 @@ WISHES: Mapping[str, Callable[[About], Request]] = {
         about.one, about.other, revision=max(about.now - 1, 1)
     ),
 }
-"""What is asked for, by name. New ones go to the end."""
+"""The request builders by name. Add new ones at the end."""
