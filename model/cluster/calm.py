@@ -1,8 +1,8 @@
 """The calm phase of the control plane: a fair, fault-free schedule.
 
 One round heals and restarts everything (API servers first), relists the lost watches and advances
-time by ten seconds. Then, twice: every process catches up, and containers become ready, stop if
-they were told to, or run to completion.
+time by ten seconds. Then, twice: every process catches up, and containers become ready, finish
+terminating, or run to completion.
 
 An informer that has meanwhile fallen out of an API server's watch window relists before it catches
 up, as a reflector does immediately. Otherwise a cluster whose nodes renew more leases at once than

@@ -1,11 +1,12 @@
-"""Clients from outside of the model, as actions: their requests, what their watches deliver.
+"""Actions of external clients: their API requests and the delivery of their watch events.
 
-``wavetank serve`` puts real clients (kubectl, an operator) in front of a modelled cluster. All that
-passes between them and the API server is an action here, so that their session is a trace. Rules of
-this file: they share one process, ``clients``, which decides nothing; its memory is the watches
-that are open. No driver draws these actions: the domains are empty, and what clients send is theirs
-to say. Over the atomic store a request is handled whole; over a replicated etcd it is sent on its
-way, and the answer arrives later, as that of any process.
+``wavetank serve`` connects real clients (kubectl, an operator) to a simulated cluster. Every
+exchange between them and the API server is an action, so their session is a trace. They share one
+process, ``clients``, which has no logic; its memory holds the open watches.
+
+No driver generates these actions: their domains are empty, and only the clients decide what is
+sent. With the atomic store a request is handled in one step. With a replicated etcd the response
+arrives later, as for any other process.
 """
 
 from __future__ import annotations
@@ -50,25 +51,27 @@ FAULTS: Mapping[str, HttpResponse] = {
     "expired": failure(410, "the resourceVersion is too old"),
     "lost": failure(504, "the request did not complete in time; it may have taken effect"),
 }
-"""What a client is told when its request fails. One that is ``lost`` has taken effect."""
+"""The error response for each request fault. A ``lost`` request still takes effect."""
 
 SLOW = "slow"
-"""Nothing fails, but the client has to wait for the answer."""
+"""Fault name: the request succeeds, but its response is delayed."""
 
 
 UNSTREAMED = "unstreamed"
-"""Something before the server does not know ``sendInitialEvents``: no bookmark ends the first."""
+"""Fault name: a proxy drops ``sendInitialEvents``, so no bookmark ends the initial events."""
 
 
 @frozen
 class Call(Action):
-    """A client sends a request to the API server.
+    """An external client sends a request to the API server.
 
-    ``client``: who, as the session calls it. ``method``; ``path``: with the query; ``accept`` and
-    ``content_type``: as its headers say; ``body``: as text. ``fault``: what goes wrong with it, one
-    of :data:`FAULTS`, :data:`SLOW` or :data:`UNSTREAMED`, "" for nothing.
-    ``server``: the API server that it reaches,
-    "" for the one that clients are connected to.
+    - ``client``: the client's name in the session.
+    - ``method``, ``path``: the HTTP method, and the path including the query string.
+    - ``accept``, ``content_type``: the values of those HTTP headers.
+    - ``body``: the request body as text.
+    - ``fault``: the fault to inject: a key of :data:`FAULTS`, :data:`SLOW`, :data:`UNSTREAMED`, or
+      "" for none.
+    - ``server``: the API server that receives it; "" for the one that clients are connected to.
     """
 
     client: str
@@ -88,7 +91,7 @@ class Call(Action):
 
     @property
     def request(self) -> HttpRequest:
-        """What the API server sees of it: who does not say who manages fields is named so."""
+        """The request as the API server sees it. The field manager defaults to the client name."""
         path, _, query = self.path.partition("?")
         if self.fault == UNSTREAMED:
             dropped = ("sendInitialEvents=", "resourceVersionMatch=", "allowWatchBookmarks=")
@@ -101,9 +104,9 @@ class Call(Action):
 
 @frozen
 class OfWatch(Action):
-    """Something that happens to an open watch.
+    """An action on an open watch.
 
-    ``watch``: its name, ``kubectl #1``.
+    ``watch``: the watch's name, for example ``kubectl #1``.
     """
 
     watch: str
@@ -111,9 +114,9 @@ class OfWatch(Action):
 
 @frozen
 class Deliver(OfWatch):
-    """A client receives all that is there for it on a watch.
+    """A client receives all pending events of a watch.
 
-    ``twice``: each event two times.
+    ``twice``: deliver each event twice.
     """
 
     twice: bool = False
@@ -124,7 +127,7 @@ class Deliver(OfWatch):
 
 @frozen
 class Bookmark(OfWatch):
-    """A client that takes bookmarks is told up to which version it has everything."""
+    """A client that allows bookmarks receives one, with its watch's resourceVersion."""
 
     def sentence(self) -> str:
         return f"the watch {self.watch} receives a bookmark"
@@ -132,7 +135,7 @@ class Bookmark(OfWatch):
 
 @frozen
 class HangUp(OfWatch):
-    """A watch ends: its client has left, or its time is up."""
+    """A watch ends because its client disconnected or it timed out."""
 
     def sentence(self) -> str:
         return f"the watch {self.watch} ends"
@@ -140,9 +143,9 @@ class HangUp(OfWatch):
 
 @frozen
 class Responded(Observation):
-    """The API server has answered a client.
+    """The API server responded to an external client.
 
-    ``request``; ``response``: to it.
+    ``request``, ``response``: the HTTP request and its response.
     """
 
     request: HttpRequest
@@ -154,7 +157,7 @@ class Responded(Observation):
 
 @frozen
 class WatchOpened(Observation):
-    """A client's watch is open. ``watch``: its name from now on."""
+    """A client's watch was opened. ``watch``: the name assigned to it."""
 
     watch: str
 
@@ -164,7 +167,7 @@ class WatchOpened(Observation):
 
 @frozen
 class Delivered(Observation):
-    """A client has received these ``events`` on its ``watch``."""
+    """A client received ``events`` on its ``watch``."""
 
     watch: str
     events: tuple[WatchEvent, ...]
@@ -177,11 +180,12 @@ class Delivered(Observation):
 
 @frozen(slots=False)
 class OpenWatch:
-    """A watch that is open.
+    """An external client's open watch.
 
-    ``request``: which opened it; ``position``: the resourceVersion up to which all was received;
-    ``watch``: the server's own value of it, which follows from these two. ``server``: the API
-    server, "" for the one that clients are connected to.
+    - ``request``: the request that opened it.
+    - ``position``: the resourceVersion up to which all events were received.
+    - ``watch``: the API server's watch state, which is determined by the two fields above.
+    - ``server``: the API server; "" for the one that clients are connected to.
     """
 
     request: HttpRequest
@@ -192,33 +196,33 @@ class OpenWatch:
 
 @program
 def _look_on(view: View, key: str) -> Reconciling:
-    """What they do is theirs to say; nothing is ever in their queue."""
+    """Do nothing: external clients act on their own, and this process's queue is always empty."""
     yield Look()
     return Reconciled()
 
 
 OUTSIDE = Controller(CLIENTS, (), _look_on, start=FrozenMap())
-"""The process of the clients, as one of a world's cast."""
+"""The controller that represents the external clients' process in a ``Cast``."""
 
 
 def watches_of(plane: ControlPlane) -> FrozenMap[str, OpenWatch]:
-    """The open watches, by name."""
+    """Return the open watches of external clients, by name."""
     watches: FrozenMap[str, OpenWatch] = plane.processes[CLIENTS].memory
     return watches
 
 
 def release_of(plane: ControlPlane) -> Release:
-    """As which release the API servers answer clients."""
+    """Return the Kubernetes release that the API servers emulate for external clients."""
     return RELEASES[plane.config.release]
 
 
 def _cache(plane: ControlPlane, server: str) -> WatchCache | None:
-    """What an API server knows, "" for the one that clients are connected to; None while down."""
+    """Return an API server's watch cache, or None if it is down. "" means the clients' server."""
     return plane.servers[server].cache if server else plane.cache_for(CLIENTS)
 
 
 def has_events(plane: ControlPlane, name: str) -> bool:
-    """Whether something is there for the client on this watch, its end included."""
+    """Return whether the watch has anything to deliver, including its termination."""
     opened = watches_of(plane)[name]
     cache, watch = _cache(plane, opened.server), opened.watch
     if cache is None or watch.is_over:
@@ -234,7 +238,7 @@ def _with_watches(plane: ControlPlane, watches: FrozenMap[str, OpenWatch]) -> Co
 
 
 def _called(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
-    """The request is done whole, with nothing in between; or its watch is open from now on."""
+    """Handle a client's request: execute it atomically, send it to etcd, or open its watch."""
     request, cache = action.request, _cache(plane, action.server)
     if cache is None:
         return Transition(plane, (Responded(request, failure(503, GONE.message, GONE.reason)),))
@@ -249,16 +253,18 @@ def _called(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
     plane, seen = moved_on(plane, store, action.client, request)
     if mint is not plane.mint:
         plane = evolve(plane, mint=mint)
-    told = FAULTS.get(action.fault, response)
-    return Transition(plane, (*seen, Responded(request, told)))
+    delivered = FAULTS.get(action.fault, response)
+    return Transition(plane, (*seen, Responded(request, delivered)))
 
 
 @program
 def _asking(request: HttpRequest, fault: str) -> Program[HttpRequest, Any, Reconciled]:
-    """A client waits for its answer; ``fault``: what it is told in its place."""
+    """Wait for the response to a client's request. If ``fault`` has an error, report that
+    instead.
+    """
     answer: HttpResponse | Response = yield request
     if isinstance(answer, Response):
-        if answer.message.startswith("etcdserver:"):  # what etcd says is told on without a reason
+        if answer.message.startswith("etcdserver:"):  # etcd errors are passed on without a reason
             answer = failure(500, answer.message, "")
         else:
             answer = failure(answer.code, answer.message, answer.reason)
@@ -267,7 +273,7 @@ def _asking(request: HttpRequest, fault: str) -> Program[HttpRequest, Any, Recon
 
 
 def _sent(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
-    """The request goes on its way: the API server asks etcd, and the client waits."""
+    """Start a request against a replicated etcd, leaving the client waiting for the response."""
     from wavetank.model.cluster.over_etcd import ask_etcd
 
     process, request = plane.processes[CLIENTS], action.request
@@ -319,7 +325,7 @@ def _deliver(plane: ControlPlane, action: Deliver) -> Moved:
 
 
 def _gone_on(plane: ControlPlane, name: str, watch: Watch) -> ControlPlane:
-    """The plane with an open watch further on."""
+    """Return the control plane with an open watch advanced to ``watch``."""
     watches = watches_of(plane)
     opened = evolve(watches[name], position=watch.position, watch=watch)
     return _with_watches(plane, watches.set(name, opened))
@@ -341,8 +347,8 @@ def _bookmark(plane: ControlPlane, action: Bookmark) -> Moved:
     cache = _cache(plane, opened.server)
     assert cache is not None
     watch, _ = next_events(opened.watch, cache)
-    told = (bookmark(watch, watch.position),)
-    return Transition(_gone_on(plane, action.watch, watch), (Delivered(action.watch, told),))
+    events = (bookmark(watch, watch.position),)
+    return Transition(_gone_on(plane, action.watch, watch), (Delivered(action.watch, events),))
 
 
 def _hang_up(plane: ControlPlane, action: HangUp) -> Moved:
@@ -350,9 +356,9 @@ def _hang_up(plane: ControlPlane, action: HangUp) -> Moved:
 
 
 def client_rules(admission: Admission = ON_BY_DEFAULT) -> tuple[Rule[ControlPlane], ...]:
-    """The rules of what passes between the API server and clients from outside.
+    """Return the rules for the exchanges between external clients and the API server.
 
-    ``admission``: who has a say in what they write.
+    ``admission`` is the admission control applied to their writes.
     """
 
     def called(plane: ControlPlane, action: Call) -> Moved:

@@ -1,8 +1,8 @@
-"""How time passes, as actions: so many seconds, or until something is due.
+"""Actions that advance time, by a number of seconds or until a timer is due.
 
-Rules of this file: one class an action, its guard and its step beside it. Time passes on every
-clock at once; what is due then joins the work queues, and nobody has worked yet. All timers are
-``Process.later``: heartbeats, grace periods, expectations, retries.
+Each action's class, guard and step function are defined here. All clocks advance together. Timers
+that are due add their keys to the work queues, but no reconcile runs yet. All timers are in
+``Process.later``: heartbeats, grace periods, expectations and retries.
 """
 
 from __future__ import annotations
@@ -21,20 +21,20 @@ from wavetank.model.machines.life import next_end
 from wavetank.model.world import Action, Rule, Transition
 
 PASSING = (10, 60, 310)
-"""Seconds that pass at once: a heartbeat, a grace period, an expectation."""
+"""Time steps in seconds, sized for a heartbeat, a grace period and an expectation timeout."""
 
 PASSING_WITH_LEADERS = (10, 5)
-"""The same where leaders are elected, who have to renew their leases in between."""
+"""Time steps in seconds under leader election, short enough for leaders to renew their leases."""
 
 STEPS = (0, 1, 2)
-"""The next thing that is due, the second, the third."""
+"""The choices of timer for :class:`PassUntilDue`: the next, the second or the third."""
 
 
 @frozen
 class PassTime(Action):
-    """So many seconds pass, on every clock.
+    """All clocks advance.
 
-    ``seconds``: how many.
+    ``seconds``: the amount of time that passes.
     """
 
     seconds: int = 10
@@ -45,9 +45,9 @@ class PassTime(Action):
 
 @frozen
 class PassUntilDue(Action):
-    """Time passes until something is due: the next thing, or with ``step`` 1 or 2 a later one.
+    """Time advances until the next timer is due or, with ``step`` 1 or 2, a later one.
 
-    So no timer is stepped over, however short it is beside the others.
+    This reaches every timer, even one that is much shorter than the others.
     """
 
     step: int = 0
@@ -58,7 +58,9 @@ class PassUntilDue(Action):
 
 
 def due_in(plane: ControlPlane) -> tuple[int, ...]:
-    """In how many seconds something is due, ascending, each once."""
+    """Return the distinct delays in seconds until the pending timers are due, in ascending
+    order.
+    """
     waits = {when - plane.clock for when in next_tries(plane)}
     waits |= {
         when - process.skew - plane.clock
@@ -71,7 +73,7 @@ def due_in(plane: ControlPlane) -> tuple[int, ...]:
 
 
 def _ends_in(plane: ControlPlane) -> Iterator[int]:
-    """In how many seconds containers end, of whom that is known: the next of each machine."""
+    """Yield, for each machine, the seconds until its next container exit with a known time."""
     for node, machine in plane.machines.items():
         when = next_end(machine)
         if when is not None:
@@ -79,7 +81,7 @@ def _ends_in(plane: ControlPlane) -> Iterator[int]:
 
 
 def passed(cast: Cast, plane: ControlPlane, seconds: int) -> Transition[ControlPlane]:
-    """The plane so many seconds later."""
+    """Return the control plane ``seconds`` later."""
     return end_late_leaders(cast, wake(evolve(plane, clock=plane.clock + seconds)))
 
 
@@ -101,7 +103,7 @@ def _why_not_until_due(plane: ControlPlane, action: PassUntilDue) -> str | None:
 
 
 def clock_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
-    """The rules of time."""
+    """Return the rules that advance time."""
     return (
         Rule(
             PassTime,

@@ -1,10 +1,9 @@
-"""The control plane as one value: the store, the API servers, the processes, what each has seen.
+"""State of the control plane: the store, the API servers, the processes and their informers.
 
-Rules of this file: types and questions only. A process (a controller, the scheduler, a kubelet,
-kubectl) knows nothing but what its informers have received; each informer has a stream of its own,
-in which it may lag behind the API server that its process is connected to, as that may lag behind
-etcd. Functions of controllers are not part of the world: the
-:class:`wavetank.model.cluster.cast.Cast` has them by process name.
+This module has only types and queries. A process (a controller, the scheduler, a kubelet, kubectl)
+knows only what its informers have received. Each informer has its own stream and can lag behind its
+process's API server, which in turn can lag behind etcd. Controller functions are not part of the
+state: :class:`wavetank.model.cluster.cast.Cast` looks them up by process name.
 """
 
 from __future__ import annotations
@@ -33,22 +32,23 @@ from wavetank.model.sorts import Count, Moment, NodeName, ObjectKey, ProcessName
 if TYPE_CHECKING:
     from wavetank.model.etcd.cluster import EtcdWorld
 else:
-    EtcdWorld = Any  # Raft is slow to load, and over the atomic store nobody needs it
+    EtcdWorld = Any  # Raft is slow to import, and the atomic store does not need it
 
 KUBECTL = ProcessName("kubectl")
-"""The process through which users act."""
+"""The process that performs user operations."""
 
 CLIENTS = ProcessName("clients")
-"""The process that stands for all of them."""
+"""The process that represents all external clients."""
 
 
 @frozen
 class Informer:
-    """One process's cache of one stream: a cursor into the window of its API server.
+    """One process's cache of one stream, with a cursor into its API server's watch window.
 
-    ``objects``: what it has received, by key; ``position``: the resourceVersion up to which it has
-    seen all changes of its stream, 0 before it has listed; ``connected``: False when the watch was
-    closed: the process has to list again.
+    - ``objects``: the cached objects, by key.
+    - ``position``: the resourceVersion up to which it has seen all changes; 0 before its first
+      list.
+    - ``connected``: False if the watch was closed, so that the process must relist.
     """
 
     objects: Cache = Cache()
@@ -57,7 +57,7 @@ class Informer:
 
 
 def process_and_stream(informer: str) -> tuple[ProcessName, str]:
-    """Whose informer it is, and of what: ``scheduler/Pod``."""
+    """Split an informer name such as ``scheduler/Pod`` into its process and its stream."""
     process, _, stream = informer.rpartition("/")
     return ProcessName(process), stream
 
@@ -66,7 +66,7 @@ def process_and_stream(informer: str) -> tuple[ProcessName, str]:
 class Sent:
     """A transaction that an API server has sent to a replicated etcd.
 
-    ``process``: whose ``request`` it is part of.
+    ``process``, ``request``: the process and the API request that it belongs to.
     """
 
     process: ProcessName
@@ -75,21 +75,29 @@ class Sent:
 
 @frozen(slots=False)
 class ControlPlane:
-    """Everything that the ``kube`` layer models.
+    """The complete state of the ``kube`` model.
 
-    ``store``: the API objects, as etcd has them: over the atomic store etcd itself, over a
-    replicated one the store of the server that has applied most so far. ``servers``: the API
-    servers by name; ``connections``: by process, the API server that it asks and watches.
-    ``clock``: seconds on the API servers' clocks. ``informers``: by stream and process;
-    ``streams``: ``process/stream`` of every informer, ``names``: all processes, ``nodes``: all
-    nodes ever, each with its kubelet; these three in order of creation. ``machines``: what really
-    runs, by node. ``pods``: the keys of all pods that there ever were, in order of creation.
-    ``cut``: nodes that the API servers cannot reach, ascending. ``wishes``: what users may still
-    ask for. ``etcd``: the replicated etcd, None over the atomic store; with it ``applied``: the
-    index of the last log entry that is in ``store``, and ``sent``: by call, the transactions that
-    no server of etcd has applied yet. ``config``: how the world was set up. ``processes``: by name.
-    ``mint``: what uids and names are made of. ``faults``: those that may still strike. ``stalled``:
-    API servers that hear nothing of etcd, ascending.
+    - ``config``: the configuration.
+    - ``store``: the API objects in etcd. With a replicated etcd, this is the store of the server
+      that has applied the most.
+    - ``servers``: the API servers by name.
+    - ``connections``: the API server that each process uses for requests and watches.
+    - ``processes``: the processes by name.
+    - ``informers``: the informers by stream and process.
+    - ``streams``, ``names``, ``nodes``: all informers (as ``process/stream``), all processes, and
+      all nodes that ever existed, each with its kubelet. All three are in order of creation.
+    - ``machines``: the containers actually running on each node.
+    - ``pods``: the keys of all pods that ever existed, in order of creation.
+    - ``mint``: the generator state for UIDs and names.
+    - ``clock``: the time on the API servers' clocks, in seconds.
+    - ``cut``: the nodes partitioned from the API servers, sorted.
+    - ``wishes``: the number of user operations still allowed.
+    - ``faults``: the faults that can still be injected.
+    - ``etcd``: the replicated etcd, or None with the atomic store.
+    - ``applied``: with a replicated etcd, the index of the last log entry included in ``store``.
+    - ``sent``: with a replicated etcd, the transactions that no etcd server has applied yet, by
+      call id.
+    - ``stalled``: the API servers that receive no events from etcd, sorted.
     """
 
     config: KubeConfig
@@ -114,41 +122,41 @@ class ControlPlane:
     stalled: tuple[str, ...] = ()
 
     def now(self, process: Process) -> int:
-        """What the process's own clock says."""
+        """Return the time on the process's own clock, in seconds."""
         return self.clock + process.skew
 
     def objects(self, kind: str) -> tuple[Any, ...]:
-        """All objects of a kind, as the API has them now, by key."""
+        """Return all stored objects of a kind, ordered by key."""
         return tuple(kv.value for kv in self.store.range(store_prefix(kind)))
 
     def object(self, kind: str, key: str) -> Any:
-        """The object as the API has it now, None when it has none."""
+        """Return the stored object, or None if it does not exist."""
         found = self.store.get(store_key(kind, key))
         return None if found is None else found.value
 
     def machine(self, node: str) -> Machine:
-        """What really runs on a node."""
+        """Return the actual state of a node's machine."""
         return self.machines[node]
 
     def server_of(self, process: ProcessName) -> ApiServer:
-        """The API server that the process is connected to."""
+        """Return the API server that the process is connected to."""
         return self.servers[self.connections[process]]
 
     def with_api_server(self, server: ApiServer) -> ControlPlane:
-        """The plane with an API server changed."""
+        """Return the control plane with one API server replaced."""
         return evolve(self, servers=self.servers.set(server.name, server))
 
     def cache_for(self, process: ProcessName) -> WatchCache | None:
-        """The watch cache of the API server that the process is connected to; None while down."""
+        """Return the watch cache of the process's API server, or None while that is down."""
         return self.servers[self.connections[process]].cache
 
     def is_behind(self, server: str) -> bool:
-        """Whether etcd has changes that the API server, which is up, has not received."""
+        """Return whether the API server is up and has not received all of etcd's changes."""
         cache = self.servers[server].cache
         return cache is not None and cache.revision < self.store.revision
 
     def is_watching(self, process: ProcessName, stream: str) -> bool:
-        """Whether the informer can go on from where it is: its watch is open and not too old."""
+        """Return whether the informer's watch is open and its resourceVersion is not too old."""
         informer = self.informers[stream][process]
         cache = self.cache_for(process)
         return (
@@ -158,7 +166,7 @@ class ControlPlane:
         )
 
     def watched_by(self, controller: Controller) -> tuple[str, ...]:
-        """The streams that the controller's process has informers for, in this world."""
+        """Return the streams for which the controller's process has informers in this state."""
         if not controller.may_watch:
             return controller.watches
         informers, name = self.informers, controller.name
@@ -166,13 +174,13 @@ class ControlPlane:
         return (*controller.watches, *more)
 
     def next_change(self, process: ProcessName, stream: str) -> Change | None:
-        """What the informer receives next; None when its watch is closed or has nothing for it."""
+        """Return the informer's next event, or None if there is none or its watch is closed."""
         informer = self.informers[stream][process]
         cache = self.cache_for(process) if informer.connected else None
         return None if cache is None else cache.next_change(stream, informer.position)
 
     def has_news(self, controller: Controller) -> bool:
-        """Whether the API server has something for one of the controller's informers."""
+        """Return whether any of the controller's informers has an event to receive."""
         name = controller.name
         cache = self.cache_for(name)
         if cache is None:
@@ -185,16 +193,16 @@ class ControlPlane:
         return False
 
     def behind(self, process: ProcessName, stream: str) -> int:
-        """How many changes the informer has still to receive from its API server."""
+        """Return the number of events that the informer has yet to receive from its API server."""
         cache = self.cache_for(process)
         if cache is None or not self.is_watching(process, stream):
             return 0
         return cache.behind(stream, self.informers[stream][process].position)
 
     def synced(self, process: ProcessName, stream: str) -> Revision:
-        """Up to which resourceVersion the informer knows its stream.
+        """Return the resourceVersion up to which the informer is synced.
 
-        One that has nothing to receive is told by a bookmark how far its API server is.
+        An informer with no pending events learns its API server's resourceVersion from a bookmark.
         """
         position = self.informers[stream][process].position
         cache = self.cache_for(process)
@@ -203,7 +211,7 @@ class ControlPlane:
         return position if self.next_change(process, stream) is not None else cache.revision
 
     def view(self, controller: Controller) -> View:
-        """What the informers of a controller's process have received so far."""
+        """Return the controller's view of the cluster: the contents of its informer caches."""
         informers, name, kinds = self.informers, controller.name, controller.kinds
         streams = self.watched_by(controller)
         caches = tuple([informers[stream][name].objects for stream in streams])

@@ -1,6 +1,6 @@
-"""Writes that took effect: the store moves on, and what its events say to Kubernetes can be seen.
+"""Committed writes: updates the store and turns its events into Kubernetes observations.
 
-Rules of this file: nobody's cache changes here; the API servers follow etcd on their own.
+No cache changes here; the API servers follow etcd in separate steps.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 def moved_on(
     plane: ControlPlane, store: Store, by: str, request: Request | HttpRequest
 ) -> tuple[ControlPlane, tuple[Observation, ...]]:
-    """The plane with the store after a write, and what can be seen of it.
+    """Return the control plane with the store after a write, and the write's observations.
 
-    ``by``: the process whose ``request`` has caused it.
+    ``by`` is the process whose ``request`` caused the write.
     """
     if store is plane.store:
         return plane, ()

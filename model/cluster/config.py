@@ -1,7 +1,7 @@
-"""What a ``kube`` world is made of, what its users may do, and what may go wrong.
+"""Configuration of the ``kube`` model: its objects, user operations and faults.
 
-The default is a small port: three nodes in three zones, a Deployment ``web`` of three replicas
-behind a Service.
+The default is a small cluster: three nodes in three zones, and a Deployment ``web`` with three
+replicas behind a Service.
 """
 
 from __future__ import annotations
@@ -37,11 +37,13 @@ from wavetank.model.scheduler.config import SchedulerConfig
 GIB = 1024**3
 
 MAINTENANCE = Taint("maintenance", "", "NoExecute")
-"""Pods that do not stand it are deleted at once, and no budget is asked."""
+"""A NoExecute taint. Pods that do not tolerate it are deleted at once, ignoring disruption
+budgets.
+"""
 
 
 def example_node(name: str, zone: str) -> Node:
-    """A node of 2 CPUs, 4 GiB and room for 10 pods."""
+    """Return a node with 2 CPUs, 4 GiB of memory and capacity for 10 pods."""
     labels = {"kubernetes.io/hostname": name, "topology.kubernetes.io/zone": zone}
     return Node(
         ObjectMeta(name, "", labels=FrozenMap(labels)),
@@ -50,11 +52,11 @@ def example_node(name: str, zone: str) -> Node:
 
 
 _ASKED = FrozenMap({"tcpSocket": FrozenMap({"port": 8080})})
-"""How the containers are asked whether they are ready."""
+"""The readiness probe handler of the example containers."""
 
 
 def web_deployment(replicas: int = 3) -> Deployment:
-    """The Deployment ``web``: half a CPU a pod, ready when its probe says so."""
+    """Return the Deployment ``web``, whose pods request half a CPU and have a readiness probe."""
     labels = FrozenMap({"app": "web"})
     container = Container(
         "web",
@@ -71,7 +73,7 @@ def web_deployment(replicas: int = 3) -> Deployment:
 
 
 def batch_job(spec: JobSpec, name: str = "work") -> Job:
-    """A Job of one container that ends well, and is never started again within its pod."""
+    """Return a Job with one container that succeeds and is never restarted within its pod."""
     pod = PodSpec((Container("work", "work:1"),), restart_policy="Never")
     return Job(ObjectMeta(name), evolve(spec, template=PodTemplate(spec=pod)))
 
@@ -109,41 +111,47 @@ def _is_release(config: Any, attribute: Any, text: str) -> None:
 
 @frozen
 class KubeConfig:
-    """A ``kube`` world's configuration.
+    """Configuration of the ``kube`` model.
 
-    ``nodes`` exist from the start, each with its kubelet; ``spare_nodes`` may be added by users.
-    ``objects`` exist from the start. ``edits``: objects that users may apply on top, over those
-    or as new ones. ``images``: what users roll Deployments out to; containers of ``bad_images``
-    never become ready. ``scales``: numbers of replicas that users choose from.
-    ``wishes``: how many things users may ask for in a run. ``faults``: budgets by name.
-    ``controllers``: which run, by name; empty means all that the layer has.
-    ``api_servers``: how many API servers there are, 1 to 3. ``watch_window``: changes of a stream
-    that an API server keeps for its watchers; one that falls behind further has to list again.
-    ``spare_api_servers``: further ones, to which only clients from outside are connected, and which
-    receive what etcd has when they are told to.
-    ``controller_replicas``: how many processes each controller and the scheduler have, 1 to 5; of
-    several a leader is elected, which alone works.
-    ``stale_controller_consistency``: controllers that make pods wait until their caches show their
-    own writes, as the feature gates of that name let them since Kubernetes 1.36.
-    ``warm_up``: fair rounds that have passed when the run begins, so that pods run already.
-    ``flags``: of kube-controller-manager, where they are not the default: smaller slices of
-    endpoints, say (``client/flags.py`` has them all).
-    ``begins``: what the clocks say then (``2026-11-28T13:00:00Z``), "" for what the layer says.
-    ``release``: as which one the API servers answer clients from outside. ``spare_api_servers``: so
-    many more, which only such clients come to, and which receive etcd's events when they are told.
-    ``gives_addresses``: Services get addresses, of which the API servers keep a range.
-    ``upgraded_api_servers``: those, by name (``api-2``), that keep an IPAddress for each address
-    beside the range, as since 1.33; the others are a release behind.
-    ``schedulers``: up to three, each a process of its own; empty: one with the default profile,
-    which does not look at Services and controllers to spread their pods.
-    ``rare_wishes``: users also ask for what ``cluster/rare_wishes.py`` has. ``taints``: what they
-    then put on a node, all at once.
-    ``behaviours``: what containers do by themselves, by image; of all others the drivers choose.
-    ``missing_images``: images that cannot be pulled. ``granted``: ConfigMaps and Secrets that pods
-    find although no object is there, as ``ConfigMap default/web``. ``static_pods``: those that
-    files on the nodes say, each with its ``node_name``.
-    ``running``: in place of ``objects``, those of a cluster that is taken over as it is, with their
-    statuses and uids, counted from ``uid-0001`` (``cluster/taken_over.py``); None for no such.
+    - ``nodes``: the initial nodes, each with its kubelet.
+    - ``spare_nodes``: nodes that users may add.
+    - ``objects``: the initial objects.
+    - ``edits``: objects that users may apply, as updates or as new objects.
+    - ``images``: the images that users roll Deployments out to.
+    - ``bad_images``: images whose containers never become ready.
+    - ``scales``: the replica counts that users choose from.
+    - ``wishes``: maximum number of user operations per run.
+    - ``faults``: maximum count of each fault, by name.
+    - ``controllers``: the names of the controllers to run; empty means all that the model has.
+    - ``api_servers``: number of API servers, 1 to 3.
+    - ``watch_window``: number of changes per stream that an API server keeps for its watchers. A
+      watcher that falls further behind must relist.
+    - ``controller_replicas``: number of processes for each controller and the scheduler, 1 to 5.
+      With more than one, only the elected leader works.
+    - ``stale_controller_consistency``: controllers that create pods wait until their caches show
+      their own writes, as with the feature gates of that name since Kubernetes 1.36.
+    - ``warm_up``: number of fair rounds before the run begins, so that pods are already running.
+    - ``flags``: kube-controller-manager flags that differ from the default, such as a smaller
+      EndpointSlice size (``client/flags.py`` lists them all).
+    - ``begins``: the time at which the run begins (``2026-11-28T13:00:00Z``); "" for the model's
+      default.
+    - ``release``: the Kubernetes release that the API servers emulate for external clients.
+    - ``spare_api_servers``: number of additional API servers, which only external clients use and
+      which receive etcd's events only on demand.
+    - ``gives_addresses``: the API servers allocate addresses to Services from a range.
+    - ``upgraded_api_servers``: names of the API servers (``api-2``) that keep an IPAddress object
+      for each address in addition to the range, as since 1.33. The others are one release behind.
+    - ``schedulers``: up to three schedulers, each in its own process. Empty means one with the
+      default profile, which does not spread pods by Service or controller.
+    - ``rare_wishes``: enables the additional user operations in ``cluster/rare_wishes.py``.
+    - ``taints``: the taints that those operations add to a node, all at once.
+    - ``behaviours``: scripted container behaviour, by image. For other images the drivers choose.
+    - ``missing_images``: images that cannot be pulled.
+    - ``granted``: ConfigMaps and Secrets that pods can use although no object exists, written as
+      ``ConfigMap default/web``.
+    - ``static_pods``: pods defined by files on the nodes, each with its ``node_name``.
+    - ``running``: replaces ``objects`` with those of a running cluster that is imported as it is,
+      with statuses and with UIDs numbered from ``uid-0001`` (``cluster/taken_over.py``); or None.
     """
 
     nodes: tuple[Node, ...] = (

@@ -1,8 +1,9 @@
-"""Clients that hold connections open: databases, queues, gRPC.
+"""Long-lived client connections to Services, as used for databases, queues and gRPC.
 
-Models what conntrack does for kube-proxy's rules. Rules of this file: where a connection ends is
-decided when it is opened. It lasts while the pod's containers run, whatever becomes of its
-endpoint; one a client and name. That one is gone its client learns when it sends something.
+Models conntrack on top of kube-proxy's rules. A connection's backend is chosen when it is opened.
+The connection lasts as long as the pod's containers run, regardless of changes to its endpoint.
+There is at most one connection per client and name. The client notices a dead connection only when
+it sends on it.
 """
 
 from __future__ import annotations
@@ -28,10 +29,11 @@ Moved = Transition[ControlPlane]
 
 @frozen
 class Connect(Action):
-    """A client in a pod opens a connection to a Service, by its name, and keeps it.
+    """A client in a pod opens a connection to a Service by name, and keeps it open.
 
-    ``node``: where the client runs. ``to``: name and port, ``web.default:80``. ``nth``: which of
-    its pods chance would choose.
+    - ``node``: the node where the client runs.
+    - ``to``: the name and port, for example ``web.default:80``.
+    - ``nth``: the outcome of the random choice among the Service's pods.
     """
 
     node: NodeName
@@ -44,9 +46,9 @@ class Connect(Action):
 
 @frozen
 class Continue(Action):
-    """A client sends something over the connection that it has.
+    """A client sends data over its existing connection.
 
-    ``node``: where it runs. ``to``: what it had asked for.
+    ``node``: the node where the client runs. ``to``: the name and port that it connected to.
     """
 
     node: NodeName
@@ -57,7 +59,7 @@ class Continue(Action):
 
 
 def _names(plane: ControlPlane) -> tuple[str, ...]:
-    """The Services over TCP; a single pod is not asked for here."""
+    """Return the TCP Service addresses, excluding the names of individual pods."""
     return tuple(to for to in asked_for(plane) if to.count(".") == 1 and "/" not in to)
 
 
@@ -73,14 +75,14 @@ def _why_not_connect(plane: ControlPlane, action: Connect) -> str | None:
 
 def _connect(plane: ControlPlane, action: Connect) -> Moved:
     moved = ask(plane, Ask(action.node, action.to, action.nth))
-    asked = next(seen for seen in moved.observed if isinstance(seen, Requested))
-    taken = asked.outcome
-    found = _sandbox(moved.world, taken.uid) if taken.fate == ANSWERED else None
+    requested = next(seen for seen in moved.observed if isinstance(seen, Requested))
+    outcome = requested.outcome
+    found = _sandbox(moved.world, outcome.uid) if outcome.fate == ANSWERED else None
     if found is None:
         return moved
     door = door_now(plane, action.to)
     port = 0 if door is None else door[1].port
-    connection = Connection(Backend(taken.address, port), taken.uid, _restarts(found))
+    connection = Connection(Backend(outcome.address, port), outcome.uid, _restarts(found))
     machine = moved.world.machines[action.node]
     connections = machine.forwarding.connections.set(action.to, connection)
     return Transition(_with(moved.world, action.node, connections), moved.observed)
@@ -95,7 +97,7 @@ def _with(
 
 
 def _sandbox(plane: ControlPlane, uid: str) -> Sandbox | None:
-    """What runs of the pod, wherever it is."""
+    """Return the sandbox of the pod with this UID on any node, or None."""
     return next((m.pods[uid] for m in plane.machines.values() if uid in m.pods), None)
 
 
@@ -116,19 +118,21 @@ def _continue(plane: ControlPlane, action: Continue) -> Moved:
         plane = _with(plane, action.node, connections.discard(action.to))
     door = door_now(plane, action.to)
     service = "" if door is None else key_of(door[0])
-    told = Continued(action.node, action.to, service, connection.uid, outcome)
-    return Transition(plane, (told,))
+    observation = Continued(action.node, action.to, service, connection.uid, outcome)
+    return Transition(plane, (observation,))
 
 
 def outcome_of(plane: ControlPlane, connection: Connection) -> Outcome:
-    """What becomes of something that is sent over it: who has taken it has to run still."""
+    """Return the result of sending on a connection, whose backend containers must still be
+    running.
+    """
     for node, machine in plane.machines.items():
-        there = machine.pods.get(connection.uid)
-        if there is None:
+        sandbox = machine.pods.get(connection.uid)
+        if sandbox is None:
             continue
-        if there.state == "stopped" or _restarts(there) != connection.restarts:
-            return Outcome(LOST, f"what had taken it in pod {there.key} has ended")
-        return Outcome(ANSWERED, "", there.key, there.uid, node, pod_ip(there.uid))
+        if sandbox.state == "stopped" or _restarts(sandbox) != connection.restarts:
+            return Outcome(LOST, f"what had taken it in pod {sandbox.key} has ended")
+        return Outcome(ANSWERED, "", sandbox.key, sandbox.uid, node, pod_ip(sandbox.uid))
     return Outcome(LOST, f"nobody has the address {connection.backend.address} any more")
 
 
@@ -137,7 +141,7 @@ def _domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
 
 
 def connection_rules() -> tuple[Rule[ControlPlane], ...]:
-    """The rules of lasting connections."""
+    """Return the rules for long-lived connections."""
     return (
         Rule(
             Connect,

@@ -1,9 +1,9 @@
-"""What containers do by themselves, as actions: get ready, stop when told, fail.
+"""Container actions: becoming ready, stopping on request, completing and failing.
 
-Rules of this file: a pod is named by its key. Where containers of two pods of one name run (the
-first is told to stop, its successor has started elsewhere), an action is about the first of them,
-by node and uid, that it makes sense for. The kubelet notices at once, the API when the kubelet
-reports.
+A pod is identified by its key. Two pods with the same name can have running containers, when one is
+terminating and its replacement has started on another node. An action then applies to the first of
+them, ordered by node and UID, for which it is valid. The kubelet notices a change immediately; the
+API server learns of it when the kubelet reports the pod's status.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ Moved = Transition[ControlPlane]
 class OfPod(Action):
     """An action of the containers of one pod.
 
-    ``pod``: its key, ``default/web-1``.
+    ``pod``: the pod's key, for example ``default/web-1``.
     """
 
     pod: ObjectKey
@@ -50,7 +50,7 @@ class BecomeReady(OfPod):
 
 @frozen
 class StopContainer(OfPod):
-    """A container that was told to stop has stopped."""
+    """A terminating pod's containers finish stopping."""
 
     def sentence(self) -> str:
         return f"pod {self.pod}, told to stop, stops"
@@ -66,7 +66,7 @@ class LoseReadiness(OfPod):
 
 @frozen
 class ContainerCrashes(OfPod):
-    """A running container of the pod exits, with 1."""
+    """A running container of the pod exits with code 1."""
 
     def sentence(self) -> str:
         return f"a container of pod {self.pod} crashes"
@@ -74,7 +74,7 @@ class ContainerCrashes(OfPod):
 
 @frozen
 class FinishContainer(OfPod):
-    """A container that runs to its end comes to it, with the exit code that its pod declares."""
+    """A container that runs to completion exits, with the exit code that its pod declares."""
 
     def sentence(self) -> str:
         return f"a container of pod {self.pod} runs to its end"
@@ -82,14 +82,14 @@ class FinishContainer(OfPod):
 
 @frozen
 class Overload(OfPod):
-    """A pod has too much to do, for too few others are ready: its liveness probe ends it."""
+    """A pod is overloaded because too few others are ready, and its liveness probe kills it."""
 
     def sentence(self) -> str:
         return f"pod {self.pod} has the load of others too, fails its liveness probe and is killed"
 
 
 PODS_NEEDED = "wavetank.dev/pods-needed"
-"""An annotation of a template: with fewer ready pods, each answers its liveness probe too late."""
+"""Pod template annotation: with fewer ready pods than this, their liveness probes time out."""
 
 
 def _is_under_load(plane: ControlPlane) -> bool:
@@ -116,7 +116,7 @@ def _pods(plane: ControlPlane) -> tuple[Sequence[object], ...]:
 
 
 def _there(action: type[OfPod]) -> Callable[[ControlPlane], Iterator[Action]]:
-    """Only pods that run somewhere are worth asking."""
+    """Return a candidate generator that offers ``action`` only for pods running on some node."""
 
     def candidates(plane: ControlPlane) -> Iterator[Action]:
         run = _by_key(plane.machines)
@@ -128,12 +128,15 @@ def _there(action: type[OfPod]) -> Callable[[ControlPlane], Iterator[Action]]:
 def _found(
     plane: ControlPlane, key: str, wanted: Callable[[Sandbox], bool]
 ) -> Iterator[tuple[str, Sandbox]]:
-    """(node, containers) of the pods of this name that are as wanted."""
+    """Yield (node, sandbox) for each pod with this key that satisfies ``wanted``."""
     return (each for each in _named(plane, key) if wanted(each[1]))
 
 
 def _named(plane: ControlPlane, key: str) -> Sequence[tuple[str, Sandbox]]:
-    """A cluster that is taken over is too large to be searched: there the API tells the node."""
+    """Return (node, sandbox) for each pod with this key.
+
+    An imported cluster is too large to search, so there the node is read from the Pod object.
+    """
     if plane.config.running is None:
         return _by_key(plane.machines).get(key, ())
     pod = plane.object("Pod", key)
@@ -144,7 +147,7 @@ def _named(plane: ControlPlane, key: str) -> Sequence[tuple[str, Sandbox]]:
 
 @once
 def _by_key(machines: Mapping[NodeName, Machine]) -> Mapping[str, list[tuple[str, Sandbox]]]:
-    """(node, containers) of all pods that run somewhere, by their names."""
+    """Return (node, sandbox) for all pods on any node, grouped by pod key."""
     found: dict[str, list[tuple[str, Sandbox]]] = {}
     for node, machine in machines.items():
         for sandbox in machine.pods.values():
@@ -169,7 +172,7 @@ def _why_not(
 def _changes(
     wanted: Callable[[Sandbox], bool], change: Callable[[Sandbox, int], Sandbox]
 ) -> Callable[[ControlPlane, OfPod], Moved]:
-    """The step that changes a pod's containers, and has the kubelet look at the pod."""
+    """Return a step function that changes a pod's containers and queues the pod at its kubelet."""
 
     def step(plane: ControlPlane, action: OfPod) -> Moved:
         node, sandbox = next(_found(plane, action.pod, wanted))
@@ -197,7 +200,7 @@ def _with_readiness(sandbox: Sandbox, ready: bool, now: int) -> Sandbox:
 def _first_ends(
     sandbox: Sandbox, now: int, wanted: Callable[[ContainerRun], bool], code: int | None
 ) -> Sandbox:
-    """The pod after the first container that is as wanted has ended; None: with its own code."""
+    """Exit the first container that satisfies ``wanted`` with ``code``; None uses its own code."""
     first = next(run for run in sandbox.containers if wanted(run))
     over = ended(first, (first.ends_with or 0) if code is None else code, now)
     containers = tuple(over if run is first else run for run in sandbox.containers)
@@ -260,11 +263,11 @@ PODS_THAT_STAY = frozenset(
         "statefulset-controller",
     }
 )
-"""Processes that make no pods, or none whose main containers run to their end."""
+"""Processes that create no pods, or only pods whose main containers never run to completion."""
 
 
 def containers_may_end(plane: ControlPlane) -> bool:
-    """Whether containers that run to their end can come about in a world that starts like this."""
+    """Return whether containers that run to completion can exist, starting from this state."""
     for name in plane.names:
         known = component_of(name) in PODS_THAT_STAY or name == KUBECTL
         if not known and not name.startswith(KUBELET):
@@ -273,7 +276,9 @@ def containers_may_end(plane: ControlPlane) -> bool:
 
 
 def _has_an_end(obj: KubeObject) -> bool:
-    """Whether a container of a pod, or of a workload's pods, runs to its end."""
+    """Return whether a pod, or a workload's pod template, has a container that runs to
+    completion.
+    """
     spec: Any = getattr(obj, "spec", None)
     spec = getattr(getattr(spec, "template", None), "spec", spec)
     if not isinstance(spec, PodSpec):
@@ -283,7 +288,7 @@ def _has_an_end(obj: KubeObject) -> bool:
 
 
 def container_rules() -> tuple[Rule[ControlPlane], ...]:
-    """The rules of the containers."""
+    """Return the rules for container actions."""
     return (
         Rule(
             BecomeReady,

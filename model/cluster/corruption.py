@@ -1,10 +1,10 @@
-"""A bit of a stored object flips: a fault of memory, disk or network that no checksum has found.
+"""Bit flips in stored objects: memory, disk or network faults that no checksum detects.
 
-Models what Mutiny does to etcd (Barletta et al., "Mutiny! How does Kubernetes fail, and what can we
-do about it?", DSN 2024). Rules of this file: only what ties objects to each other is hit (labels,
-selectors, owners, nodes) and how many there are to be; of the failures of whole clusters that the
-paper saw, half came from there. Whoever watches receives the object as it is now. The budget is 0
-unless a configuration says otherwise.
+Models the faults that Mutiny injects into etcd (Barletta et al., "Mutiny! How does Kubernetes fail,
+and what can we do about it?", DSN 2024). Only the fields that link objects (labels, selectors,
+owners, node names) and replica counts are corrupted; these caused half of the cluster-wide failures
+in the paper. Watchers receive the corrupted object. The fault limit is 0 unless a configuration
+raises it.
 """
 
 from __future__ import annotations
@@ -26,17 +26,20 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action, Rule, Transition
 
 TIES = ("labels", "match_labels", "selector", "owner_references", "node_name", "replicas")
-"""The fields that are hit, with all that is in them."""
+"""The fields that can be corrupted, including everything nested in them."""
 
 APART = ("status", "rest")
-"""What is never hit: somebody writes the one anew all the time, and nobody reads the other."""
+"""Fields that are never corrupted: ``status``, which is rewritten constantly, and ``rest``, which
+holds the untyped remainder of an object.
+"""
 
 
 @frozen
 class FlipBit(Action):
-    """A bit of one stored field flips.
+    """One bit flips in a field of a stored object.
 
-    ``obj``: kind and key; ``field``: its path, as ``spec.replicas``. "" for the first there is.
+    ``obj``: the object's kind and key. ``field``: the field's path, for example ``spec.replicas``.
+    For either, "" selects the first available.
     """
 
     obj: str = ""
@@ -47,21 +50,21 @@ class FlipBit(Action):
 
 
 def flipped(value: Any, path: str = "", tied: bool = False) -> Iterator[tuple[str, Any]]:
-    """(path, the whole value with one bit flipped there), for each field that can be hit."""
+    """Yield (path, ``value`` with one bit flipped at that path) for each corruptible field."""
     if attrs.has(type(value)):
         for field in attrs.fields(type(value)):
             if field.name not in APART:
                 within = tied or field.name in TIES
-                for where, now in flipped(getattr(value, field.name), field.name, within):
-                    yield _below(path, where), evolve(value, **{field.alias: now})
+                for where, corrupted in flipped(getattr(value, field.name), field.name, within):
+                    yield _below(path, where), evolve(value, **{field.alias: corrupted})
     elif isinstance(value, FrozenMap):
         for key, each in value.items():
-            for where, now in flipped(each, str(key), tied):
-                yield _below(path, where), value.set(key, now)
+            for where, corrupted in flipped(each, str(key), tied):
+                yield _below(path, where), value.set(key, corrupted)
     elif isinstance(value, tuple):
         for place, each in enumerate(value):
-            for where, now in flipped(each, str(place), tied):
-                yield _below(path, where), (*value[:place], now, *value[place + 1 :])
+            for where, corrupted in flipped(each, str(place), tied):
+                yield _below(path, where), (*value[:place], corrupted, *value[place + 1 :])
     elif tied and type(value) is int:
         yield path, value ^ 1
     elif tied and isinstance(value, str) and value:
@@ -77,20 +80,20 @@ def _name(kv: KeyValue) -> str:
 
 
 def _hit(plane: ControlPlane, action: FlipBit) -> tuple[KeyValue, Any] | None:
-    """What is hit, and how it is then; None when there is no such thing."""
+    """Return the targeted key and its corrupted object, or None if the action matches nothing."""
     for kv in plane.store.keys.values():
         if action.obj in ("", _name(kv)):
-            for path, now in flipped(kv.value):
+            for path, corrupted in flipped(kv.value):
                 if action.field in ("", path):
-                    return kv, now
+                    return kv, corrupted
     return None
 
 
 def _flip(plane: ControlPlane, action: FlipBit) -> Transition[ControlPlane]:
     hit = _hit(plane, action)
     assert hit is not None
-    kv, now = hit
-    store = plane.store.put(kv.key, now)
+    kv, corrupted = hit
+    store = plane.store.put(kv.key, corrupted)
     seen = Corrupted(kv.value.kind, key_of(kv.value), store.revision)
     return Transition(evolve(plane, store=store), (seen,))
 
@@ -118,5 +121,5 @@ def _candidates(plane: ControlPlane) -> Iterator[Action]:
 
 
 def corruption_rules() -> tuple[Rule[ControlPlane], ...]:
-    """The rule of bits that flip."""
+    """Return the rule for the bit flip fault."""
     return (fault_rule("flip bit", FlipBit, _flip, _domains, _why_not, candidates=_candidates),)

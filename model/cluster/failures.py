@@ -1,7 +1,7 @@
-"""What goes wrong around the processes, as actions with budgets.
+"""Fault actions for processes, requests, watches and nodes, each with a limit per run.
 
-Rules of this file: a fault only says what breaks; what heals it (restart, relist, heal, the late
-answer) is ordinary work. Budgets are named in ``KubeConfig.faults``.
+A fault only causes the failure. Recovery (restart, relist, heal, the late response) is done by
+ordinary actions. The limits are named in ``KubeConfig.faults``.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ SKEWS = (60, 310)
 
 @frozen
 class OfProcess(Action):
-    """Something that happens to one process.
+    """An action on one process.
 
-    ``process``: its name.
+    ``process``: the process's name.
     """
 
     process: ProcessName
@@ -43,7 +43,7 @@ class OfProcess(Action):
 
 @frozen
 class Crash(OfProcess):
-    """A process dies, between any two writes. Containers on its node go on running."""
+    """A process crashes, between any two writes. Containers on its node keep running."""
 
     def sentence(self) -> str:
         return f"{self.process} crashes"
@@ -51,16 +51,16 @@ class Crash(OfProcess):
 
 @frozen
 class LoseAnswer(OfProgram):
-    """The API server does what a process asks for, but the answer says that it timed out."""
+    """The API server executes a process's request, but the process gets a timeout error."""
 
     def sentence(self) -> str:
-        asked = request_of(self.process, self.key)
-        return f"{asked} takes effect, but {self.process} sees a timeout"
+        request = request_of(self.process, self.key)
+        return f"{request} takes effect, but {self.process} sees a timeout"
 
 
 @frozen
 class RefuseWrite(OfProgram):
-    """The API server cannot be reached for one request; it does not take effect."""
+    """The API server is unavailable for one request, which does not take effect."""
 
     def sentence(self) -> str:
         return f"{request_of(self.process, self.key)} fails, the API server is unavailable"
@@ -68,7 +68,7 @@ class RefuseWrite(OfProgram):
 
 @frozen
 class SlowAnswer(OfProgram):
-    """The API server does what a process asks for; the answer is late."""
+    """The API server executes a process's request, but the response is delayed."""
 
     def sentence(self) -> str:
         return f"{request_of(self.process, self.key)} takes effect, the answer is late"
@@ -78,7 +78,7 @@ class SlowAnswer(OfProgram):
 class SkewClock(OfProcess):
     """The clock of a process jumps ahead.
 
-    ``seconds``: by how many.
+    ``seconds``: the size of the jump.
     """
 
     seconds: int = 60
@@ -89,9 +89,9 @@ class SkewClock(OfProcess):
 
 @frozen
 class BreakWatch(Action):
-    """A watch is closed, and what was under way on it is lost; the process has to list again.
+    """A watch is closed and its undelivered events are lost, so the process must relist.
 
-    ``informer``: ``process/stream``.
+    ``informer``: the informer's name, as ``process/stream``.
     """
 
     informer: str
@@ -103,9 +103,9 @@ class BreakWatch(Action):
 
 @frozen
 class OfNode(Action):
-    """Something that happens to one node.
+    """An action on one node.
 
-    ``node``: its name.
+    ``node``: the node's name.
     """
 
     node: NodeName
@@ -113,7 +113,7 @@ class OfNode(Action):
 
 @frozen
 class CrashNode(OfNode):
-    """A node loses power: its kubelet and all that runs on it are gone."""
+    """A node loses power: its kubelet and everything else running on it stop."""
 
     def sentence(self) -> str:
         return f"node {self.node} loses power"
@@ -121,7 +121,7 @@ class CrashNode(OfNode):
 
 @frozen
 class CutNode(OfNode):
-    """The API server cannot reach a node any more; what runs on it goes on running."""
+    """A node is partitioned from the API server. Its containers keep running."""
 
     def sentence(self) -> str:
         return f"node {self.node} is cut off"
@@ -129,7 +129,7 @@ class CutNode(OfNode):
 
 @frozen
 class HealNode(OfNode):
-    """The node can be reached again."""
+    """A partitioned node becomes reachable again."""
 
     def sentence(self) -> str:
         return f"node {self.node} can be reached again"
@@ -154,7 +154,7 @@ def _why_not_crash(plane: ControlPlane, action: Crash) -> str | None:
 
 
 def _number(plane: ControlPlane, action: OfProgram) -> int:
-    """Of the program that the action is about, which has something for the API server."""
+    """Return the number of the program that the action targets, which has a pending request."""
     number = ASKING.number(plane, action)
     assert number is not None
     return number
@@ -191,7 +191,9 @@ def _skew(plane: ControlPlane, action: SkewClock) -> Moved:
 
 
 def power_off(cast: Cast, plane: ControlPlane, node: NodeName, why: str) -> Moved:
-    """The kubelet of a node ends, and all that runs there; ``why``: as it is told of the pods."""
+    """Stop a node's kubelet and everything else on it. ``why`` is the reason reported for its
+    pods.
+    """
     machine = plane.machines[node]
     seen = tuple(
         PodStopped(node, sandbox.key, sandbox.uid, why)
@@ -205,7 +207,7 @@ def power_off(cast: Cast, plane: ControlPlane, node: NodeName, why: str) -> Move
 
 
 def failure_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
-    """The rules of the faults, and of the healing of cut nodes."""
+    """Return the rules for faults and for healing partitioned nodes."""
 
     def lose(plane: ControlPlane, action: LoseAnswer) -> Moved:
         controller, number = cast[action.process], _number(plane, action)
@@ -227,8 +229,8 @@ def failure_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
         return send(plane, cast[action.process], _number(plane, action), False)
 
     def of_request(fault: str, action: type[OfProgram], step: Any) -> Rule[ControlPlane]:
-        there = ASKING.candidates(action)
-        return fault_rule(fault, action, step, ASKING.domains, ASKING.refuse, candidates=there)
+        candidates = ASKING.candidates(action)
+        return fault_rule(fault, action, step, ASKING.domains, ASKING.refuse, candidates=candidates)
 
     return (
         Rule(

@@ -1,12 +1,13 @@
-"""The form of the control plane: what of it decides how fair rounds go on.
+"""Canonical form of the control plane: the part of its state that determines fair rounds.
 
-Of uids, generated names, revisions and counts only their order is told; of a time how long ago it
-is, within the longest that anybody waits. Etcd's history is looked at only by who is behind, and
-which pods there once were by users alone.
+UIDs, generated names, revisions and counters are reduced to their order. A timestamp is reduced to
+its age, capped at the longest time that any process waits. etcd's history matters only to readers
+that are behind, and the list of past pods only to users.
 
-Two worlds of one form go on alike as long as nothing is created, which :func:`go_on_alike` asks.
-Beyond that they may part, at long intervals: a generated name ends in a number (``web-9`` comes
-after ``web-10``), and the ages of pods are compared in powers of two when some are to be deleted.
+Two states with the same form behave identically as long as no object is created, which
+:func:`go_on_alike` checks. Otherwise they can occasionally diverge: a generated name ends in a
+number (``web-9`` sorts after ``web-10``), and pod ages are compared in powers of two when choosing
+pods to delete.
 """
 
 from __future__ import annotations
@@ -51,8 +52,9 @@ from wavetank.model.sorts import (
 )
 
 LONGEST_WAIT = 310
-"""Seconds after which it no longer matters to any controller how long ago something was, unless an
-object says so: expectations and unschedulable pods wait for 300."""
+"""Age in seconds beyond which no controller distinguishes timestamps, unless an object sets a
+longer time. Expectations and unschedulable pods wait for 300.
+"""
 
 DECIDES_NOTHING = (
     "config",
@@ -65,22 +67,24 @@ DECIDES_NOTHING = (
     "applied",
     "sent",
 )
-"""Fields of the control plane that are no part of its form: the calm changes or spends none of
-them, but the clock, from which all times are told. Of a replicated etcd the ``full`` layer tells
-what matters."""
+"""Fields of the control plane that are excluded from its form.
+
+The calm phase neither changes nor consumes them, except the clock, to which all times are made
+relative. The ``full`` model adds the relevant state of a replicated etcd.
+"""
 
 
 def form_of(plane: ControlPlane) -> Form:
-    """What of the control plane decides how fair rounds go on."""
+    """Return the canonical form of the control plane."""
     return canonical(without_the_past(plane), treatments_of(plane))
 
 
 def treatments_of(plane: ControlPlane) -> dict[Any, Treatment]:
-    """What is told of the sorts in the control plane."""
+    """Return how the canonical form normalizes each type of value in the control plane."""
     waited = max((LONGEST_WAIT, *values_of(plane.store.keys, Seconds)))
     steady = max((0, *values_of(plane.store.keys, Steady)))
     if plane.objects("HorizontalPodAutoscaler"):
-        steady = max(steady, WINDOW)  # it does not count a pod that has just become ready
+        steady = max(steady, WINDOW)  # the autoscaler ignores a pod that has just become ready
     return {
         Revision: in_order,
         Version: left_out,
@@ -97,14 +101,16 @@ def treatments_of(plane: ControlPlane) -> dict[Any, Treatment]:
 
 
 def without_the_past(plane: ControlPlane) -> tuple[Any, ...]:
-    """The fields of the control plane that decide how fair rounds go on, as far as they do."""
+    """Return the fields of the control plane that determine fair rounds, reduced to what
+    matters.
+    """
     plane = evolve(plane, store=_store(plane), servers=_servers(plane), informers=_informers(plane))
     fields = attrs.fields(ControlPlane)
     return tuple(getattr(plane, f.name) for f in fields if f.name not in DECIDES_NOTHING)
 
 
 def _store(plane: ControlPlane) -> Store:
-    """The store, of its history what some API server has still to receive."""
+    """Return the store with only the history that some API server has yet to receive."""
     caches = [server.cache for server in plane.servers.values()]
     read = min((cache.revision for cache in caches if cache is not None), default=0)
     store = plane.store
@@ -114,9 +120,9 @@ def _store(plane: ControlPlane) -> Store:
 
 
 def _servers(plane: ControlPlane) -> Any:
-    """The API servers, their windows only as far as some watcher has not received what is in them.
+    """Return the API servers with their windows reduced to events that a watcher has not received.
 
-    Whether a watcher is too old for its window is told beside the watcher.
+    Whether a watcher has fallen out of its window is recorded with the watcher.
     """
     servers = {}
     for name, server in plane.servers.items():
@@ -142,7 +148,7 @@ def _servers(plane: ControlPlane) -> Any:
 
 
 def _informers(plane: ControlPlane) -> Any:
-    """The informers; one that has nothing to receive stands where its API server does."""
+    """Return the informers, with each caught-up one moved to its API server's resourceVersion."""
 
     def told(informer: Informer, process: ProcessName, stream: str) -> Informer:
         cache = plane.cache_for(process)
@@ -161,23 +167,28 @@ def _informers(plane: ControlPlane) -> Any:
 
 
 def go_on_alike(one: ControlPlane, two: ControlPlane) -> bool:
-    """Whether two worlds of one form, the first on the way to the second, go on alike for sure."""
+    """Return whether two states with the same form are certain to behave identically.
+
+    ``one`` must be a predecessor of ``two`` in the same run.
+    """
     return one.mint == two.mint
 
 
 def _known_since(base: int) -> Treatment:
-    """As counted from ``base``; but 0, which also stands for not known, is told apart."""
+    """Return a treatment that counts from ``base`` but keeps 0, which also means unknown,
+    distinct.
+    """
     counted = counted_from(base, zero_is_none=False)
 
     def treat(values: Sequence[Any]) -> Mapping[Any, Hashable]:
-        told = counted(values)
-        return {value: told[value] if value else ("none", told[value]) for value in values}
+        offsets = counted(values)
+        return {value: offsets[value] if value else ("none", offsets[value]) for value in values}
 
     return treat
 
 
 def without_serials(mint: Mint) -> Treatment:
-    """The treatment of texts: the uids and generated names in them are told by their order."""
+    """Return a treatment for strings that replaces UIDs and generated names by their rank."""
     prefixes = "|".join(sorted(map(re.escape, ("uid-", *mint.names)), key=len, reverse=True))
     serial = re.compile(rf"(?<![^/ ])({prefixes})(\d+)(?![^/ ])")
 

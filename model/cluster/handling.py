@@ -1,9 +1,9 @@
-"""The request of a program at its API server: the handler goes on, write by write, to the answer.
+"""Execution of a program's request by its API server, one write at a time.
 
-Rules of this file: over a replicated etcd a handler is sent on its way, and answers come later
-(``over_etcd.py``). Over the atomic store a handler goes on to its next write in one step, and when
-it is at its end the answer reaches the program in the same step, or stays under way to it. Between
-two writes of one request anything can happen; a handler whose server or client dies is dropped.
+With a replicated etcd, the handler is started and its responses arrive later (``over_etcd.py``).
+With the atomic store, each step runs the handler up to its next write. When the handler finishes,
+the response either reaches the program in the same step or stays in flight. Any other action can
+occur between two writes of one request. A handler is dropped if its server or its client crashes.
 """
 
 from __future__ import annotations
@@ -27,13 +27,15 @@ from wavetank.model.world import Transition
 Moved = Transition[ControlPlane]
 
 GONE = Response(503, "ServiceUnavailable", "the API server is gone")
-"""What a client is told whose API server is down, or has died while it worked on the request."""
+"""The response when a client's API server is down, or crashed while handling the request."""
 
 
 def with_handling(
     plane: ControlPlane, process: ProcessName, number: int, handling: Handling | None
 ) -> ControlPlane:
-    """The process's API server is working on this for its program; None: on nothing."""
+    """Record the handler that the process's API server runs for program ``number``; None for
+    none.
+    """
     server = plane.server_of(process)
     whose, in_hand = (process, number), server.handling
     in_hand = in_hand.discard(whose) if handling is None else in_hand.set(whose, handling)
@@ -43,9 +45,9 @@ def with_handling(
 
 
 def abandon(plane: ControlPlane, process: ProcessName, number: int) -> ControlPlane:
-    """The program waits no longer for what its API server does for it, which goes on all the same.
+    """Detach a program from its request, which the API server continues to handle.
 
-    It goes on under a number below 0, which no program bears: its answer reaches nobody else.
+    The handler moves to a negative number, which no program has, so its response is not delivered.
     """
     server = plane.server_of(process)
     handling = server.handling.get((process, number))
@@ -57,17 +59,17 @@ def abandon(plane: ControlPlane, process: ProcessName, number: int) -> ControlPl
 
 
 def end_process(cast: Cast, plane: ControlPlane, process: ProcessName) -> ControlPlane:
-    """The process ends: nobody works on its requests any more."""
+    """Terminate a process and drop the handlers of its pending requests."""
     for number in plane.processes[process].running:
         plane = with_handling(plane, process, number, None)
     return crash(plane, cast[process])
 
 
 def send(plane: ControlPlane, controller: Controller, number: int, answered: bool = True) -> Moved:
-    """The API server works on the request of a program, to the next write of it or to its end.
+    """Run the handler of a program's request up to its next write, or to completion.
 
-    A server that is down refuses the connection. ``answered``: whether the answer, if there is
-    one, reaches the program at once; over a replicated etcd it never does.
+    An API server that is down refuses the connection. ``answered`` says whether a response reaches
+    the program in the same step; with a replicated etcd it never does.
     """
     name = controller.name
     server = plane.server_of(name)

@@ -1,8 +1,8 @@
-"""Informers: what a process learns, one event at a time, and how it lists again.
+"""Informers: delivery of watch events to a process, one at a time, and relisting.
 
-Models client-go's reflector, store and event handlers (tools/cache). Rules of this file: the
-cache changes first, then the handlers see the event: the controller's memory observes it, and the
-keys that it concerns join the work queue. There is no order between streams.
+Models client-go's reflector, store and event handlers (tools/cache). The cache is updated first,
+then the handlers run: the controller's memory observes the event, and the affected keys are added
+to the work queue. Events of different streams are not ordered.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from wavetank.model.world import Transition
 
 
 def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:
-    """The process receives the next change on this stream from its API server."""
+    """Deliver the stream's next event from the API server to the process."""
     watching = plane.informers[stream]
     change = plane.next_change(controller.name, stream)
     assert change is not None
@@ -31,7 +31,7 @@ def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transit
 
 
 def _apply(objects: Cache, stream: str, change: Change) -> tuple[Cache, WatchEvent | None]:
-    """The cache after the change, and what the handlers are told (nothing, if nothing changed)."""
+    """Return the cache after the change, and the event for the handlers (None for a no-op)."""
     version = change.resource_version
     kind, name = kind_and_key(stream, change.key)
     key, cached = change.key, objects.objects.get(change.key)
@@ -49,7 +49,7 @@ def _apply(objects: Cache, stream: str, change: Change) -> tuple[Cache, WatchEve
 def _notice(
     plane: ControlPlane, controller: Controller, stream: str, events: tuple[WatchEvent, ...]
 ) -> Transition[ControlPlane]:
-    """The handlers run: memory observes each event, and the keys concerned join the queue."""
+    """Run the event handlers: update the controller's memory and enqueue the affected keys."""
     process = plane.processes[controller.name]
     seen = (Notified(controller.name, stream, events),)
     noticed = notice(controller, process, plane.view(controller), events) if events else process
@@ -59,31 +59,34 @@ def _notice(
 
 
 def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:
-    """The process lists the stream and watches from there; the handlers are told the difference.
+    """List the stream, resume watching from there, and pass the differences to the handlers.
 
-    The list is what its API server has, which may be behind etcd. What came and went in between is
-    never seen; what was deleted and made again under the same name looks like one change.
+    The list comes from the API server's cache, which may be behind etcd. Objects created and
+    deleted in between are never seen, and an object deleted and recreated with the same name
+    appears as a single update.
     """
     cache = plane.cache_for(controller.name)
     if cache is None:
         return Transition(plane)
     watching = plane.informers[stream]
     before = watching[controller.name].objects
-    now = Cache.of(cache.list(stream))
+    current = Cache.of(cache.list(stream))
     events = [
         WatchEvent(
             "DELETED", *kind_and_key(stream, key), cached.obj, cached.obj, cached.resource_version
         )
         for key, cached in before.items()
-        if key not in now
+        if key not in current
     ]
-    for key, cached in now.items():
+    for key, cached in current.items():
         old = before.get(key)
         if old is None or old.resource_version != cached.resource_version:
-            word, was = ("ADDED", None) if old is None else ("MODIFIED", old.obj)
+            event_type, previous = ("ADDED", None) if old is None else ("MODIFIED", old.obj)
             kind, name = kind_and_key(stream, key)
-            events.append(WatchEvent(word, kind, name, cached.obj, was, cached.resource_version))
-    listed = Informer(now, cache.revision)
+            events.append(
+                WatchEvent(event_type, kind, name, cached.obj, previous, cached.resource_version)
+            )
+    listed = Informer(current, cache.revision)
     informers = plane.informers.set(stream, watching.set(controller.name, listed))
     return _notice(evolve(plane, informers=informers), controller, stream, tuple(events))
 
@@ -91,7 +94,7 @@ def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transiti
 def disconnect(
     plane: ControlPlane, process: ProcessName, stream: str, *, forget: bool
 ) -> ControlPlane:
-    """The watch is closed; ``forget``: what the process has received is gone as well."""
+    """Close an informer's watch. With ``forget``, also discard its cache."""
     watching = plane.informers[stream]
     before = Informer() if forget else watching[process]
     closed = Informer(before.objects, before.position, connected=False)

@@ -1,11 +1,12 @@
-"""kubectl: what users ask for, as programs: scale, roll out, apply, delete, cordon, drain.
+"""kubectl: programs for user operations (scale, roll out, apply, delete, cordon, drain).
 
-Models ``kubectl``. Rules of this file: a wish is a program that runs beside kubectl's queue; it
-reads what it changes and writes it back, and tries again when somebody was faster. Each decision
-(what would this wish change?) is a function of its own, which gives None when there is nothing to
-ask for. A drain is a key in kubectl's queue: cordon the node, list its pods, evict them, look again
-until they are gone or the node is uncordoned. What comes to the node later is not evicted, and pods
-of DaemonSets are left alone, as with ``--ignore-daemonsets``.
+Models ``kubectl``. A user operation is a program that runs outside kubectl's work queue. It reads
+the object, writes it back, and retries on a conflict. Each change is computed by its own function,
+which returns None if there is nothing to change.
+
+A drain is a key in kubectl's queue: it cordons the node, lists its pods, evicts them, and retries
+until they are gone or the node is uncordoned. Pods that arrive on the node later are not evicted,
+and DaemonSet pods are skipped, as with ``--ignore-daemonsets``.
 """
 
 from __future__ import annotations
@@ -45,16 +46,16 @@ from wavetank.model.sorts import NodeName, Uid
 DRAIN_RETRY_SECONDS = 5
 
 TRIES = 5
-"""How often a change is computed anew because somebody else was faster."""
+"""Maximum number of attempts at a change that fails with a conflict."""
 
 
 Listed: TypeAlias = FrozenMap[NodeName, tuple[Uid, ...]]
-"""What kubectl remembers: by node, the pods that a drain has found there."""
+"""kubectl's memory: for each node being drained, the UIDs of the pods first found there."""
 
 
 @frozen
 class Drained:
-    """A node that is being drained, as a key of kubectl's queue. ``node``: its name."""
+    """The work queue key of a drain. ``node``: the name of the node being drained."""
 
     node: NodeName
 
@@ -63,7 +64,7 @@ class Drained:
 
 
 def kubectl() -> Controller:
-    """The process that sends what users ask for. Nothing wakes it but a drain that tries again."""
+    """Return the controller for user operations. Only a drain's retry timer wakes it."""
     return Controller(KUBECTL, ("Node", "Pod"), reconcile=drain, keys=_keys)
 
 
@@ -73,7 +74,7 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
 
 @program
 def drain(view: View, key: Drained) -> Reconciling:
-    """One attempt at emptying a node of the pods that the first one has found there."""
+    """Make one attempt to evict the pods that the drain's first attempt found on the node."""
     found: Response = yield Get(Node.kind, key.node)
     if not found.ok and found.code != 404:
         return try_again(found.message)
@@ -81,22 +82,22 @@ def drain(view: View, key: Drained) -> Reconciling:
     if not found.ok or not found.obj.spec.unschedulable:
         yield Remember(listed.discard(key.node))
         return Reconciled(note="it was uncordoned" if found.ok else "it is gone")
-    there = [pod for pod in view.on_node(Pod, key.node) if not is_terminal(pod)]
+    on_node = [pod for pod in view.on_node(Pod, key.node) if not is_terminal(pod)]
     if key.node not in listed:
-        listed = listed.set(key.node, tuple(pod.metadata.uid for pod in there if _may_go(pod)))
+        listed = listed.set(key.node, tuple(pod.metadata.uid for pod in on_node if _may_go(pod)))
         yield Remember(listed)
-    left = [pod for pod in there if pod.metadata.uid in listed[key.node]]
-    for pod in left:
+    remaining = [pod for pod in on_node if pod.metadata.uid in listed[key.node]]
+    for pod in remaining:
         if not is_deleting(pod):
             yield Evict(key_of(pod))
-    if left:
-        return Reconciled(DRAIN_RETRY_SECONDS, f"pods left: {len(left)}")
+    if remaining:
+        return Reconciled(DRAIN_RETRY_SECONDS, f"pods left: {len(remaining)}")
     yield Remember(listed.discard(key.node))
     return Reconciled(note="its pods are gone")
 
 
 def _may_go(pod: Pod) -> bool:
-    """Whether a drain evicts it: static pods and those of a DaemonSet would come back at once."""
+    """Return whether a drain evicts the pod. Static and DaemonSet pods would return at once."""
     if MIRROR in pod.metadata.annotations:
         return False
     owner = controller_of(pod)
@@ -105,14 +106,14 @@ def _may_go(pod: Pod) -> bool:
 
 @program
 def start_drain(key: Drained) -> Reconciling:
-    """``kubectl drain``: cordon the node, then begin to empty it."""
+    """Run ``kubectl drain``: cordon the node, then start evicting its pods."""
     yield from _cordon(key.node, True)
     return Reconciled(requeue_after=0)
 
 
 @program
 def cordon(node: str, unschedulable: bool) -> Reconciling:
-    """``kubectl cordon`` and ``uncordon``."""
+    """Run ``kubectl cordon`` or ``kubectl uncordon``."""
     return (yield from _cordon(node, unschedulable))
 
 
@@ -121,45 +122,45 @@ def _cordon(node: str, unschedulable: bool) -> Program[Ask, Any, Reconciled]:
 
 
 def _change(kind: str, key: str, change: Callable[[Any], Any]) -> Program[Ask, Any, Reconciled]:
-    """Make of the object what ``change`` makes of it, None for nothing; tried anew after a race."""
+    """Read an object and write ``change(object)`` unless that is None, retrying on a conflict."""
     for _ in range(TRIES):
         found: Response = yield Get(kind, key)
         wanted = change(found.obj)
         if wanted is None:
             break
-        answer: Response = yield (
+        response: Response = yield (
             Create(wanted) if found.obj is None else Update(wanted, found.resource_version)
         )
-        if answer.code != 409:
+        if response.code != 409:
             break
     return Reconciled()
 
 
 def cordoned(node: Node | None, unschedulable: bool) -> Node | None:
-    """The node cordoned or uncordoned, None when it is, or is not there."""
+    """Return the node with ``unschedulable`` set, or None if it is unchanged or missing."""
     if node is None or node.spec.unschedulable is unschedulable:
         return None
     return evolve(node, spec=evolve(node.spec, unschedulable=unschedulable))
 
 
 WORKLOADS = (Deployment, StatefulSet, DaemonSet)
-"""Kinds that users roll out."""
+"""The kinds that users can roll out."""
 
 
 def kind_and_key(name: str) -> tuple[str, str]:
-    """What a user calls ``default/web``, a Deployment, or ``StatefulSet default/db``."""
+    """Parse a workload name: ``StatefulSet default/db``, or ``default/web`` for a Deployment."""
     kind, _, key = name.rpartition(" ")
     return kind or Deployment.kind, key
 
 
 @program
 def scale(name: str, replicas: int) -> Reconciling:
-    """``kubectl scale``. ``name``: see :func:`kind_and_key`."""
+    """Run ``kubectl scale``. For ``name``, see :func:`kind_and_key`."""
     return (yield from _change(*kind_and_key(name), lambda now: scaled(now, replicas)))
 
 
 def scaled(workload: Any, replicas: int) -> Any:
-    """The workload with so many replicas, None when it has them, or is not there."""
+    """Return the workload scaled to ``replicas``, or None if it is unchanged or missing."""
     if workload is None or workload.spec.replicas == replicas:
         return None
     return evolve(workload, spec=evolve(workload.spec, replicas=replicas))
@@ -167,12 +168,12 @@ def scaled(workload: Any, replicas: int) -> Any:
 
 @program
 def roll_out(name: str, image: str) -> Reconciling:
-    """``kubectl set image``. ``name``: see :func:`kind_and_key`."""
+    """Run ``kubectl set image``. For ``name``, see :func:`kind_and_key`."""
     return (yield from _change(*kind_and_key(name), lambda now: rolled_out(now, image)))
 
 
 def rolled_out(workload: Any, image: str) -> Any:
-    """The workload with another image, None when it has that, or is not there."""
+    """Return the workload with its first container's image set, or None if unchanged or missing."""
     if workload is None:
         return None
     template = workload.spec.template
@@ -186,16 +187,16 @@ def rolled_out(workload: Any, image: str) -> Any:
 
 @program
 def apply(wanted: Any) -> Reconciling:
-    """``kubectl apply``: create the object, or make it what the manifest says."""
+    """Run ``kubectl apply``: create the object, or update it to match the manifest."""
     return (yield from _change(wanted.kind, key_of(wanted), lambda now: applied(now, wanted)))
 
 
 SET_BY_CONTROLLERS = ("claimRef", "volumeName")
-"""Fields of specs that no manifest names and that an apply leaves as they are."""
+"""Spec fields that controllers set and manifests omit. An apply preserves them."""
 
 
 def applied(there: Any, wanted: Any) -> Any:
-    """What applying a manifest makes of what is there; None when that changes nothing."""
+    """Return the result of applying ``wanted`` to the stored object, or None if it is unchanged."""
     if there is None:
         return wanted
     wanted = _with_what_others_set(there, as_stored(wanted))
@@ -208,17 +209,20 @@ def applied(there: Any, wanted: Any) -> Any:
     return None if changed == there else changed
 
 
-def _with_what_others_set(there: Any, wanted: Any) -> Any:
-    """The manifest with the volume of a claim, or the claim of a volume, that is there; with
-    the selector that the API server has made for a Job."""
+def _with_what_others_set(stored: Any, wanted: Any) -> Any:
+    """Return the manifest with the fields that the cluster has set on the stored object.
+
+    These are a claim's volume, a volume's claim, and the selector that the API server generated for
+    a Job.
+    """
     if isinstance(wanted, Job) and wanted.spec.selector is None:
         template = wanted.spec.template
-        labels = there.spec.template.labels.update(template.labels)
+        labels = stored.spec.template.labels.update(template.labels)
         template = evolve(template, metadata=evolve(template.metadata, labels=labels))
-        spec = evolve(wanted.spec, selector=there.spec.selector, template=template)
+        spec = evolve(wanted.spec, selector=stored.spec.selector, template=template)
         return evolve(wanted, spec=spec)
-    said = getattr(getattr(there, "spec", None), "rest", None) or FrozenMap()
-    kept = {name: said[name] for name in SET_BY_CONTROLLERS if name in said}
+    stored_rest = getattr(getattr(stored, "spec", None), "rest", None) or FrozenMap()
+    kept = {name: stored_rest[name] for name in SET_BY_CONTROLLERS if name in stored_rest}
     if not kept:
         return wanted
     rest = FrozenMap(kept).update(wanted.spec.rest)
@@ -229,7 +233,7 @@ def _with_what_others_set(there: Any, wanted: Any) -> Any:
 def delete(
     kind: str, key: str, grace_period_seconds: int | None, propagation: str = "Background"
 ) -> Reconciling:
-    """``kubectl delete``, of whatever bears the name."""
+    """Run ``kubectl delete`` on whichever object currently has the name."""
     grace = grace_period_seconds
     yield Delete(kind, key, grace_period_seconds=grace, propagation=propagation)
     return Reconciled()

@@ -1,9 +1,9 @@
-"""The election of leaders among the processes of a controller, as actions.
+"""Leader election actions for the replicas of a controller.
 
-Rules of this file: which process may work is part of the process (``client/candidacy.py``), and how
-it comes to lead are its programs (``client/leader_election.py``). A leader that has not renewed in
-time ends at that very second, with all that it had in hand: so does a real one, whose deadline is a
-timer of its own. One that works on beyond it is a fault, :class:`MissDeadline`.
+Each process records whether it may work (``client/candidacy.py``) and runs the election programs
+(``client/leader_election.py``). A leader that fails to renew its lease in time exits at the
+deadline and drops its work in progress, like a real one, which has a separate timer for that
+deadline. A leader that keeps working past the deadline is the fault :class:`MissDeadline`.
 """
 
 from __future__ import annotations
@@ -28,14 +28,14 @@ Moved = Transition[ControlPlane]
 
 MISS_DEADLINE = "miss deadline"
 HANGS_FOR = 30
-"""Seconds: twice as long as a lease lasts."""
+"""Seconds for which :class:`MissDeadline` hangs the renewals: twice the lease duration."""
 
 
 @frozen
 class Campaign(Action):
-    """A process tries to get the lease of its component, or to keep it.
+    """A process tries to acquire or renew its component's lease.
 
-    ``process``: its name.
+    ``process``: the process's name.
     """
 
     process: ProcessName
@@ -46,10 +46,9 @@ class Campaign(Action):
 
 @frozen
 class StopLeader(Action):
-    """A leader is told to end, for an upgrade say. It stops its work, gives its lease back, and is
-    started again.
+    """A leader shuts down gracefully, as in an upgrade: it stops, releases its lease and restarts.
 
-    ``process``: its name.
+    ``process``: the process's name.
     """
 
     process: ProcessName
@@ -60,10 +59,9 @@ class StopLeader(Action):
 
 @frozen
 class MissDeadline(Action):
-    """A leader's loop of renewals hangs for a while, and with it the timer that would end it,
-    while its workers go on (kubernetes/kubernetes#65257).
+    """A leader's renewal loop and deadline timer hang for a while, but its workers keep running.
 
-    ``process``: its name.
+    See kubernetes/kubernetes#65257. ``process``: the process's name.
     """
 
     process: ProcessName
@@ -73,12 +71,12 @@ class MissDeadline(Action):
 
 
 def elects(plane: ControlPlane) -> bool:
-    """Whether leaders are elected in this world."""
+    """Return whether leader election is enabled in this configuration."""
     return plane.config.controller_replicas > 1
 
 
 def candidates(plane: ControlPlane) -> Iterator[Candidacy]:
-    """How those processes stand that are up and take part in an election, by name."""
+    """Yield the election state of each running process that takes part in one, ordered by name."""
     if elects(plane):
         for process in plane.processes.values():
             if process.up and process.candidacy is not None:
@@ -86,17 +84,17 @@ def candidates(plane: ControlPlane) -> Iterator[Candidacy]:
 
 
 def leaders(plane: ControlPlane) -> tuple[Candidacy, ...]:
-    """The processes that hold themselves for a leader."""
+    """Return the candidacies of the processes that believe they are the leader."""
     return tuple(each for each in candidates(plane) if each.leads)
 
 
 def next_tries(plane: ControlPlane) -> Iterator[int]:
-    """When candidates try next, on the clock of the world."""
+    """Yield the time of each candidate's next attempt, on the control plane's clock."""
     return (each.again for each in candidates(plane))
 
 
 def why_not_campaign(plane: ControlPlane, action: Campaign) -> str | None:
-    """Why the process has nothing to do for its election now, None when it has."""
+    """Return why the process cannot campaign now, or None if it can."""
     process = plane.processes[action.process]
     if process.candidacy is None:
         return "nobody is elected for what it does"
@@ -108,7 +106,7 @@ def why_not_campaign(plane: ControlPlane, action: Campaign) -> str | None:
 
 
 def end_late_leaders(cast: Cast, plane: ControlPlane) -> Moved:
-    """Whoever has not renewed its lease by now ends."""
+    """Terminate every leader that has not renewed its lease by the deadline."""
     seen: list[Observation] = []
     for each in leaders(plane):
         if each.until is not None and each.until <= plane.clock:
@@ -118,7 +116,7 @@ def end_late_leaders(cast: Cast, plane: ControlPlane) -> Moved:
 
 
 def _stop(cast: Cast, plane: ControlPlane, action: StopLeader) -> Moved:
-    """Its last request is still to be sent when it is started again."""
+    """Restart a leader, leaving its request to release the lease still to be sent."""
     controller = cast[action.process]
     before = plane.processes[action.process].candidacy
     plane = start_process(end_process(cast, plane, action.process), controller)
@@ -149,7 +147,7 @@ def _processes(plane: ControlPlane) -> tuple[Sequence[ProcessName]]:
 
 
 def leadership_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
-    """The rules of the election."""
+    """Return the rules for leader election."""
 
     def on_campaign(plane: ControlPlane, action: Campaign) -> Moved:
         candidacy = plane.processes[action.process].candidacy

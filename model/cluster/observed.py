@@ -1,4 +1,4 @@
-"""What can be seen of the API: writes that took effect, bindings."""
+"""Observations of the control plane: committed writes, bindings, lost leadership, corruption."""
 
 from __future__ import annotations
 
@@ -14,16 +14,20 @@ if TYPE_CHECKING:
     from wavetank.model.apiserver.http import HttpRequest
 
 GIVEN_UP = ", given up"
-"""After the name of a writer who waited no longer when the write took effect."""
+"""Suffix of a writer's name if it had stopped waiting when its write took effect."""
 
 
 @frozen(slots=False)
 class ApiEvent(Observation):
-    """A write took effect. ``verb``: created, updated or deleted; ``before``: the object before.
+    """A write took effect.
 
-    ``by``: the process that asked for it, with this ``request``; ``at``: the API server's clock.
-    ``kind``, ``key``, ``uid``: of the object; ``resource_version``: the revision of the write;
-    ``obj``: the object after it, as it was last where it was deleted.
+    - ``verb``: ``created``, ``updated`` or ``deleted``.
+    - ``kind``, ``key``, ``uid``: the object's kind, key and UID.
+    - ``resource_version``: the revision of the write.
+    - ``by``, ``request``: the process that caused the write, and its request.
+    - ``obj``: the object after the write; for a delete, its last state.
+    - ``before``: the object before the write.
+    - ``at``: the time on the API server's clock.
     """
 
     verb: str
@@ -45,7 +49,9 @@ class ApiEvent(Observation):
 class Bound(Observation):
     """A pod was bound to a node.
 
-    ``pod``, ``uid``: its key and uid; ``node``: where to; ``by``: the process that asked for it.
+    - ``pod``, ``uid``: the pod's key and UID.
+    - ``node``: the node's name.
+    - ``by``: the process that requested the binding.
     """
 
     pod: ObjectKey
@@ -59,9 +65,9 @@ class Bound(Observation):
 
 @frozen
 class StoppedLeading(Observation):
-    """A leader leads no more, and its process ends.
+    """A leader lost or gave up its leadership, and its process exited.
 
-    ``process``: its name; ``why``: in words.
+    ``process``: the process's name. ``why``: the reason, as text.
     """
 
     process: ProcessName
@@ -73,9 +79,10 @@ class StoppedLeading(Observation):
 
 @frozen
 class Corrupted(Observation):
-    """A stored object has changed, and nobody has written it.
+    """A stored object was corrupted: it changed without a write request.
 
-    ``kind``, ``key``: of the object; ``resource_version``: since when it is so.
+    ``kind``, ``key``: the object's kind and key. ``resource_version``: the revision of the
+    corruption.
     """
 
     kind: str

@@ -1,9 +1,10 @@
-"""An operator from outside of the model, and what is asked of it once it is left alone.
+"""The action that ends a test of an external operator, for the invariants to check convergence.
 
-``wavetank hunt --operator`` runs a real operator against a modelled cluster. Its requests are
-actions like those of any client (``clients.py``), and its name there is :data:`OPERATOR`. Rules of
-this file: at the end of a run one more action says that the operator has been left alone, and what
-it makes when nothing goes wrong. It changes nothing; the invariants hold the cluster against it.
+``wavetank hunt --operator`` runs a real operator against a simulated cluster. Its requests are
+actions like those of any external client (``clients.py``), under the name :data:`OPERATOR`. At the
+end of a run, one more action records that the operator was left undisturbed, and which objects it
+produces in a fault-free run. The action changes nothing; the invariants compare the cluster with
+it.
 """
 
 from __future__ import annotations
@@ -14,19 +15,21 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.world import Action, Observation, Rule, Transition
 
 OPERATOR = "operator"
-"""The client that the operator is."""
+"""The operator's client name."""
 
 USER = "user"
-"""The client that users are."""
+"""The client name for user requests."""
 
 
 @frozen
 class LeaveAlone(Action):
-    """Nothing has gone wrong for a while, and nobody has asked for anything.
+    """A period has passed with no faults and no user requests.
 
-    ``seconds``: for how long; ``writes``: how often the operator has changed something at the end
-    of that time, 0 once it is at rest. ``undisturbed``: as JSON, what there is in the end when
-    nothing goes wrong from the start, by kind and key; "" where that is not known.
+    - ``seconds``: the length of the period.
+    - ``writes``: the number of changes that the operator made at the end of the period; 0 once it
+      has converged.
+    - ``undisturbed``: the final objects of a fault-free run, as JSON by kind and key; "" if
+      unknown.
     """
 
     seconds: int
@@ -39,7 +42,7 @@ class LeaveAlone(Action):
 
 @frozen
 class LeftAlone(Observation):
-    """An operator has been left alone. The fields are those of :class:`LeaveAlone`."""
+    """An operator was left undisturbed. The fields are those of :class:`LeaveAlone`."""
 
     seconds: int
     writes: int
@@ -47,8 +50,8 @@ class LeftAlone(Observation):
 
     def sentence(self) -> str:
         times = "once" if self.writes == 1 else f"{self.writes} times"
-        said = f"has changed something {times}" if self.writes else "is at rest"
-        return f"the operator {said}"
+        status = f"has changed something {times}" if self.writes else "is at rest"
+        return f"the operator {status}"
 
 
 def _left_alone(plane: ControlPlane, action: LeaveAlone) -> Transition[ControlPlane]:
@@ -56,5 +59,5 @@ def _left_alone(plane: ControlPlane, action: LeaveAlone) -> Transition[ControlPl
 
 
 def operator_rules() -> tuple[Rule[ControlPlane], ...]:
-    """The rule of what is asked of an operator; no driver draws it."""
+    """Return the rule for :class:`LeaveAlone`, which no driver generates."""
     return (Rule(LeaveAlone, _left_alone, lambda plane: ((), (), ())),)

@@ -1,10 +1,12 @@
-"""API servers over a replicated etcd: what they ask travels, answers and events arrive.
+"""API servers backed by a replicated etcd, with asynchronous requests, responses and events.
 
-Rules of this file: nothing is executed here. An API server is one client of etcd, connected to one
-member: each ask of a handler is a call of its own, whose answer lets the handler go on; one watch
-of all objects feeds its cache. ``ControlPlane.store`` is the *truth*: the store of the server of
-etcd that has applied most so far, whoever that is, and what is seen of writes is told as it moves
-on. An ask whose answer does not come in time may have taken effect, may yet, or never will.
+This module only routes; etcd executes the requests. An API server is one etcd client, connected to
+one member. Each storage request of a handler is a separate call, and its response resumes the
+handler. One watch on all objects feeds the API server's cache.
+
+``ControlPlane.store`` is the *ground truth*: the store of whichever etcd server has applied the
+most. Writes are observed as it advances. A request that times out may take effect, now or later, or
+never.
 """
 
 from __future__ import annotations
@@ -33,18 +35,17 @@ Moved = Transition[ControlPlane]
 Seen = tuple[Observation, ...]
 
 WATCH = "objects"
-"""How an API server calls its watch."""
+"""The id of an API server's watch on etcd."""
 
 PREFIX = "/registry/"
-"""What it watches: all objects."""
+"""The key prefix that an API server watches, which covers all objects."""
 
 TIMED_OUT = Response(504, "Timeout", "etcdserver: request timed out")
-"""What a client is told when its API server has waited for etcd long enough."""
+"""The response to a client when its API server times out waiting for etcd."""
 
 
 def connect_all(plane: ControlPlane, etcd: EtcdWorld) -> ControlPlane:
-    """The plane over this etcd: the API servers go round its members, and watch from where they
-    are."""
+    """Connect the API servers round-robin to etcd's members, each watching from its revision."""
     servers = plane.servers
     for number, server in enumerate(servers.values()):
         assert server.cache is not None
@@ -55,57 +56,59 @@ def connect_all(plane: ControlPlane, etcd: EtcdWorld) -> ControlPlane:
 
 
 def etcd_of(plane: ControlPlane) -> EtcdWorld:
-    """The replicated etcd below the plane, which must be over one."""
+    """Return the control plane's replicated etcd, which must exist."""
     assert plane.etcd is not None
     return plane.etcd
 
 
 def ask_etcd(plane: ControlPlane, process: ProcessName, number: int, handled: Handled) -> Moved:
-    """The handler goes on to its next ask of etcd, which is sent, or to its response.
+    """Run a handler until it needs etcd, and send that request; or run it to its response.
 
-    A response is under way to the program that waits for it.
+    A response is left in flight to the waiting program.
     """
     server = plane.server_of(process)
     assert server.cache is not None
     handled = ask_itself(handled, server.cache)
     while isinstance(handled.running, Waiting):
-        asked = handled.running.asked
-        if not isinstance(asked, Range) or not asked.revision:
+        etcd_request = handled.running.asked
+        if not isinstance(etcd_request, Range) or not etcd_request.revision:
             break
-        _, past = plane.store.do(asked)  # the past is the same on every member
+        _, past = plane.store.do(etcd_request)  # history is identical on every member
         handled = ask_itself(Handled(resume(handled.running, past), handled.mint), server.cache)
-    running, whose = handled.running, (process, number)
+    running, handler_key = handled.running, (process, number)
     if handled.mint is not plane.mint:
         plane = evolve(plane, mint=handled.mint)
     if isinstance(running, Finished):
-        done = evolve(server, handling=server.handling.discard(whose))
+        done = evolve(server, handling=server.handling.discard(handler_key))
         return Transition(_answered(plane.with_api_server(done), process, number, running.result))
-    waits = plane.processes[process].running.get(number)
-    request = server.handling[whose].request if waits is None else waits.request
-    asked = running.asked
-    assert isinstance(asked, Range | Txn)
+    program = plane.processes[process].running.get(number)
+    request = server.handling[handler_key].request if program is None else program.request
+    etcd_request = running.asked
+    assert isinstance(etcd_request, Range | Txn)
     call = f"w{etcd_of(plane).asked + 1}"
     handling = Handling(request, running, call)
-    plane = plane.with_api_server(evolve(server, handling=server.handling.set(whose, handling)))
-    if waits is not None:
+    plane = plane.with_api_server(
+        evolve(server, handling=server.handling.set(handler_key, handling))
+    )
+    if program is not None:
         plane = with_process(plane, changed(plane.processes[process], number, sent=True))
-    if isinstance(asked, Txn):
+    if isinstance(etcd_request, Txn):
         plane = evolve(plane, sent=plane.sent.set(call, Sent(process, request)))
-    return etcd_moved(plane, etcd_of(plane).call(server.name, call, asked, server.member))
+    return etcd_moved(plane, etcd_of(plane).call(server.name, call, etcd_request, server.member))
 
 
 def _answered(
     plane: ControlPlane, process: ProcessName, number: int, response: Response
 ) -> ControlPlane:
-    """The response is under way to the program; lost if that has died or given up since."""
-    there = plane.processes[process]
-    if number not in there.running:
+    """Put a response in flight to its program, or drop it if the program crashed or gave up."""
+    current = plane.processes[process]
+    if number not in current.running:
         return plane
-    return with_process(plane, changed(there, number, sent=True, answer=response))
+    return with_process(plane, changed(current, number, sent=True, answer=response))
 
 
 def etcd_moved(plane: ControlPlane, moved: Transition[EtcdWorld]) -> Moved:
-    """Etcd has made a step: the truth moves on, and what has arrived reaches the API servers."""
+    """Handle a step of etcd: advance the ground truth and deliver responses to the API servers."""
     plane, seen = _truth(evolve(plane, etcd=moved.world), moved.observed)
     seen = moved.observed + seen
     for name in plane.servers:
@@ -121,7 +124,7 @@ def etcd_moved(plane: ControlPlane, moved: Transition[EtcdWorld]) -> Moved:
 
 
 def _truth(plane: ControlPlane, observed: Iterable[Observation]) -> tuple[ControlPlane, Seen]:
-    """What some server has applied that nobody had applied before it has taken effect."""
+    """Advance the ground truth by each entry that an etcd server has applied for the first time."""
     seen: Seen = ()
     for each in observed:
         if isinstance(each, Executed) and each.index > plane.applied:
@@ -138,7 +141,9 @@ def _truth(plane: ControlPlane, observed: Iterable[Observation]) -> tuple[Contro
 
 
 def _waits(plane: ControlPlane, call: str) -> bool:
-    """Whether a handler still waits for the answer to this call, and a program for that."""
+    """Return whether a handler is waiting for this call and a program is waiting for the
+    handler.
+    """
     return any(
         handling.call == call and number >= 0
         for server in plane.servers.values()
@@ -147,13 +152,14 @@ def _waits(plane: ControlPlane, call: str) -> bool:
 
 
 def _heard(plane: ControlPlane, name: str, call: str, reply: Reply) -> Moved:
-    """An API server has an answer of etcd."""
+    """Handle a response from etcd at an API server."""
     server = plane.servers[name]
     if call == server.listing and isinstance(reply, RangeReply):
         return Transition(_listed(plane, server, reply))
     for (process, number), handling in server.handling.items():
         if handling.call == call:
-            if isinstance(reply, Refused) and not reply.revision:  # by a learner, under an alarm
+            # rejected by a learner, or because of an alarm
+            if isinstance(reply, Refused) and not reply.revision:
                 return time_out(plane, process, number, Response(500, "InternalError", reply.error))
             handled = Handled(resume(handling.waiting, reply), plane.mint)
             return ask_etcd(plane, process, number, handled)
@@ -161,16 +167,16 @@ def _heard(plane: ControlPlane, name: str, call: str, reply: Reply) -> Moved:
 
 
 def begin_list(plane: ControlPlane, name: str) -> Moved:
-    """An API server that has no cache, or one that is too old, asks for all objects."""
+    """Make an API server with a missing or expired cache list all objects from etcd."""
     etcd = etcd_of(plane)
     server = evolve(plane.servers[name], listing=f"l{etcd.asked + 1}")
-    asked = Range(*prefixed(PREFIX))
-    moved = etcd.call(name, server.listing, asked, server.member)
+    request = Range(*prefixed(PREFIX))
+    moved = etcd.call(name, server.listing, request, server.member)
     return etcd_moved(plane.with_api_server(server), moved)
 
 
 def _listed(plane: ControlPlane, server: ApiServer, reply: RangeReply) -> ControlPlane:
-    """The list has arrived: the cache begins with it, and a watch from there is opened."""
+    """Fill the cache from a list response, and open a watch from the list's revision."""
     etcd = etcd_of(plane)
     server = evolve(server, cache=fill(reply.revision, reply.kvs), listing="")
     if etcd.server(server.member) is not None:
@@ -179,7 +185,7 @@ def _listed(plane: ControlPlane, server: ApiServer, reply: RangeReply) -> Contro
 
 
 def receive_events(plane: ControlPlane, name: str) -> Moved:
-    """An API server receives what is next on its watch of etcd, which must be there."""
+    """Deliver the next response on an API server's etcd watch. A response must be available."""
     etcd, server = etcd_of(plane), plane.servers[name]
     cache = server.cache
     response = etcd.next_response(name, WATCH)
@@ -201,28 +207,28 @@ def receive_events(plane: ControlPlane, name: str) -> Moved:
 def time_out(
     plane: ControlPlane, process: ProcessName, number: int, told: Response = TIMED_OUT
 ) -> Moved:
-    """The API server stops waiting for etcd, and answers that it has timed out, or ``told``."""
+    """Stop a handler's wait for etcd, and respond with ``told``, by default a timeout."""
     server = plane.server_of(process)
     server = evolve(server, handling=server.handling.discard((process, number)))
     return hang_up(_answered(plane.with_api_server(server), process, number, told), ())
 
 
 def _disconnected(plane: ControlPlane, server: ApiServer) -> ControlPlane:
-    """The API server has lost its member: what waits for that times out."""
+    """Time out all pending requests of an API server that has lost its etcd member."""
     for process, number in server.handling:
         plane = _answered(plane, process, number, TIMED_OUT)
     return plane.with_api_server(evolve(server, handling=type(server.handling)()))
 
 
 def connect(plane: ControlPlane, name: str, member: MemberId) -> Moved:
-    """An API server connects to this member of etcd; what it waited for times out.
+    """Connect an API server to an etcd member. Its pending requests time out.
 
-    Its watch goes on from where it was: a member that is behind shows nothing until it has come
-    further than the API server has seen.
+    The watch resumes from its position, so a lagging member sends nothing until it has passed the
+    revision that the API server has seen.
     """
     server = evolve(plane.servers[name], member=member)
     if server.cache is not None:
-        server = evolve(server, listing="")  # the watch may pass that list before it arrives
+        server = evolve(server, listing="")  # the watch could overtake the pending list
     plane = _disconnected(plane, server)
     seen: Seen = ()
     if server.cache is not None:
@@ -232,7 +238,7 @@ def connect(plane: ControlPlane, name: str, member: MemberId) -> Moved:
 
 
 def hang_up(plane: ControlPlane, seen: Seen = ()) -> Moved:
-    """API servers no longer wait for the answers to what nobody works on any more."""
+    """Give up the API servers' etcd calls that no handler or list is waiting for."""
     before = etcd = etcd_of(plane)
     for name, server in plane.servers.items():
         calls = etcd.client(name).calls

@@ -1,7 +1,7 @@
-"""The processes within the control plane: their steps, and how answers reach them.
+"""Steps of the processes in the control plane, and delivery of responses to them.
 
-Rules of this file: what a process does is in ``client/process.py``; here it meets the plane. What
-the API server does with a request is in ``handling.py``.
+``client/process.py`` defines a process's behaviour; this module connects it to the control plane.
+``handling.py`` covers the API server's side of a request.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ Seen = tuple[Observation, ...]
 
 
 def around(plane: ControlPlane, controller: Controller) -> Around:
-    """What a process sees, and the machine that it runs on."""
+    """Return a process's environment: its view of the cluster and the machine it runs on."""
     machine = plane.machines[controller.node] if controller.node else None
     synced = None
     tracks, reads = controller.tracks_its_writes, controller.reads_its_writes
@@ -37,7 +37,7 @@ def around(plane: ControlPlane, controller: Controller) -> Around:
 
 
 def reconcile(plane: ControlPlane, controller: Controller, key: str) -> Moved:
-    """The process takes the key of this name from its queue, looks, and asks or decides."""
+    """Take the key named ``key`` from the process's work queue and start reconciling it."""
     process = plane.processes[controller.name]
     stepped = steps.reconcile(controller, process, around(plane, controller), key)
     return _moved(plane, controller, stepped)
@@ -50,10 +50,10 @@ def spawn(
     function: Any,
     arguments: tuple[Any, ...],
 ) -> Moved:
-    """The process begins a program beside its queue."""
+    """Start a program in the process, outside its work queue."""
     process = plane.processes[controller.name]
-    there = around(plane, controller)
-    stepped = steps.spawn(process, there, key, function, arguments, beside=True)
+    environment = around(plane, controller)
+    stepped = steps.spawn(process, environment, key, function, arguments, beside=True)
     return _moved(plane, controller, stepped)
 
 
@@ -65,7 +65,7 @@ def reply(
     seen: Seen,
     answered: bool,
 ) -> Moved:
-    """The answer is given to the program, or stays under way to it."""
+    """Deliver a response to its program if ``answered`` is set; otherwise leave it in flight."""
     if answered:
         return hear(plane, controller, number, response, seen)
     process = plane.processes[controller.name]
@@ -77,21 +77,21 @@ def reply(
 def hear(
     plane: ControlPlane, controller: Controller, number: int, response: Response, seen: Seen = ()
 ) -> Moved:
-    """A program receives its answer and goes on."""
+    """Resume a program with the response to its request."""
     process = plane.processes[controller.name]
     stepped = steps.hear(process, around(plane, controller), number, response)
     return _moved(plane, controller, stepped, seen)
 
 
 def crash(plane: ControlPlane, controller: Controller) -> ControlPlane:
-    """The process ends: its caches, queue, programs and memory are gone."""
+    """Crash the process, discarding its caches, work queue, programs and memory."""
     for stream in plane.watched_by(controller):
         plane = disconnect(plane, controller.name, stream, forget=True)
     return with_process(plane, crashed(controller, plane.processes[controller.name]))
 
 
 def start_process(plane: ControlPlane, controller: Controller) -> ControlPlane:
-    """The process starts: it lists everything that it watches, then begins to work."""
+    """Start the process. It lists every stream that it watches before it begins to work."""
     process = started(controller, plane.processes[controller.name])
     if controller.configured is not None:
         process = evolve(process, memory=controller.configured(plane.config))
@@ -102,7 +102,7 @@ def start_process(plane: ControlPlane, controller: Controller) -> ControlPlane:
 
 
 def wake(plane: ControlPlane) -> ControlPlane:
-    """Keys whose time has come join the work queues."""
+    """Add the keys whose timers are due to the work queues."""
     if plane.config.behaviours:
         plane = _live_on(plane)
     woken = {}
@@ -114,7 +114,7 @@ def wake(plane: ControlPlane) -> ControlPlane:
 
 
 def _live_on(plane: ControlPlane) -> ControlPlane:
-    """Containers end whose time has come, and kubelets notice."""
+    """Exit the containers whose end time has come, and queue their pods at the kubelets."""
     machines, woken = {}, {}
     for node, machine in plane.machines.items():
         kubelet = plane.processes[kubelet_of(node)]
@@ -128,7 +128,7 @@ def _live_on(plane: ControlPlane) -> ControlPlane:
 
 
 def with_process(plane: ControlPlane, process: Process) -> ControlPlane:
-    """The plane with a process changed."""
+    """Return the control plane with one process replaced."""
     return evolve(plane, processes=plane.processes.set(process.name, process))
 
 

@@ -1,7 +1,7 @@
-"""The programs of processes that wait, named by the keys of the work queue that they work for.
+"""Naming and selection of a process's waiting programs, by the work queue key they handle.
 
-Rules of this file: a name stays with its program while that runs, whichever others begin and end.
-``""`` is the first of them, by age, that the action makes sense for.
+A program keeps its name while it runs, regardless of other programs starting or ending. ``""``
+selects the oldest program for which the action is valid.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from wavetank.model.world import Action
 
 @frozen
 class OfProgram(Action):
-    """Something that happens to what a process's program asks for.
+    """An action on the pending request of a process's program.
 
-    ``process``: its name. ``key``: the key that the program works for, ``default/web``, with its
-    number if several do, ``default/web #2``; "" for the first that there is.
+    ``process``: the process's name. ``key``: the key that the program handles (``default/web``),
+    numbered if several programs handle it (``default/web #2``); "" for the first program.
     """
 
     process: ProcessName
@@ -30,27 +30,30 @@ class OfProgram(Action):
 
 
 def request_of(process: ProcessName, key: str) -> str:
-    """``the request of kubelet-n1``, or with what the program works for."""
+    """Describe a request, for example ``the request of kubelet-n1``, adding the key if given."""
     return f"the request of {process} for {key}" if key else f"the request of {process}"
 
 
 def waiting(plane: ControlPlane, process: ProcessName) -> Iterable[int]:
-    """The numbers of the programs of a process, ascending."""
+    """Return the numbers of a process's programs, in ascending order."""
     return plane.processes[process].running
 
 
 def name_of(plane: ControlPlane, process: ProcessName, number: int) -> str:
-    """How actions call a program, or what an API server does for one that waits no longer."""
+    """Return the name that actions use for a program, or for a request that its program
+    abandoned.
+    """
     running = plane.processes[process].running.get(number)
     return f"given up {-number}" if running is None else running.name
 
 
 @frozen
 class Programs:
-    """Which programs an action can be about.
+    """A selection of the programs that an action can target.
 
-    ``why_not(plane, process, number)``: None for those that it makes sense for. ``nothing``: why
-    there is none. ``numbers(plane, process)``: of those that are asked.
+    - ``why_not(plane, process, number)``: returns why a program is not eligible, or None if it is.
+    - ``nothing``: the reason to give when there is no program at all.
+    - ``numbers(plane, process)``: returns the numbers of the programs to consider.
     """
 
     why_not: Callable[[ControlPlane, ProcessName, int], str | None]
@@ -58,7 +61,7 @@ class Programs:
     numbers: Callable[[ControlPlane, ProcessName], Iterable[int]] = waiting
 
     def number(self, plane: ControlPlane, action: OfProgram) -> int | None:
-        """The number of the program that the action is about, None when there is none."""
+        """Return the number of the program that the action targets, or None if there is none."""
         process, key = action.process, action.key
         for number in self.numbers(plane, process):
             if (not key or name_of(plane, process, number) == key) and (
@@ -68,7 +71,7 @@ class Programs:
         return None
 
     def refuse(self, plane: ControlPlane, action: OfProgram) -> str | None:
-        """Why there is no such program, None when there is one."""
+        """Return why the action matches no eligible program, or None if it matches one."""
         process, key = action.process, action.key
         why: str | None = self.nothing
         for number in self.numbers(plane, process):
@@ -79,17 +82,19 @@ class Programs:
         return why
 
     def there(self, plane: ControlPlane, process: ProcessName) -> tuple[str, ...]:
-        """The names to choose among: "" for the first, and those of the others."""
+        """Return the names of the eligible programs, with "" standing for the first."""
         numbers = self.numbers(plane, process)
         able = [n for n in numbers if self.why_not(plane, process, n) is None]
         return ("", *(name_of(plane, process, n) for n in able[1:]))
 
     def domains(self, plane: ControlPlane) -> tuple[Sequence[str], ...]:
-        """Process and key."""
+        """Return the parameter domains of an action: process and key."""
         return (plane.names, OpenDomain(partial(self.there, plane)))
 
     def candidates(self, action: type[OfProgram]) -> Callable[[ControlPlane], Iterator[Action]]:
-        """One action for each of these programs, which are few."""
+        """Return a candidate generator that yields one action per eligible program, of which few
+        exist.
+        """
 
         def listed(plane: ControlPlane) -> Iterator[Action]:
             for process in plane.names:

@@ -1,7 +1,7 @@
-"""What users ask for now and then: taints, labels, a rollback, a load, a node that goes.
+"""Less common user operations: taints, labels, rollbacks, load changes and node removal.
 
-Rules of this file: as those of ``users.py``, and only where the configuration has ``rare_wishes``.
-What is changed is written as a whole, as by ``kubectl edit``.
+They follow the conventions in ``users.py``, and are enabled only if the configuration sets
+``rare_wishes``. A changed object is written as a whole, as with ``kubectl edit``.
 """
 
 from __future__ import annotations
@@ -41,15 +41,15 @@ Moved = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
 
 POLICIES = ("Orphan", "Foreground")
-"""What becomes of what an object owns; in the background it goes by ``DeleteObject``."""
+"""The deletion propagation policies of :class:`DeleteWith`. ``DeleteObject`` uses Background."""
 
 LOADS = (1, 3, 6)
-"""For how many pods there is enough to do."""
+"""The load levels, as the number of pods needed to handle the load."""
 
 
 @frozen
 class TaintNode(OfNode):
-    """A user taints a node as the configuration says: by default so that its pods have to go."""
+    """A user adds the configured taints to a node. The default taint evicts its pods."""
 
     def sentence(self) -> str:
         return f"a user taints node {self.node}"
@@ -57,7 +57,7 @@ class TaintNode(OfNode):
 
 @frozen
 class UntaintNode(OfNode):
-    """A user takes that taint away."""
+    """A user removes the configured taints from a node."""
 
     def sentence(self) -> str:
         return f"a user takes the taint off node {self.node}"
@@ -65,9 +65,9 @@ class UntaintNode(OfNode):
 
 @frozen
 class LabelNode(OfNode):
-    """A user gives a node a label that pods ask for, or takes it away where the node has it.
+    """A user adds a label that pods select to a node, or removes it if the node has it.
 
-    ``label``: as in ``pool=web``.
+    ``label``: the label, for example ``pool=web``.
     """
 
     label: str
@@ -78,7 +78,7 @@ class LabelNode(OfNode):
 
 @frozen
 class SwitchOff(OfNode):
-    """A machine is taken away for good, and its Node object with it."""
+    """A machine is removed permanently, together with its Node object."""
 
     def sentence(self) -> str:
         return f"node {self.node} is gone for good"
@@ -86,9 +86,9 @@ class SwitchOff(OfNode):
 
 @frozen
 class TakeLabels(Action):
-    """A user takes all labels off a pod, to look at it while another one does its work.
+    """A user removes all labels from a pod, to debug it while a replacement does its work.
 
-    ``pod``: its key.
+    ``pod``: the pod's key.
     """
 
     pod: ObjectKey
@@ -99,9 +99,9 @@ class TakeLabels(Action):
 
 @frozen
 class RollBack(Action):
-    """A user rolls a Deployment back to what it was before.
+    """A user rolls a Deployment back to its previous revision.
 
-    ``deployment``: its key.
+    ``deployment``: the Deployment's key.
     """
 
     deployment: ObjectKey
@@ -112,7 +112,7 @@ class RollBack(Action):
 
 @frozen
 class DeleteWith(OfObject):
-    """A user deletes an object, and says what becomes of what it owns.
+    """A user deletes an object with an explicit propagation policy for its dependents.
 
     ``propagation``: Orphan or Foreground.
     """
@@ -125,10 +125,10 @@ class DeleteWith(OfObject):
 
 @frozen
 class PutLoad(Action):
-    """The users of a workload have more or less for it to do.
+    """The load on a workload changes.
 
-    ``workload``: its key, for others than Deployments with the kind. ``pods``: how many have enough
-    to do, each as much as its autoscaler finds right.
+    ``workload``: its key, preceded by its kind unless it is a Deployment. ``pods``: the load, as
+    the number of pods that it keeps at the autoscaler's target utilization.
     """
 
     workload: str
@@ -158,10 +158,12 @@ def _label(plane: ControlPlane, action: LabelNode) -> Wish | None:
 
 
 def _labels_asked_for(plane: ControlPlane) -> tuple[str, ...]:
-    """Those in the node selectors of workloads, but for what kubelets set."""
+    """Return the labels in the workloads' node selectors, except those that kubelets set."""
     owners = (obj for obj in plane.config.objects if isinstance(obj, WORKLOADS))
-    asked = (pair for obj in owners for pair in obj.spec.template.spec.node_selector.items())
-    return tuple(sorted({f"{key}={value}" for key, value in asked if "kubernetes.io/" not in key}))
+    selected = (pair for obj in owners for pair in obj.spec.template.spec.node_selector.items())
+    return tuple(
+        sorted({f"{key}={value}" for key, value in selected if "kubernetes.io/" not in key})
+    )
 
 
 def _take_labels(plane: ControlPlane, action: TakeLabels) -> Wish | None:
@@ -187,8 +189,8 @@ def _roll_back(plane: ControlPlane, action: RollBack) -> Wish | None:
 
 
 def _revision(rs: ReplicaSet) -> int:
-    said = rs.metadata.annotations.get(REVISION, "")
-    return int(said) if said.isdecimal() else 0
+    annotation = rs.metadata.annotations.get(REVISION, "")
+    return int(annotation) if annotation.isdecimal() else 0
 
 
 def _unhashed(template: PodTemplate) -> ObjectMeta:
@@ -204,32 +206,32 @@ def _delete_with(plane: ControlPlane, action: DeleteWith) -> Wish | None:
 
 
 def loaded(target: Any, scaler: HorizontalPodAutoscaler, pods: int) -> Any:
-    """The workload with enough to do for so many pods, as its autoscaler sees it.
+    """Return the workload annotated with the CPU load for which its autoscaler wants ``pods`` pods.
 
-    None where that does not look at what the pods use of the cpu that they request.
+    Return None if the autoscaler does not scale on CPU utilization relative to the pods' requests.
     """
     for metric in scaler.spec.metrics:
-        of = metric.get("resource") or {}
-        percent = (of.get("target") or {}).get("averageUtilization")
+        resource = metric.get("resource") or {}
+        percent = (resource.get("target") or {}).get("averageUtilization")
         containers = target.spec.template.spec.containers
-        each = sum(container.requests.get("cpu", 0) for container in containers)
-        if of.get("name") == "cpu" and percent and each:
-            load = f"{pods * each * percent // 100}m"
-            notes = target.metadata.annotations.set(f"{LOAD}cpu", load)
-            return evolve(target, metadata=evolve(target.metadata, annotations=notes))
+        cpu_per_pod = sum(container.requests.get("cpu", 0) for container in containers)
+        if resource.get("name") == "cpu" and percent and cpu_per_pod:
+            load = f"{pods * cpu_per_pod * percent // 100}m"
+            annotations = target.metadata.annotations.set(f"{LOAD}cpu", load)
+            return evolve(target, metadata=evolve(target.metadata, annotations=annotations))
     return None
 
 
 def _put_load(plane: ControlPlane, action: PutLoad) -> Wish | None:
     kind, key = kind_and_key(action.workload)
-    there = plane.object(kind, key)
-    for scaler in () if there is None else plane.objects(HorizontalPodAutoscaler.kind):
+    workload = plane.object(kind, key)
+    for scaler in () if workload is None else plane.objects(HorizontalPodAutoscaler.kind):
         target = scaler.spec.scale_target_ref
-        if scaler.metadata.namespace == there.metadata.namespace and (
-            (target.kind, target.name) == (kind, there.metadata.name)
+        if scaler.metadata.namespace == workload.metadata.namespace and (
+            (target.kind, target.name) == (kind, workload.metadata.name)
         ):
-            wanted = loaded(there, scaler, action.pods)
-            return None if wanted is None or wanted == there else _write(wanted)
+            wanted = loaded(workload, scaler, action.pods)
+            return None if wanted is None or wanted == workload else _write(wanted)
     return None
 
 
@@ -246,13 +248,13 @@ def _why_not_switch_off(plane: ControlPlane, action: SwitchOff) -> str | None:
 
 
 def _switch_off(cast: Cast, plane: ControlPlane, action: SwitchOff) -> Moved:
-    """The cloud deletes the Node object of a machine that it does not have any more."""
+    """Power off a machine, and delete its Node object as a cloud provider would."""
     moved = power_off(cast, plane, action.node, "its node is gone")
     machine = evolve(moved.world.machines[action.node], gone=True)
     plane = evolve(moved.world, machines=moved.world.machines.set(action.node, machine))
     deletion = Wish(delete, (Node.kind, action.node, None), action.node)
-    asked = ask_for(cast, plane, deletion)
-    return Transition(asked.world, (*moved.observed, *asked.observed))
+    deleted = ask_for(cast, plane, deletion)
+    return Transition(deleted.world, (*moved.observed, *deleted.observed))
 
 
 def _nodes(plane: ControlPlane) -> Domains:
@@ -264,12 +266,12 @@ def _may(plane: ControlPlane) -> bool:
 
 
 def _may_switch_off(plane: ControlPlane) -> bool:
-    """Only where somebody clears away the pods of nodes that are no more."""
+    """Return whether nodes may be removed, which requires the pod garbage collector."""
     return plane.config.rare_wishes and "pod-garbage-collector" in plane.names
 
 
 def rare_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
-    """The rules of what users ask for now and then."""
+    """Return the rules for the less common user operations."""
 
     def names(plane: ControlPlane) -> Domains:
         return (tuple(configured(plane.config)), POLICIES)

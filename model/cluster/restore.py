@@ -1,9 +1,8 @@
-"""Etcd is restored from a snapshot: revision and objects go back, and no informer is told.
+"""etcd restore fault: the revision and the objects roll back, and no informer is notified.
 
 Models ``etcdutl snapshot restore`` without ``--bump-revision`` (kubernetes/kubernetes issue
-131115). Rules of this file: the API servers start again; a reflector goes on from its last
-resourceVersion, which lies in the future now, and so waits in silence. The budget is 0 unless a
-configuration says otherwise.
+131115). The API servers restart. A reflector resumes from its last resourceVersion, which is now in
+the future, so it waits silently. The fault limit is 0 unless a configuration raises it.
 """
 
 from __future__ import annotations
@@ -20,14 +19,14 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action, Rule, Transition
 
 AGES = (1, 2, 3, 4, 6, 8, 16, 32)
-"""How many writes old a snapshot can be."""
+"""The possible ages of a snapshot, in number of writes."""
 
 
 @frozen
 class RestoreEtcd(Action):
-    """Etcd is restored from a snapshot.
+    """etcd is restored from a snapshot.
 
-    ``lost``: how many writes were made since it was taken.
+    ``lost``: the number of writes made since the snapshot was taken.
     """
 
     lost: int = 1
@@ -56,5 +55,5 @@ def _why_not(plane: ControlPlane, action: RestoreEtcd) -> str | None:
 
 
 def restore_rules() -> tuple[Rule[ControlPlane], ...]:
-    """The rule of an etcd that goes back."""
+    """Return the rule for the etcd restore fault."""
     return (fault_rule("restore etcd", RestoreEtcd, _restore, lambda plane: (AGES,), _why_not),)

@@ -1,4 +1,4 @@
-"""All kinds of action of the control plane, whichever store is below."""
+"""Rule table of the control plane, for both the atomic store and a replicated etcd."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from wavetank.model.world import Row
 
 
 def plane_rules(cast: Cast) -> tuple[Row[ControlPlane], ...]:
-    """Ordinary work, what containers do, what users ask for, what goes wrong."""
+    """Return all rules: normal work, container actions, user operations and faults."""
     return (
         *work_rules(cast),
         *container_rules(),

@@ -1,9 +1,9 @@
-"""The API servers, as actions: they follow etcd, die and start again; processes change servers.
+"""API server actions: following etcd, crashing, restarting, and clients reconnecting.
 
-Rules of this file: one class an action, its guard and its step beside it. An API server is named
-as in ``ControlPlane.servers``. What an API server has not received of etcd, nobody who is connected
-to it can know. What concerns a replicated etcd is imported where there is one, for Raft is slow to
-load.
+Each action's class, guard and step function are defined here. API servers are named as in
+``ControlPlane.servers``. A process's informers cannot know of changes that its API server has not
+received from etcd. Code for a replicated etcd is imported only when needed, because Raft is slow to
+import.
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ Moved = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
 
 KEPT_HISTORY = 64
-"""Events that etcd may keep before it is compacted. (A real API server compacts by the clock.)"""
+"""Number of events that etcd keeps before it may be compacted. A real API server uses a timer."""
 
 
 @frozen
 class OfApiServer(Action):
-    """Something that happens to one API server.
+    """An action on one API server.
 
-    ``server``: its name.
+    ``server``: the API server's name.
     """
 
     server: str
@@ -50,7 +50,7 @@ class ServerReceives(OfApiServer):
 
 @frozen
 class CrashServer(OfApiServer):
-    """An API server dies: its cache is gone, and every watch of it is closed."""
+    """An API server crashes: its cache is lost and all of its watches are closed."""
 
     def sentence(self) -> str:
         return f"{self.server} crashes"
@@ -58,9 +58,9 @@ class CrashServer(OfApiServer):
 
 @frozen
 class RestartServer(OfApiServer):
-    """An API server that is down starts again, and lists all that etcd has.
+    """An API server that is down restarts and lists all objects from etcd.
 
-    One whose list is not answered gives it up and asks again.
+    If an earlier list is still pending, the server abandons it and lists again.
     """
 
     def sentence(self) -> str:
@@ -69,9 +69,9 @@ class RestartServer(OfApiServer):
 
 @frozen
 class Reconnect(Action):
-    """A process goes to another API server, which may have seen less of etcd; its watches close.
+    """A process switches to another API server, which may be further behind. Its watches close.
 
-    ``process``: which; ``server``: the name of the one that it goes to.
+    ``process``: the process's name. ``server``: the name of the new API server.
     """
 
     process: ProcessName
@@ -83,7 +83,7 @@ class Reconnect(Action):
 
 @frozen
 class Compact(Action):
-    """The API server has etcd forget the changes of before its present revision."""
+    """The API server compacts etcd's history up to the current revision."""
 
     def sentence(self) -> str:
         return "etcd's history is compacted"
@@ -102,7 +102,7 @@ def _why_not_receive(plane: ControlPlane, action: ServerReceives) -> str | None:
 
 
 def can_receive(plane: ControlPlane, server: str) -> bool:
-    """Whether an event of etcd is there for the API server, which is up and hears of it."""
+    """Return whether the API server is up, is not stalled, and has an etcd event to receive."""
     if server in plane.stalled:
         return False
     if plane.etcd is None:
@@ -123,7 +123,7 @@ def _receives(plane: ControlPlane, action: ServerReceives) -> Moved:
 
 
 def follow_etcd(plane: ControlPlane, server: str) -> Generator[Action, ControlPlane, ControlPlane]:
-    """The small steps by which an API server receives all that etcd has for it."""
+    """Yield the actions with which an API server receives all pending events from etcd."""
     while True:
         filling = _filling(plane, server)
         if filling is not None:
@@ -135,7 +135,7 @@ def follow_etcd(plane: ControlPlane, server: str) -> Generator[Action, ControlPl
 
 
 def _filling(plane: ControlPlane, server: str) -> Action | None:
-    """How etcd tells the API server more, None when it has nothing to tell or is one store."""
+    """Return the action that fills the API server's etcd watch stream, or None if none applies."""
     if plane.etcd is None:
         return None
     from wavetank.model.cluster.over_etcd import WATCH
@@ -146,14 +146,14 @@ def _filling(plane: ControlPlane, server: str) -> Action | None:
 
 
 def may_follow(plane: ControlPlane, server: str) -> bool:
-    """Whether :func:`follow_etcd` has something to do."""
+    """Return whether :func:`follow_etcd` has any action to yield."""
     if _filling(plane, server) is not None:
         return plane.servers[server].cache is not None
     return can_receive(plane, server)
 
 
 def connected_to(plane: ControlPlane, server: str) -> Iterator[ProcessName]:
-    """The processes that are connected to the API server, in order of creation."""
+    """Yield the processes connected to the API server, in order of creation."""
     return (name for name in plane.names if plane.connections[name] == server)
 
 
@@ -171,9 +171,9 @@ def _crash(cast: Cast, plane: ControlPlane, action: CrashServer) -> Moved:
     processes = plane.processes
     for name, number in dropped:
         if number not in processes[name].running:
-            continue  # it has died since, and nobody waits for the answer
-        told = changed(processes[name], number, sent=True, answer=GONE)
-        processes = processes.set(name, told)
+            continue  # the program has ended, so no response is needed
+        notified = changed(processes[name], number, sent=True, answer=GONE)
+        processes = processes.set(name, notified)
     plane = evolve(plane.with_api_server(server), processes=processes)
     if plane.etcd is None:
         return Transition(plane)
@@ -189,7 +189,7 @@ def _restart(plane: ControlPlane, action: RestartServer) -> Moved:
 
         if server.listing not in plane.etcd.client(server.name).calls:
             return begin_list(plane, action.server)
-        given_up = plane.etcd.give_up(server.name, server.listing)  # it may never be answered
+        given_up = plane.etcd.give_up(server.name, server.listing)  # it may never get a response
         listing = begin_list(evolve(plane, etcd=given_up.world), action.server)
         return Transition(listing.world, given_up.observed + listing.observed)
     return Transition(plane.with_api_server(start_api_server(server, plane.store)))
@@ -206,7 +206,7 @@ def _why_not_restart(plane: ControlPlane, action: RestartServer) -> str | None:
 
 
 def _reconnect(cast: Cast, plane: ControlPlane, action: Reconnect) -> Moved:
-    """What was still done for it, though it waits no longer, ends with the connection."""
+    """Move a process to another API server, dropping the handlers of its abandoned requests."""
     plane = _close_watches(cast, plane, action.process)
     for name, number in plane.server_of(action.process).handling:
         if name == action.process and number < 0:
@@ -236,7 +236,7 @@ def _compact(plane: ControlPlane, action: Compact) -> Moved:
 
 
 def server_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
-    """The rules of the API servers."""
+    """Return the rules for the API servers."""
     return (
         Rule(
             ServerReceives,

@@ -1,8 +1,8 @@
-"""An API server whose watch of etcd is stuck: it goes on answering, and knows less and less.
+"""Stalled API server fault: its etcd watch is stuck, so it serves an increasingly stale cache.
 
-Rules of this file: only what it hears of etcd stands still; reads and writes that go through to
-etcd do not. Who is connected to it learns nothing new, and who starts again there begins with the
-past (kubernetes/kubernetes issue 59848).
+Only the watch stalls; reads and writes that go to etcd still work. Connected processes receive no
+new events, and a process that restarts against this server starts from stale state
+(kubernetes/kubernetes issue 59848).
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ STALL = "stall api server"
 
 @frozen
 class StallServer(OfApiServer):
-    """An API server hears nothing of etcd any more."""
+    """An API server stops receiving events from etcd."""
 
     def sentence(self) -> str:
         return f"{self.server} hears nothing of etcd any more"
@@ -30,7 +30,7 @@ class StallServer(OfApiServer):
 
 @frozen
 class ResumeServer(OfApiServer):
-    """An API server hears of etcd again."""
+    """A stalled API server resumes receiving events from etcd."""
 
     def sentence(self) -> str:
         return f"{self.server} hears of etcd again"
@@ -49,7 +49,7 @@ def _resume(plane: ControlPlane, action: ResumeServer) -> Moved:
 
 
 def stall_rules() -> tuple[Rule[ControlPlane], ...]:
-    """The rules of API servers that stand still, and go on."""
+    """Return the rules that stall and resume API servers."""
     return (
         fault_rule(
             STALL,

@@ -1,7 +1,7 @@
-"""How a control plane starts: objects in the store, nodes registered, every process running.
+"""Initial state of the control plane: objects stored, nodes registered, all processes running.
 
-Rules of this file: the objects are created by the API server as any others, so an object that it
-refuses is an error here. Every process has listed what it watches; nothing has been decided yet.
+The initial objects are created through the API server like any others, so a rejected object is an
+error. Every process has listed the streams that it watches, but has not reconciled anything.
 """
 
 from __future__ import annotations
@@ -44,15 +44,15 @@ from wavetank.model.sorts import Moment, ProcessName
 def _ungoverned(
     store: Store, mint: Mint, obj: KubeObject, now: Moment, server: ApiServer
 ) -> tuple[Store, Mint, Response]:
-    """The object created where nobody else has a say in it."""
+    """Create an object without admission control."""
     assert server.cache is not None
     return to_the_end(store, server.cache, Handled(begin(handler, Create(obj), now), mint))
 
 
 def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPlane:
-    """The initial world, its clocks at ``begins`` unless the configuration says otherwise.
+    """Return the initial state, with its clocks at ``begins`` unless the configuration sets a time.
 
-    Raises ``ValueError`` for an object that the API server refuses.
+    Raises ``ValueError`` if the API server rejects an object.
     """
     begins = parse_time(config.begins) or begins
     if config.running is not None:
@@ -64,7 +64,7 @@ def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPl
     for obj in objects:
         before = store, mint
         store, mint, response = handle(store, mint, Create(obj), begins, server.cache)
-        if response.code == 403:  # it was there before whatever would not let it in now
+        if response.code == 403:  # assume it predates the policy that forbids it
             store, mint, response = _ungoverned(*before, obj, begins, server)
         server = follow(server, store, config.watch_window)
         if not response.ok:
@@ -105,7 +105,7 @@ def _lease(node: Node) -> Lease:
 
 
 def add_node(plane: ControlPlane, cast: Cast, node: Node) -> ControlPlane:
-    """A machine is switched on, and what runs on nodes starts there."""
+    """Power on a node's machine and start its per-node processes."""
     name = node.metadata.name
     config = plane.config
     machine = Machine(
@@ -124,7 +124,7 @@ def add_node(plane: ControlPlane, cast: Cast, node: Node) -> ControlPlane:
 
 
 def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: str) -> bool:
-    """Whether those look at a stream who need not: there is somebody that it matters to."""
+    """Return whether an optional stream matters in this configuration, and so needs informers."""
     if stream in OF_VOLUMES:
         return binds_claims(config)
     if stream in OF_SPREADING:
@@ -142,30 +142,29 @@ OF_VOLUMES = (PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.ki
 
 
 def _stays_near(obj: KubeObject) -> bool:
-    """Whether it is a Service that wants its requests answered near by."""
+    """Return whether the object is a Service that sets ``trafficDistribution``."""
     return isinstance(obj, Service) and bool(obj.spec.rest.get("trafficDistribution"))
 
 
 def _is_labelled(obj: KubeObject) -> bool:
-    """Whether it is a Namespace that can be selected by more than its name."""
+    """Return whether the object is a Namespace with a label other than its name."""
     return obj.kind == "Namespace" and bool(
         obj.metadata.labels.discard("kubernetes.io/metadata.name")
     )
 
 
 def binds_claims(config: KubeConfig) -> bool:
-    """Whether somebody binds claims to volumes: where the world begins with what that takes."""
+    """Return whether claims get bound to volumes: the initial objects include a binder's kind."""
     return not {obj.kind for obj in config.objects}.isdisjoint(BINDER.for_kinds)
 
 
 def _add_process(
     plane: ControlPlane, cast: Cast, name: ProcessName, kinds: Iterable[str] = ()
 ) -> ControlPlane:
-    """One more process, with an informer for each stream that it watches.
+    """Add and start a process, with an informer for each stream that it watches.
 
-    ``kinds``: those that the world has objects of, or its users may bring.
-
-    The processes go round the API servers, but for those that only clients from outside come to.
+    ``kinds`` are the kinds that the state contains or that its users may create. Processes are
+    assigned round-robin to the API servers, excluding those reserved for external clients.
     """
     controller = cast[name]
     informers = plane.informers

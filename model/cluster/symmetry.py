@@ -1,8 +1,9 @@
-"""Nodes that are alike, and pods that are: a search may exchange those that a cluster begins with.
+"""Symmetry reduction: a search may permute the equivalent nodes and pods of the initial state.
 
-Their names, uids and addresses are words within keys, streams and texts. That one was written
-before the other makes no difference, so all that is there at the start counts as written at once.
-Some decisions do go by name, as the scheduler's among equal nodes: the search notices where.
+Their names, UIDs and addresses are renamed wherever they occur as words in keys, streams and text.
+Creation order is irrelevant, so all initial objects count as written at the same revision. Some
+decisions do depend on names, such as the scheduler's choice among equal nodes; the search detects
+those.
 """
 
 from __future__ import annotations
@@ -39,13 +40,13 @@ def _tidy(start: ControlPlane) -> Renaming:
         return evolve(store, history=type(store.history)(since))
 
     def of_plane(plane: ControlPlane) -> ControlPlane:
-        """Of these lists only random drivers ask the order."""
+        """Sort the lists whose order matters only to random drivers."""
         lists = ("streams", "names", "nodes", "pods", "cut")
         ordered = {name: tuple(sorted(getattr(plane, name))) for name in lists}
         return evolve(plane, **ordered)
 
     def of_process(process: Process) -> Process:
-        """Any key of a work queue may be the next, but of the scheduler's."""
+        """Sort a process's work queue, since any key may be next. The scheduler's order matters."""
         if process.name.startswith(SCHEDULER.name):
             return process
         later = tuple(sorted(process.later, key=lambda due: (due[0], repr(due))))

@@ -1,9 +1,9 @@
-"""A cluster that has been running for long, taken over as it is: thousands of nodes in seconds.
+"""Import of a running cluster as the initial state, scaling to thousands of nodes in seconds.
 
-Rules of this file: the objects are put into the store with their uids and statuses, and nobody
-validates them. The containers of bound pods run. Processes share what they have listed, and have in
-their queues only budgets, quotas and pods without a node. Kubelets renew no lease; that of a node
-whose readiness is unknown is gone for good. No volume has to be attached.
+Objects are stored with their UIDs and statuses, without validation. The containers of bound pods
+are running. Processes share their listed caches, and their queues hold only PodDisruptionBudgets,
+ResourceQuotas and unscheduled pods. Kubelets do not renew leases, and the kubelet of a node whose
+readiness is Unknown is permanently down. No volume needs to be attached.
 """
 
 from __future__ import annotations
@@ -44,13 +44,15 @@ SERVER, REVISION = "api-1", 2
 
 
 def is_silent(node: Node) -> bool:
-    """Whether nobody hears of its kubelet, so that nobody confirms the end of its pods."""
-    told = condition(node.status.conditions, READY)
-    return told is not None and told.status == "Unknown"
+    """Return whether the node's Ready condition is Unknown, so no kubelet confirms pod
+    deletions.
+    """
+    ready = condition(node.status.conditions, READY)
+    return ready is not None and ready.status == "Unknown"
 
 
 def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
-    """The world in which ``config.running`` is there, on its nodes, with one API server."""
+    """Return the state with the objects of ``config.running``, their nodes and one API server."""
     keyed = ((store_key_of(obj), obj) for obj in (*config.nodes, *(config.running or ())))
     keys = FrozenMap({key: KeyValue(key, obj, REVISION, REVISION, 1) for key, obj in keyed})
     store = Store(REVISION, keys, compact_revision=REVISION)
@@ -118,22 +120,24 @@ def _told(plane: ControlPlane, controller: Controller, news: Iterable[WatchEvent
 
 
 def _machines(config: KubeConfig, pods: Cache, now: Moment) -> FrozenMap[str, Machine]:
-    """Pods that share their containers and their status share what runs of them."""
+    """Build the nodes' machines. Pods that share containers and status share one sandbox
+    template.
+    """
     machines, alike = {}, dict[tuple[int, int], Sandbox]()
     for node in config.nodes:
-        machine, there = Machine(node, config.bad_images, gone=is_silent(node)), {}
+        machine, sandboxes = Machine(node, config.bad_images, gone=is_silent(node)), {}
         for key in () if machine.gone else pods.nodes.get(machine.name, ()):
             pod = pods.objects[key].obj
             shape, uid = (id(pod.spec.containers), id(pod.status)), pod.metadata.uid
             if shape not in alike:
                 alike[shape] = sandbox_of(machine, pod, now)
-            there[uid] = evolve(alike[shape], key=key, uid=uid)
-        machines[machine.name] = evolve(machine, pods=FrozenMap(there))
+            sandboxes[uid] = evolve(alike[shape], key=key, uid=uid)
+        machines[machine.name] = evolve(machine, pods=FrozenMap(sandboxes))
     return FrozenMap(machines)
 
 
 def sandbox_of(machine: Machine, pod: Pod, now: Moment) -> Sandbox:
-    """The main containers of a pod that runs; if it is not ready, it never will be."""
+    """Return the sandbox of a running pod's main containers. An unready pod never becomes ready."""
     ready = pod.status.ready
     runs = (begun(machine, pod, ContainerRun(c.name, "main"), now) for c in pod.spec.containers)
     return Sandbox(

@@ -1,9 +1,9 @@
-"""Clients that send requests, as actions: within the cluster, through a node, through an Ingress.
+"""Client traffic: requests to Services from a pod, through a node port or through an Ingress.
 
-Rules of this file: a request is one step, from its name to whoever answers. It follows what DNS,
-the rules of a node and the Ingress controller say *now*, each of which may be behind, and ends at
-what really runs. It changes nothing but whom a node remembers of its clients. Which of several pods
-it comes to is chance, and so part of the action.
+A request is one step, from name resolution to the pod that responds. It follows the current state
+of DNS, the node's forwarding rules and the Ingress controller, each of which may be stale, and ends
+at the containers that are actually running. It changes only a node's record of its clients (session
+affinity). The random choice among several pods is a parameter of the action.
 """
 
 from __future__ import annotations
@@ -44,15 +44,16 @@ Moved = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
 
 CHANCES = (0, 1, 2)
-"""Which of the pods it is that chance chooses."""
+"""The outcomes of the random choice of a backend pod."""
 
 
 @frozen
 class Ask(Action):
-    """A client in a pod sends a request to a Service, by its name.
+    """A client in a pod sends a request to a Service by name.
 
-    ``node``: where the client runs. ``to``: its name and port, ``web.default:80``. ``nth``:
-    which of its pods chance would choose.
+    - ``node``: the node where the client runs.
+    - ``to``: the Service's name and port, for example ``web.default:80``.
+    - ``nth``: the outcome of the random choice among the Service's pods.
     """
 
     node: NodeName
@@ -65,9 +66,10 @@ class Ask(Action):
 
 @frozen
 class AskFromOutside(Action):
-    """A client outside sends a request to a Service, through a port of a node.
+    """An external client sends a request to a Service through a node port.
 
-    ``node``: that the client, or a load balancer for it, has chosen. ``to``, ``nth``: as above.
+    ``node``: the node chosen by the client or its load balancer. ``to``, ``nth``: as in
+    :class:`Ask`.
     """
 
     node: NodeName
@@ -80,9 +82,10 @@ class AskFromOutside(Action):
 
 @frozen
 class Browse(Action):
-    """A client outside asks for a URL that an Ingress has a rule for.
+    """An external client requests a URL that matches an Ingress rule.
 
-    ``url``: host and path, ``shop.example/cart``. ``nth``: which of the pods chance would choose.
+    ``url``: the host and path, for example ``shop.example/cart``. ``nth``: the outcome of the
+    random choice among the backend pods.
     """
 
     url: str
@@ -94,7 +97,7 @@ class Browse(Action):
 
 @frozen
 class _Door:
-    """What a name leads to: the Service of this ``key``, its ``port``, ``protocol``."""
+    """The target of a name: the Service's ``key``, ``port`` and ``protocol``."""
 
     key: ObjectKey
     port: int
@@ -103,10 +106,10 @@ class _Door:
 
 @lru_cache(maxsize=16)
 def _doors(config: Same[KubeConfig]) -> dict[str, _Door]:
-    """What can be asked for: the ports of all Services that there may be, by name and port.
+    """Return the ports of all configured Services, by the name and port that clients use.
 
-    ``web.default:80``, and of a StatefulSet with a Service of its own ``db-0.db.default:5432`` too.
-    Another protocol than TCP is said: ``dns.default:53/UDP``.
+    Names look like ``web.default:80``, or ``db-0.db.default:5432`` for a pod of a StatefulSet with
+    its own Service. A protocol other than TCP is appended: ``dns.default:53/UDP``.
     """
     objects = (*config.it.objects, *config.it.edits)
     found: dict[str, _Door] = {}
@@ -123,18 +126,21 @@ def _doors(config: Same[KubeConfig]) -> dict[str, _Door]:
 
 
 def _members(objects: Iterable[Any], service: Service) -> Iterator[str]:
-    """The names of the pods that have one of their own within the Service."""
-    of = service.metadata
+    """Yield the names of the StatefulSet pods that have their own DNS name in the Service."""
+    service_meta = service.metadata
     for each in objects:
         meta, spec = each.metadata, each.spec if isinstance(each, StatefulSet) else None
-        if spec and (spec.service_name, meta.namespace) == (of.name, of.namespace):
+        if spec and (spec.service_name, meta.namespace) == (
+            service_meta.name,
+            service_meta.namespace,
+        ):
             numbers = range(spec.start, spec.start + spec.replicas)
             yield from (f"{meta.name}-{number}" for number in numbers)
 
 
 @lru_cache(maxsize=16)
 def _urls(config: Same[KubeConfig]) -> tuple[str, ...]:
-    """One URL for each rule of all Ingresses that there may be."""
+    """Return one URL for each rule of every configured Ingress."""
     ways = (
         way
         for each in (*config.it.objects, *config.it.edits)
@@ -145,35 +151,35 @@ def _urls(config: Same[KubeConfig]) -> tuple[str, ...]:
 
 
 def url_of(way: Way) -> str:
-    """A URL that a rule of an Ingress is for."""
+    """Return a URL that matches an Ingress rule."""
     return f"{way.host.replace('*', 'any') or 'any.example'}{way.path}"
 
 
 def asked_for(plane: ControlPlane) -> tuple[str, ...]:
-    """The names and ports that clients may ask for in this world."""
+    """Return the names and ports that clients can request in this configuration."""
     return tuple(_doors(Same(plane.config)))
 
 
 def urls(plane: ControlPlane) -> tuple[str, ...]:
-    """The URLs that clients may ask for in this world."""
+    """Return the URLs that clients can request in this configuration."""
     return _urls(Same(plane.config))
 
 
 def from_outside(plane: ControlPlane) -> tuple[str, ...]:
-    """The Services with their ports, as above, that may be open to the outside."""
+    """Return the names and ports of the Services that may be exposed outside the cluster."""
     doors = _doors(Same(plane.config))
     objects = (*plane.config.objects, *plane.config.edits)
-    there = {key_of(each) for each in objects if isinstance(each, Service) and is_open(each)}
-    return tuple(to for to, door in doors.items() if door.key in there and to.count(".") == 1)
+    exposed = {key_of(each) for each in objects if isinstance(each, Service) and is_open(each)}
+    return tuple(to for to, door in doors.items() if door.key in exposed and to.count(".") == 1)
 
 
 def is_open(service: Service) -> bool:
-    """Whether a Service is reached through the nodes."""
+    """Return whether a Service is exposed through node ports."""
     return service.spec.type in ("NodePort", "LoadBalancer")
 
 
 def door_now(plane: ControlPlane, to: str) -> tuple[Service, ServicePort] | None:
-    """The Service that is meant and its port, as the API has them now; None when it is gone."""
+    """Return the currently stored Service and port for a name, or None if either is gone."""
     door = _doors(Same(plane.config)).get(to)
     service: Service | None = None if door is None else plane.object(Service.kind, door.key)
     if door is None or service is None:
@@ -183,7 +189,7 @@ def door_now(plane: ControlPlane, to: str) -> tuple[Service, ServicePort] | None
 
 
 def is_off(plane: ControlPlane, node: NodeName) -> bool:
-    """Whether a node has lost power and not booted since: nothing is left of what ran there."""
+    """Return whether a node has lost power and not rebooted, so that nothing runs on it."""
     machine = plane.machines[node]
     is_empty = not machine.pods and not machine.forwarding.chains
     return is_empty and not plane.processes[kubelet_of(node)].up
@@ -196,9 +202,9 @@ def why_not_ask(plane: ControlPlane, action: Ask) -> str | None:
 
 
 def _why_not_from_outside(plane: ControlPlane, action: AskFromOutside) -> str | None:
-    """Through any node, or where a load balancer chooses, one that has said that it has pods.
+    """Allow any node or, where a load balancer checks for local pods, only a node that has some.
 
-    It takes load balancers a while to notice that the last of them is on its way out.
+    A load balancer takes a while to notice that a node's last pod is terminating.
     """
     now = door_now(plane, action.to)
     if now is None:
@@ -218,7 +224,7 @@ def _why_not_from_outside(plane: ControlPlane, action: AskFromOutside) -> str | 
 
 
 def _on_nodes(port: ServicePort) -> str:
-    """Where the port is reached on all nodes, "" for nowhere."""
+    """Return the node port destination of a Service port, or "" if it has none."""
     number = port.rest.get("nodePort")
     return (
         destination(AT_NODES, number, port.protocol) if isinstance(number, int) and number else ""
@@ -232,7 +238,7 @@ def ask(plane: ControlPlane, action: Ask) -> Moved:
         return _ends(plane, way, Outcome(LOST, "nobody answers for names"))
     host = action.to.rpartition(":")[0]
     records = looked_up(plane.view(CLUSTER_DNS), f"{host}.svc") or Records()
-    told = Resolved(action.node, host, records.addresses)
+    resolved = Resolved(action.node, host, records.addresses)
     if not records.addresses:
         moved = _ends(plane, way, Outcome(REFUSED, "its name is not known"))
     else:
@@ -242,11 +248,11 @@ def ask(plane: ControlPlane, action: Ask) -> Moved:
         else:
             at = destination(address, door.port, door.protocol)
             moved = _through(plane, evolve(way, entry=action.node), at, action.nth)
-    return Transition(moved.world, (told, *moved.observed))
+    return Transition(moved.world, (resolved, *moved.observed))
 
 
 def _ends(plane: ControlPlane, way: Requested, outcome: Outcome) -> Moved:
-    """So much became of the request."""
+    """End a request with ``outcome`` and emit its observation."""
     return Transition(plane, (evolve(way, outcome=outcome),))
 
 
@@ -258,7 +264,7 @@ def _ask_from_outside(plane: ControlPlane, action: AskFromOutside) -> Moved:
 
 
 def _through(plane: ControlPlane, way: Requested, at: str, nth: int) -> Moved:
-    """The connection follows the rules of a node."""
+    """Route a connection through the forwarding rules of its entry node."""
     node = way.entry
     machine = plane.machines[node]
     chain = machine.forwarding.chains.get(at)
@@ -280,7 +286,7 @@ def _through(plane: ControlPlane, way: Requested, at: str, nth: int) -> Moved:
 
 
 def reached(plane: ControlPlane, backend: Backend) -> Outcome:
-    """What a connection to this address comes to."""
+    """Return the outcome of a connection to a backend address."""
     for node, machine in plane.machines.items():
         for sandbox in machine.pods.values():
             if pod_ip(sandbox.uid) != backend.address:
@@ -301,7 +307,9 @@ def _browse(plane: ControlPlane, action: Browse) -> Moved:
 
 
 def _routed(plane: ControlPlane, action: Browse) -> tuple[ObjectKey, Outcome]:
-    """The Service that the Ingress controller finds for a URL, and what came of it."""
+    """Return the Service to which the Ingress controller routes a URL, and the request's
+    outcome.
+    """
     host, _, path = action.url.partition("/")
     if not plane.processes[INGRESS_CONTROLLER.name].up:
         return "", Outcome(LOST, "no Ingress controller runs")
@@ -321,7 +329,7 @@ def _any(domain: Callable[[ControlPlane], Sequence[str]]) -> Callable[[ControlPl
 
 
 def traffic_rules() -> tuple[Rule[ControlPlane], ...]:
-    """The rules of the clients."""
+    """Return the rules for client traffic."""
     return (
         Rule(
             Ask,
@@ -350,11 +358,11 @@ def traffic_rules() -> tuple[Rule[ControlPlane], ...]:
 
 
 ASKING_MOST = 4
-"""Nodes from which everything is asked for in one round."""
+"""Maximum number of nodes from which requests are sent in one round."""
 
 
 def everybody_asks(plane: ControlPlane) -> Iterator[Action]:
-    """One request from some nodes for each name, and one for each URL."""
+    """Yield one request per name from each of the first nodes, and one request per URL."""
     for node in plane.nodes[:ASKING_MOST]:
         yield from (Ask(node, to) for to in asked_for(plane))
         yield from (AskFromOutside(node, to) for to in from_outside(plane))

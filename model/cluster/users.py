@@ -1,8 +1,8 @@
-"""What users ask for, as actions: create, scale, roll out, delete, drain, add and remove nodes.
+"""User operations as actions: create, scale, roll out, delete, drain, add and remove nodes.
 
-Rules of this file: users act through the process ``kubectl``, whose programs are in
-``kubectl.py``, and each wish spends one of ``ControlPlane.wishes``. What there is nothing to ask
-for, as the API is now, is no wish. Objects are named by kind and key, pods by their key.
+Users act through the ``kubectl`` process, whose programs are in ``kubectl.py``. Each operation
+consumes one of ``ControlPlane.wishes``. An operation that would change nothing in the current state
+is disabled. Objects are identified by kind and key, pods by their key.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ from wavetank.model.world import Action, Rule, Transition
 
 
 def called(workload: str) -> str:
-    """``Deployment default/web``: what a wish is about, in words."""
+    """Return a workload's display name, for example ``Deployment default/web``."""
     return " ".join(kind_and_key(workload))
 
 
@@ -58,9 +58,10 @@ Domains = tuple[Sequence[object], ...]
 
 @frozen
 class Scale(Action):
-    """A user sets the number of replicas of a Deployment, or of a StatefulSet.
+    """A user sets the replica count of a Deployment or StatefulSet.
 
-    ``deployment``: its key, for others with the kind. ``replicas``: how many from now on.
+    ``deployment``: the workload's key, preceded by its kind unless it is a Deployment.
+    ``replicas``: the new count.
     """
 
     deployment: str
@@ -72,10 +73,10 @@ class Scale(Action):
 
 @frozen
 class RollOut(Action):
-    """A user gives a Deployment another image, or a StatefulSet or DaemonSet.
+    """A user changes the image of a Deployment, StatefulSet or DaemonSet.
 
-    ``deployment``: its key, for others with the kind. ``image``: of its first container from now
-    on.
+    ``deployment``: the workload's key, preceded by its kind unless it is a Deployment. ``image``:
+    the new image of its first container.
     """
 
     deployment: str
@@ -87,9 +88,9 @@ class RollOut(Action):
 
 @frozen
 class OfObject(Action):
-    """A wish about one of the configured objects (``Deployment default/web``).
+    """A user operation on one of the configured objects.
 
-    ``obj``: kind and key.
+    ``obj``: the object's kind and key, for example ``Deployment default/web``.
     """
 
     obj: str
@@ -97,7 +98,7 @@ class OfObject(Action):
 
 @frozen
 class Apply(OfObject):
-    """A user applies a manifest: creates the object or updates it to that."""
+    """A user applies a manifest, which creates or updates the object."""
 
     def sentence(self) -> str:
         obj, _, version = self.obj.partition("#")
@@ -106,7 +107,7 @@ class Apply(OfObject):
 
 @frozen
 class DeleteObject(OfObject):
-    """A user deletes an object, also one that a controller has made; what it owns goes with it."""
+    """A user deletes an object, possibly one created by a controller, along with its dependents."""
 
     def sentence(self) -> str:
         return f"a user deletes {self.obj}"
@@ -114,9 +115,9 @@ class DeleteObject(OfObject):
 
 @frozen
 class DeletePod(Action):
-    """A user deletes a pod, by its name; ``force``: with no grace.
+    """A user deletes a pod by name.
 
-    ``pod``: its key.
+    ``pod``: the pod's key. ``force``: use a grace period of zero.
     """
 
     pod: ObjectKey
@@ -129,9 +130,9 @@ class DeletePod(Action):
 
 @frozen
 class OfNode(Action):
-    """A wish about a node.
+    """A user operation on a node.
 
-    ``node``: its name.
+    ``node``: the node's name.
     """
 
     node: NodeName
@@ -147,7 +148,7 @@ class Cordon(OfNode):
 
 @frozen
 class Uncordon(OfNode):
-    """A user marks a node schedulable again; a drain of it ends."""
+    """A user marks a node schedulable again, which ends a drain in progress."""
 
     def sentence(self) -> str:
         return f"a user uncordons node {self.node}"
@@ -155,7 +156,7 @@ class Uncordon(OfNode):
 
 @frozen
 class Drain(OfNode):
-    """A user drains a node: cordon it, evict its pods."""
+    """A user drains a node, cordoning it and evicting its pods."""
 
     def sentence(self) -> str:
         return f"a user drains node {self.node}"
@@ -163,7 +164,7 @@ class Drain(OfNode):
 
 @frozen
 class RemoveNode(OfNode):
-    """A user deletes a Node object (its machine goes on, and registers again)."""
+    """A user deletes a Node object. Its machine keeps running and registers again."""
 
     def sentence(self) -> str:
         return f"a user deletes the object of node {self.node}"
@@ -171,14 +172,14 @@ class RemoveNode(OfNode):
 
 @frozen
 class AddNode(OfNode):
-    """A spare node is switched on and joins."""
+    """A spare node is powered on and joins the cluster."""
 
     def sentence(self) -> str:
         return f"node {self.node} joins"
 
 
 def configured(config: KubeConfig) -> Mapping[str, Any]:
-    """The configured objects by name, ``#2`` and on for further versions of one."""
+    """Return the configured objects by name. Later versions of an object get ``#2`` and so on."""
     return _by_name(Same(config))
 
 
@@ -195,7 +196,7 @@ def _by_name(config: Same[KubeConfig]) -> Mapping[str, Any]:
 
 @lru_cache(maxsize=16)
 def _workloads(config: Same[KubeConfig]) -> tuple[str, ...]:
-    """What users roll out, as they call it: the Deployments first."""
+    """Return the names of the workloads that users can roll out, Deployments first."""
     found = (*config.it.objects, *config.it.edits)
     return tuple(
         dict.fromkeys(
@@ -208,15 +209,16 @@ def _workloads(config: Same[KubeConfig]) -> tuple[str, ...]:
 
 
 def scalable(config: KubeConfig) -> tuple[str, ...]:
-    """Those of them that have a number of replicas."""
+    """Return the names of the workloads that have a replica count."""
     return tuple(name for name in _workloads(Same(config)) if not name.startswith(DaemonSet.kind))
 
 
 @frozen
 class Wish:
-    """What a wish is to kubectl.
+    """A user operation, as a program for kubectl to run outside its work queue.
 
-    ``program``: run beside its queue; ``arguments``: on what; ``key``: what it is about.
+    - ``program``, ``arguments``: the program and its arguments.
+    - ``key``: the key of the object that the operation concerns.
     """
 
     program: Callable[..., Reconciling]
@@ -225,15 +227,15 @@ class Wish:
 
 
 def _scale(plane: ControlPlane, action: Scale) -> Wish | None:
-    there = plane.object(*kind_and_key(action.deployment))
-    if scaled(there, action.replicas) is None:
+    workload = plane.object(*kind_and_key(action.deployment))
+    if scaled(workload, action.replicas) is None:
         return None
     return Wish(scale, (action.deployment, action.replicas), action.deployment)
 
 
 def _roll_out(plane: ControlPlane, action: RollOut) -> Wish | None:
-    there = plane.object(*kind_and_key(action.deployment))
-    if rolled_out(there, action.image) is None:
+    workload = plane.object(*kind_and_key(action.deployment))
+    if rolled_out(workload, action.image) is None:
         return None
     return Wish(roll_out, (action.deployment, action.image), action.deployment)
 
@@ -275,18 +277,18 @@ def _cordon(plane: ControlPlane, action: Cordon | Uncordon) -> Wish | None:
 
 def _drain(plane: ControlPlane, action: Drain) -> Wish | None:
     key, process = Drained(action.node), plane.processes[KUBECTL]
-    drained = (
+    is_draining = (
         key in process.queue
         or any(each == key for _, each in process.later)
         or any(each.key == key for each in process.running.values())
     )
-    there = plane.object(Node.kind, action.node) is not None
-    return None if drained or not there else Wish(start_drain, (key,), key)
+    exists = plane.object(Node.kind, action.node) is not None
+    return None if is_draining or not exists else Wish(start_drain, (key,), key)
 
 
 def _remove_node(plane: ControlPlane, action: RemoveNode) -> Wish | None:
-    there = plane.object(Node.kind, action.node) is not None
-    return Wish(delete, (Node.kind, action.node, None), action.node) if there else None
+    exists = plane.object(Node.kind, action.node) is not None
+    return Wish(delete, (Node.kind, action.node, None), action.node) if exists else None
 
 
 Candidates = Callable[[ControlPlane], Iterable[Action] | None]
@@ -294,7 +296,7 @@ Wished = Callable[[ControlPlane, Any], Wish | None]
 
 
 def ask_for(cast: Cast, plane: ControlPlane, wish: Wish) -> Moved:
-    """The wish's program begins, and goes on by itself until its first write has taken effect."""
+    """Start a user operation's program and run it until its first write has taken effect."""
     before = plane.processes[KUBECTL].running
     plane = evolve(plane, wishes=plane.wishes - 1)
     moved = spawn(plane, cast[KUBECTL], wish.key, wish.program, wish.arguments)
@@ -318,7 +320,7 @@ def wish_rule(
     candidates: Candidates | None = None,
     allowed: Callable[[ControlPlane], bool] | None = None,
 ) -> Rule[ControlPlane]:
-    """The rule of one kind of wish."""
+    """Build the rule for one kind of user operation."""
 
     def why_not(plane: ControlPlane, chosen: Any) -> str | None:
         if plane.wishes <= 0:
@@ -374,15 +376,15 @@ def _while_wishes_last(plane: ControlPlane) -> Iterable[Action] | None:
 
 
 def _pods_there(plane: ControlPlane) -> Iterable[Action] | None:
-    """Only pods that exist are worth asking."""
+    """Return the ``DeletePod`` candidates, restricted to pods that exist."""
     if plane.wishes <= 0:
         return ()
-    there = (key for key in plane.pods if plane.object(Pod.kind, key) is not None)
-    return (DeletePod(key, force) for key in there for force in (False, True))
+    existing = (key for key in plane.pods if plane.object(Pod.kind, key) is not None)
+    return (DeletePod(key, force) for key in existing for force in (False, True))
 
 
 def user_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
-    """The rules of the users' wishes."""
+    """Return the rules for user operations."""
     return (
         wish_rule(cast, Scale, _scale, _scales, weight=3),
         wish_rule(cast, RollOut, _roll_out, _images, weight=4),

@@ -1,8 +1,8 @@
-"""The ordinary work of the processes, as actions: receive, reconcile, send, catch up, pass time.
+"""Normal work of the processes, as actions: receive, reconcile, send, catch up, pass time.
 
-Rules of this file: one class an action, its guard and its step beside it. A process is named as
-in ``ControlPlane.names``, an informer as in ``ControlPlane.streams``. A kubelet whose node is cut
-off goes on working from what it knows, but neither sends nor receives.
+Each action's class, guard and step function are defined here. Processes are named as in
+``ControlPlane.names``, informers as in ``ControlPlane.streams``. A kubelet on a partitioned node
+keeps working from its cache, but neither sends nor receives.
 """
 
 from __future__ import annotations
@@ -32,16 +32,15 @@ Moved = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
 
 CATCH_UP_MOST = 24
-"""Reconciles of one :class:`CatchUp` at most."""
+"""Maximum number of reconciles in one :class:`CatchUp`."""
 
 
 @frozen
 class CatchUp(Action):
-    """A process receives all that is under way to it, works through its queue, sends its writes.
+    """A process receives all pending events, works through its queue and sends its writes.
 
-    A sequence of smaller steps that often comes without anything in between.
-
-    ``process``: its name.
+    This bundles primitive steps that often occur without interleaving. ``process``: the process's
+    name.
     """
 
     process: ProcessName
@@ -54,7 +53,7 @@ class CatchUp(Action):
 class Receive(Action):
     """An informer receives its next event.
 
-    ``informer``: ``process/stream``.
+    ``informer``: the informer's name, as ``process/stream``.
     """
 
     informer: str
@@ -66,9 +65,9 @@ class Receive(Action):
 
 @frozen
 class Relist(Action):
-    """An informer whose watch was closed lists again.
+    """An informer whose watch was closed relists.
 
-    ``informer``: ``process/stream``.
+    ``informer``: the informer's name, as ``process/stream``.
     """
 
     informer: str
@@ -80,10 +79,10 @@ class Relist(Action):
 
 @frozen
 class Reconcile(Action):
-    """A process takes a key of its work queue, looks and decides.
+    """A process takes a key from its work queue and starts reconciling it.
 
-    ``process``: its name. ``key``: which, in words, ``default/web``; "" for the oldest that it
-    does not work on.
+    ``process``: the process's name. ``key``: the key as text, for example ``default/web``; "" for
+    the oldest key that is not being processed.
     """
 
     process: ProcessName
@@ -103,7 +102,7 @@ class Send(OfProgram):
 
 @frozen
 class ReceiveAnswer(OfProgram):
-    """A late answer reaches the program that waits for it."""
+    """A delayed response reaches the program that is waiting for it."""
 
     def sentence(self) -> str:
         return f"the answer to {request_of(self.process, self.key)} arrives"
@@ -111,9 +110,9 @@ class ReceiveAnswer(OfProgram):
 
 @frozen
 class Restart(Action):
-    """A process that is down starts again, and lists everything.
+    """A process that is down restarts and lists all of its streams.
 
-    ``process``: its name.
+    ``process``: the process's name.
     """
 
     process: ProcessName
@@ -123,12 +122,12 @@ class Restart(Action):
 
 
 def is_cut(plane: ControlPlane, process: ProcessName) -> bool:
-    """True for what runs on a node that the API server cannot reach."""
+    """Return whether the process runs on a node that is partitioned from the API server."""
     return bool(plane.cut) and _node_of(process) in plane.cut
 
 
 def _node_of(process: ProcessName) -> NodeName:
-    """The node that the process runs on; the name of the process for those that run on none."""
+    """Return the node that the process runs on, or the process's own name if it has no node."""
     return NodeName(process.removeprefix("kubelet-").removeprefix("kube-proxy-"))
 
 
@@ -137,12 +136,12 @@ def _processes(plane: ControlPlane) -> Domains:
 
 
 def _names_there(plane: ControlPlane, process: ProcessName) -> tuple[str, ...]:
-    """The names of the keys in the queue of a process, "" for the oldest that can be taken."""
+    """Return the names of the keys in a process's queue, with "" for the oldest available one."""
     queue = plane.processes[process].queue
     if len(queue) < 2:
         return ("",)
     if isinstance(plane.processes[process].memory, SchedulerMemory):
-        return ("",)  # its queue has an order of its own
+        return ("",)  # the scheduler orders its own queue
     return ("", *map(str, free_keys(plane.processes[process])[1:]))
 
 
@@ -183,7 +182,7 @@ def _why_not_relist(plane: ControlPlane, action: Relist) -> str | None:
 
 
 def _why_not_list(plane: ControlPlane, process: ProcessName, stream: str) -> str | None:
-    """A list is never older than what the process has seen of the stream."""
+    """Return why a list is impossible. It must never be older than what the process has seen."""
     served = plane.cache_for(process)
     if served is None:
         return "its API server is down"
@@ -196,7 +195,7 @@ def _why_not_reconcile(cast: Cast, plane: ControlPlane, action: Reconcile) -> st
 
 
 def _why_not_work(controller: Controller, plane: ControlPlane, key: str = "") -> str | None:
-    """Why the process cannot begin with this key, or any; nobody works before all was listed."""
+    """Return why the process cannot reconcile ``key`` (or any key). It must have listed first."""
     name, informers = controller.name, plane.informers
     why = why_not_reconcile(controller, plane.processes[name], key)
     for stream in () if why else plane.watched_by(controller):
@@ -206,7 +205,7 @@ def _why_not_work(controller: Controller, plane: ControlPlane, key: str = "") ->
 
 
 def why_not_send(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
-    """Why this program of the process has nothing for the API server, None when it has."""
+    """Return why this program has no request to send to the API server, or None if it has one."""
     programs = plane.processes[process].running
     running = programs.get(number) if programs else None
     if running is None:
@@ -226,10 +225,10 @@ def _why_not_answer(plane: ControlPlane, process: ProcessName, number: int) -> s
 
 
 ASKING = Programs(lambda *which: why_not_send(*which), "it asks for nothing")
-"""The programs that have something for the API server."""
+"""The programs that have a request to send to the API server."""
 
 ANSWERED = Programs(_why_not_answer, "no answer is under way to it")
-"""The programs to which an answer is under way."""
+"""The programs that have a response in flight."""
 
 
 def _why_not_restart(plane: ControlPlane, action: Restart) -> str | None:
@@ -308,7 +307,7 @@ def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[Control
 
 
 def work_rules(cast: Cast) -> tuple[Row[ControlPlane], ...]:
-    """The rules of ordinary work."""
+    """Return the rules for the normal work of processes."""
 
     def on_informer(plane: ControlPlane, action: Receive) -> Moved:
         name, stream = process_and_stream(action.informer)

@@ -36,9 +36,10 @@ Lessor = FrozenMap[LeaseId, Countdown]
 
 
 def is_primary(node: Node, was_primary: bool) -> bool:
-    """Return whether a member is the primary lessor: a leader that has applied earlier terms.
+    """Return whether a member is the primary lessor.
 
-    A deposed leader must not be primary, because its proposals are forwarded (etcd issue 15247).
+    It must be the leader and have applied all entries of earlier terms. A deposed leader must not
+    be primary, because its proposals are forwarded (etcd issue 15247).
     """
     return node.role is Role.LEADER and node.log.term_at(node.applied) == node.term
 

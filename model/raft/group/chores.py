@@ -15,7 +15,10 @@ from wavetank.model.world import Rule, Schedule, Steps
 
 @frozen
 class Sync(OfMember):
-    """A member's disk makes its pending writes durable; messages that waited for them are sent."""
+    """A member's disk makes its pending writes durable, and the waiting messages are sent.
+
+    With asynchronous storage writes, this completes only the oldest write.
+    """
 
     def sentence(self) -> str:
         return f"member {self.member} syncs its disk"
