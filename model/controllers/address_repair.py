@@ -46,7 +46,7 @@ def numbers_of(range_name: str, service: Service) -> tuple[int, ...]:
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Run one repair pass over the allocation range named ``key``."""
+    """Repair the allocation range named ``key`` once."""
     allocation: Response = yield Get(RangeAllocation.kind, key)
     if allocation.code == 404:
         return Reconciled(EVERY, "nothing was given yet")

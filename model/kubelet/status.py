@@ -1,7 +1,7 @@
-"""What a kubelet says of a pod: its phase, and the state of each container.
+"""Pod status generation: the pod's phase and the state of each container.
 
-Models ``getPhase`` and ``generateAPIPodStatus`` (pkg/kubelet/kubelet_pods.go). Rules of this file:
-it tells what is on the machine, not what the kubelet is about to do.
+Models ``getPhase`` and ``generateAPIPodStatus`` (pkg/kubelet/kubelet_pods.go). The status describes
+the current state of the machine, not what the kubelet is about to do.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ from wavetank.model.machines.life import KILLED, STOPPED
 from wavetank.model.machines.machine import Sandbox, with_containers
 
 EVICTED = "Evicted"
-"""Why a pod has failed that had to go."""
+"""Status reason of an evicted pod."""
 
 OVERDUE = "Pod was active on the node longer than the specified deadline"
 
 
 def phase_of(spec: PodSpec, containers: Mapping[str, ContainerRun]) -> str:
-    """Pending, Running, Succeeded or Failed, from the containers that are known, by name."""
+    """Return Pending, Running, Succeeded or Failed, given the known containers by name."""
     policy, new = spec.restart_policy, ContainerRun("")
     inits = [containers.get(c.name, new) for c in spec.init_containers if not c.restart_policy]
     mains = [containers.get(c.name, new) for c in spec.containers]
@@ -47,26 +47,27 @@ def phase_of(spec: PodSpec, containers: Mapping[str, ContainerRun]) -> str:
 
 
 def has_done_its_work(pod: Pod, sandbox: Sandbox) -> bool:
-    """Whether nothing but sidecars is left of the pod, if anything."""
+    """Return whether the pod has finished, ignoring sidecars that are still running."""
     return phase_of(pod.spec, {run.name: run for run in sandbox.containers}) in TERMINAL
 
 
 def _is_new(run: ContainerRun) -> bool:
-    """It waits, and has never run."""
+    """Return whether the container is waiting and has never run."""
     return run.state == "waiting" and run.exit_code is None
 
 
 def while_it_is_made(spec: PodSpec) -> str:
-    """Why the containers of such a pod wait, as long as nothing is wrong with themselves."""
+    """Return the default waiting reason for the pod's containers while it is being set up."""
     return "PodInitializing" if spec.init_containers else "ContainerCreating"
 
 
 def reported_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
-    """What the kubelet says of a pod whose containers are on its machine.
+    """Return the status that the kubelet reports for a pod on its machine.
 
-    It is not at its end while a sidecar still runs. It has an address once its volumes are there.
+    The phase is not terminal while a sidecar is running. The pod gets an IP once its volumes are
+    mounted.
     """
-    made = while_it_is_made(pod.spec)
+    default_reason = while_it_is_made(pod.spec)
     runs = {run.name: _as_told(run, pod.spec) for run in sandbox.containers}
     phase = phase_of(pod.spec, runs)
     if phase in TERMINAL and still_runs(sandbox):
@@ -74,25 +75,30 @@ def reported_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
     ready = sandbox.ready and not sandbox.gated and not sandbox.overdue
     status = with_ready(pod.status, ready, sandbox.ready_since)
     if sandbox.overdue:
-        said = (evolve(c, reason="PodFailed") if c.type == READY else c for c in status.conditions)
-        status = evolve(status, conditions=tuple(said))
-    is_made = any(
-        run.state != "waiting" or _waits(run, made).reason != made for run in runs.values()
+        conditions = (
+            evolve(c, reason="PodFailed") if c.type == READY else c for c in status.conditions
+        )
+        status = evolve(status, conditions=tuple(conditions))
+    is_set_up = any(
+        run.state != "waiting" or _waits(run, default_reason).reason != default_reason
+        for run in runs.values()
     )
     return evolve(
         status,
         phase=phase,
-        pod_ip=status.pod_ip or (pod_ip(sandbox.uid) if is_made else ""),
+        pod_ip=status.pod_ip or (pod_ip(sandbox.uid) if is_set_up else ""),
         start_time=sandbox.start_time,
-        container_statuses=_statuses(pod.spec.containers, runs, made),
-        init_container_statuses=_statuses(pod.spec.init_containers, runs, made),
+        container_statuses=_statuses(pod.spec.containers, runs, default_reason),
+        init_container_statuses=_statuses(pod.spec.init_containers, runs, default_reason),
     )
 
 
 def _as_told(run: ContainerRun, spec: PodSpec) -> ContainerRun:
-    """A container waits while its postStart hook runs, and between a failed probe and its restart.
+    """Return the container as reported in the status.
 
-    The API server would let none run again under OnFailure that was told to have ended well.
+    It is reported as waiting during its postStart hook, and between a failed probe and its restart.
+    Under OnFailure, the API server would not accept the restart of a container that was reported as
+    terminated successfully.
     """
     if run.starting == IN_ITS_HOOK:
         return evolve(run, state="waiting", held_up_by=while_it_is_made(spec))
@@ -102,15 +108,15 @@ def _as_told(run: ContainerRun, spec: PodSpec) -> ContainerRun:
 
 
 def still_runs(sandbox: Sandbox) -> bool:
-    """Whether any container of the pod does."""
+    """Return whether any of the pod's containers is running."""
     return any(run.state == "running" for run in sandbox.containers)
 
 
 def at_its_end(sandbox: Sandbox, now: int) -> Sandbox:
-    """The pod when nothing of it runs any more, nor ever will.
+    """Return the sandbox in its final state, with all containers stopped for good.
 
-    What ran has ended by SIGTERM if the pod has stopped, else by SIGKILL. What was never started
-    counts as killed, unless it was behind init containers.
+    Running containers exit by SIGTERM if the pod has stopped, otherwise by SIGKILL. Containers that
+    never started count as killed, unless the pod has init containers.
     """
     code = STOPPED if sandbox.state == "stopped" else KILLED
     has_inits = any(run.stage != "main" for run in sandbox.containers)
@@ -127,57 +133,61 @@ def at_its_end(sandbox: Sandbox, now: int) -> Sandbox:
 
 
 def last_status(pod: Pod, sandbox: Sandbox, now: int) -> PodStatus:
-    """What is said of a pod that is :func:`at_its_end`."""
+    """Return the terminal status of a pod; see :func:`at_its_end`."""
     sandbox = at_its_end(sandbox, now)
     status = reported_status(pod, sandbox)
     if sandbox.overdue:
         return failed(status, "DeadlineExceeded", OVERDUE)
     if sandbox.evicted:
-        why = Condition("DisruptionTarget", "True", sandbox.ready_since, "TerminationByKubelet")
-        others = (each for each in status.conditions if each.type != why.type)
-        return failed(evolve(status, conditions=(*others, why)), EVICTED, sandbox.evicted)
-    well = all(run.exit_code == 0 for run in sandbox.containers if run.stage == "main")
-    return evolve(status, phase="Succeeded" if well else "Failed")
+        disruption = Condition(
+            "DisruptionTarget", "True", sandbox.ready_since, "TerminationByKubelet"
+        )
+        others = (each for each in status.conditions if each.type != disruption.type)
+        return failed(evolve(status, conditions=(*others, disruption)), EVICTED, sandbox.evicted)
+    succeeded = all(run.exit_code == 0 for run in sandbox.containers if run.stage == "main")
+    return evolve(status, phase="Succeeded" if succeeded else "Failed")
 
 
 def failed(status: PodStatus, reason: str, message: str) -> PodStatus:
-    """As it is told when its kubelet has ended the pod, or never begins with it."""
+    """Return the status marked Failed, for a pod that the kubelet terminated or rejected."""
     return evolve(status, phase="Failed", reason=reason, rest=status.rest.set("message", message))
 
 
 def _statuses(
-    containers: Sequence[Container], runs: Mapping[str, ContainerRun], made: str
+    containers: Sequence[Container], runs: Mapping[str, ContainerRun], default_reason: str
 ) -> tuple[ContainerStatus, ...]:
-    return tuple(_status(c, runs[c.name], made) for c in containers if c.name in runs)
+    return tuple(_status(c, runs[c.name], default_reason) for c in containers if c.name in runs)
 
 
-def _status(container: Container, run: ContainerRun, made: str) -> ContainerStatus:
-    """When a run had begun is told only while nothing runs again."""
-    over = None
+def _status(container: Container, run: ContainerRun, default_reason: str) -> ContainerStatus:
+    """Return a container's status. A terminated run has a start time only until a restart is
+    due.
+    """
+    terminated = None
     if run.exit_code is not None:
         reason = run.ended_for or ("Error" if run.exit_code else "Completed")
         began = run.started_at if run.state == "ended" else None
-        over = Terminated(run.exit_code, reason, began, run.finished_at)
-    last = ContainerState(terminated=over)
+        terminated = Terminated(run.exit_code, reason, began, run.finished_at)
+    last = ContainerState(terminated=terminated)
     if run.state == "running":
         state = ContainerState(running=Running(run.started_at))
     elif run.state == "waiting":
-        state = ContainerState(waiting=_waits(run, made))
+        state = ContainerState(waiting=_waits(run, default_reason))
     else:
         state, last = last, ContainerState()
     ready = run.exit_code == 0 if run.stage == "init" else run.ready
-    more = Rest({"started": False}) if run.starting else NOTHING
-    return ContainerStatus(container.name, ready, run.restarts, container.image, state, last, more)
+    extra = Rest({"started": False}) if run.starting else NOTHING
+    return ContainerStatus(container.name, ready, run.restarts, container.image, state, last, extra)
 
 
-def _waits(run: ContainerRun, made: str) -> Waiting:
+def _waits(run: ContainerRun, default_reason: str) -> Waiting:
     if run.held_up_by:
         reason, _, message = run.held_up_by.partition(": ")
         return Waiting(reason, Rest({"message": message}))
-    return Waiting(made if run.exit_code is None else "CrashLoopBackOff")
+    return Waiting(default_reason if run.exit_code is None else "CrashLoopBackOff")
 
 
 def pod_ip(uid: str) -> str:
-    """An address that no other pod has had."""
+    """Return a pod IP derived from the UID, so that no IP is ever reused."""
     number = int(uid.rpartition("-")[2])
     return f"10.244.{number // 256}.{number % 256}"

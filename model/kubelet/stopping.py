@@ -1,10 +1,10 @@
-"""How the kubelet stops a pod: hooks, SIGTERM, SIGKILL; sidecars last.
+"""Graceful pod termination: preStop hooks, SIGTERM and SIGKILL, with sidecars stopped last.
 
-Models ``killPodWithSyncResult`` and ``terminationOrdering`` (pkg/kubelet/kuberuntime). Rules of
-this file: the grace period begins when the deletion is asked for, and hooks are part of it. A
-container is told to stop when its preStop hook has come to its end; a sidecar when, besides, those
-that come after it have stopped. Where it is not known what containers do, all of a pod stop at
-once. A pod's end is told, and its object goes, only when nothing of it runs.
+Models ``killPodWithSyncResult`` and ``terminationOrdering`` (pkg/kubelet/kuberuntime). The grace
+period starts when deletion is requested and includes the hooks. A container is signalled when its
+preStop hook finishes. A sidecar also waits until the containers after it have stopped. If the
+containers' behaviour is unknown, they all stop at once. The terminal status is reported, and the
+Pod object deleted, only when no container is running.
 """
 
 from __future__ import annotations
@@ -31,16 +31,16 @@ from wavetank.model.program import Program
 
 
 def terminate(view: View, pod: Pod, until: int) -> Program[Ask, Any, Reconciled | None]:
-    """Graceful termination, which may last ``until`` then; afterwards the object goes.
+    """Terminate a deleted pod gracefully by the deadline ``until``, then delete its object.
 
-    Who holds it with a finalizer is told first how it has ended.
+    If the pod has finalizers, its terminal status is written first.
     """
-    uid, said = pod.metadata.uid, pod.metadata.deletion_grace_period_seconds
-    grace = pod.spec.termination_grace_period_seconds if said is None else said
+    uid, deletion_grace = pod.metadata.uid, pod.metadata.deletion_grace_period_seconds
+    grace = pod.spec.termination_grace_period_seconds if deletion_grace is None else deletion_grace
     machine: Machine = yield Inspect()
     sandbox = machine.pods.get(uid)
-    is_owed = bool(pod.metadata.finalizers)
-    if sandbox is not None and not sandbox.containers:  # it was refused, and that was told
+    needs_status = bool(pod.metadata.finalizers)
+    if sandbox is not None and not sandbox.containers:  # rejected, and already reported
         yield KillPod(uid)
         sandbox = None
     if sandbox is not None:
@@ -48,13 +48,13 @@ def terminate(view: View, pod: Pod, until: int) -> Program[Ask, Any, Reconciled 
         if isinstance(stopped, Reconciled):
             return stopped
         sandbox = stopped
-    elif is_owed:  # it may have told so already, and the cache is behind
+    elif needs_status:  # it may be reported already, with the cache lagging
         live: Response = yield Get(Pod.kind, key_of(pod))
         if not live.ok:
             return None
-        is_owed = live.obj.metadata.uid == uid and not is_terminal(live.obj)
+        needs_status = live.obj.metadata.uid == uid and not is_terminal(live.obj)
         pod = evolve(pod, status=live.obj.status)
-    if is_owed:
+    if needs_status:
         status = last_status(pod, sandbox or taken_on(machine, pod, view.now), view.now)
         yield UpdateStatus(evolve(pod, status=status))
     yield removal(pod)
@@ -62,22 +62,22 @@ def terminate(view: View, pod: Pod, until: int) -> Program[Ask, Any, Reconciled 
 
 
 def removal(pod: Pod) -> Delete:
-    """Lets the object go, if it is still that of this pod."""
+    """Return the request that force-deletes the Pod object, with a UID precondition."""
     return Delete(Pod.kind, key_of(pod), uid=pod.metadata.uid, grace_period_seconds=0)
 
 
 def seconds_left(pod: Pod, sandbox: Sandbox, now: int) -> int | None:
-    """Of the pod's ``activeDeadlineSeconds``, None where it has none."""
-    most: int | None = pod.spec.rest.get("activeDeadlineSeconds")
-    return None if most is None else sandbox.start_time + most - now
+    """Return the seconds left of the pod's ``activeDeadlineSeconds``, or None if it has none."""
+    deadline: int | None = pod.spec.rest.get("activeDeadlineSeconds")
+    return None if deadline is None else sandbox.start_time + deadline - now
 
 
 def with_its_end(pod: Pod, sandbox: Sandbox, now: int) -> Sandbox:
-    """It stops from now on if only sidecars are left of it, or if its deadline has passed."""
+    """Return the sandbox marked as stopping if only sidecars remain or its deadline has passed."""
     if has_done_its_work(pod, sandbox):
         if still_runs(sandbox):
             return evolve(sandbox, stops_since=now)
-        runs = (  # a sidecar in its back-off waits no longer
+        runs = (  # a sidecar in backoff is not restarted
             evolve(run, state="ended") if run.finished_at is not None else run
             for run in sandbox.containers
         )
@@ -92,12 +92,15 @@ def with_its_end(pod: Pod, sandbox: Sandbox, now: int) -> Sandbox:
 def wind_down(
     pod: Pod, sandbox: Sandbox, since: int, now: int
 ) -> Program[Ask, Any, Reconciled | None]:
-    """Stop a pod that nobody has deleted, and tell its end; that is noted for a stale cache."""
+    """Stop a pod that has not been deleted, and report its terminal status.
+
+    The result is also recorded on the machine, in case the cache is stale.
+    """
     stopped = yield from stop(pod, sandbox, since, pod.spec.termination_grace_period_seconds, now)
     if isinstance(stopped, Reconciled):
         return stopped
     yield Note(at_its_end(stopped, now))
-    if not is_terminal(pod):  # a static pod comes here for ever
+    if not is_terminal(pod):  # a static pod reaches this on every sync
         yield UpdateStatus(told(evolve(pod, status=last_status(pod, stopped, now))))
     return None
 
@@ -105,15 +108,16 @@ def wind_down(
 def stop(
     pod: Pod, sandbox: Sandbox, since: int, grace: int, now: int
 ) -> Program[Ask, Any, Reconciled | Sandbox]:
-    """Go on with a stop that has ``grace`` seconds from ``since`` on.
+    """Advance a pod's shutdown, whose grace period of ``grace`` seconds started at ``since``.
 
-    Gives when to look again; in the end the pod as it was before it was cleared away.
+    Return the requeue delay while the shutdown is in progress. When it is over, return the sandbox
+    as it was before its removal.
     """
     uid, hook = sandbox.uid, min(longest_pre_stop(pod, sandbox), grace)
     deadline = since + (max(grace, hook + LEFT_AFTER_HOOK) if hook else grace)
     if now < deadline and sandbox.is_known:
         yield StopPod(uid)
-        for _ in sandbox.containers:  # some stop at once, and it is the next one's turn
+        for _ in sandbox.containers:  # a container may stop immediately, unblocking the next
             for run in next_to_stop(sandbox):
                 begins = since if run.stage == "sidecar" else now
                 ends = min(begins + _pre_stop(pod, run), since + grace)
@@ -128,7 +132,8 @@ def stop(
         yield StopPod(uid)
     sandbox = yield from note_verdicts(pod, (yield Inspect()).pods[uid], now)
     is_probed = any(container_named(pod, run.name).readiness_probe for run in sandbox.containers)
-    if is_probed or not (sandbox.is_known and is_deleting(pod)):  # only probes tell before the end
+    # For a deleted pod with known behaviour, only readiness probes cause interim reports.
+    if is_probed or not (sandbox.is_known and is_deleting(pod)):
         yield from report(pod, sandbox)
     return Reconciled(min((deadline - now, *until_probes_turn(pod, sandbox, now))))
 
@@ -138,11 +143,11 @@ def _pre_stop(pod: Pod, run: ContainerRun) -> int:
 
 
 def longest_pre_stop(pod: Pod, sandbox: Sandbox) -> int:
-    """Seconds until the last preStop hook of its containers has come to its end."""
+    """Return the duration of the pod's longest preStop hook, in seconds."""
     return max(_pre_stop(pod, run) for run in sandbox.containers)
 
 
 def next_to_stop(sandbox: Sandbox) -> list[ContainerRun]:
-    """The containers that are told now: all but sidecars, then the sidecars, the last one first."""
+    """Return the containers to stop now: all non-sidecars, or else the last running sidecar."""
     running = [run for run in sandbox.containers if run.state == "running"]
     return [run for run in running if run.stage != "sidecar"] or running[-1:]

@@ -1,1 +1,1 @@
-"""The scheduler: its queue, its cache of assumed pods, its filters and its scores."""
+"""The scheduler: scheduling queue, cache of assumed pods, and filter and score plugins."""

@@ -1,7 +1,7 @@
-"""Inter-pod affinity: near which pods a pod runs, and which pods it keeps away from.
+"""InterPodAffinity plugin: pod affinity and anti-affinity.
 
-Models ``plugins/interpodaffinity``. Rules of this file: what runs already is counted before the
-nodes are looked at, by the values of a node label (*domains*); a node then only looks its own up.
+Models ``plugins/interpodaffinity``. Existing pods are first counted per *domain* (a value of the
+topology label). Filtering a node then only looks up that node's own domains.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from wavetank.model.scheduler.tally import tally
 from wavetank.model.scheduler.terms import AWAY, NEAR, PREFERRED, Namespaces, Term, terms_of
 
 Domains: TypeAlias = tuple[str, Mapping[str, int]]
-"""A label of nodes, and by its values a number of pods."""
+"""A topology key, and the number of pods for each of its values."""
 
 TOO_FAR = never("node(s) didn't match pod affinity rules")
 TOO_NEAR = Refusal(("node(s) didn't match pod anti-affinity rules",))
@@ -28,11 +28,12 @@ NOT_WANTED = Refusal(("node(s) didn't satisfy existing pods anti-affinity rules"
 
 @frozen
 class Counts:
-    """What runs where, as one pod sees it; one entry a term.
+    """PreFilter state for one pod: existing pods by domain, with one entry per term.
 
-    ``forbidden``: pods that will not have this one near. ``near``: pods that all of its required
-    affinity terms speak of. ``away``: pods that an anti-affinity term of it speaks of.
-    ``is_first``: none of ``near`` runs anywhere, and it is such a pod itself.
+    - ``forbidden``: pods whose anti-affinity matches this pod.
+    - ``near``: pods that match all of this pod's required affinity terms.
+    - ``away``: pods that match one of this pod's anti-affinity terms.
+    - ``is_first``: no pod matches the affinity terms yet, and this pod matches them itself.
     """
 
     forbidden: tuple[Domains, ...]
@@ -42,7 +43,7 @@ class Counts:
 
 
 def count(pod: Pod, snapshot: Snapshot) -> Counts | None:
-    """PreFilter; None where nothing is required, by the pod or of it."""
+    """PreFilter: count the relevant pods. Return None if no required term involves this pod."""
     own, others = terms_of(pod), _terms_about(pod, snapshot)
     if not own and not others:
         return None
@@ -50,13 +51,13 @@ def count(pod: Pod, snapshot: Snapshot) -> Counts | None:
     near = tuple(_spoken_of(wanted, term.topology_key, snapshot) for term in wanted)
     away = tuple(_spoken_of((t,), t.topology_key, snapshot) for t in own if t.sort == AWAY)
     forbidden = tuple(_having(term, snapshot) for term in others if term.sort == AWAY)
-    is_such = all(term.is_about(pod, snapshot.namespaces) for term in wanted)
-    is_first = is_such and not any(pods for _, pods in near)
+    matches_itself = all(term.is_about(pod, snapshot.namespaces) for term in wanted)
+    is_first = matches_itself and not any(pods for _, pods in near)
     return Counts(forbidden, near, away, is_first) if forbidden or near or away else None
 
 
 def inter_pod_affinity(pod: Pod, info: NodeInfo, counts: Counts) -> Refusal | None:
-    """Required affinity and anti-affinity, the anti-affinity of those already there included."""
+    """Filter: check required affinity and anti-affinity, including that of existing pods."""
     labels = info.node.metadata.labels
     for key, pods in counts.near:
         if key not in labels or not (counts.is_first or labels[key] in pods):
@@ -73,38 +74,39 @@ def inter_pod_affinity(pod: Pod, info: NodeInfo, counts: Counts) -> Refusal | No
 def preferred_weights(
     pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot, required_weight: int
 ) -> list[int] | None:
-    """For each node the weights of the terms that speak of what runs in its domains.
+    """Score: return each node's sum of the weights of the terms matched in its domains.
 
-    ``required_weight``: what the required affinity of a pod that is there counts. None without any.
+    ``required_weight`` is the weight given to an existing pod's required affinity. Return None if
+    no term applies.
     """
-    weighed = [
+    weighted = [
         (term.weight, _spoken_of((term,), term.topology_key, snapshot))
         for term in terms_of(pod)
         if term.sort == PREFERRED
     ]
-    weighed += [
+    weighted += [
         (required_weight if term.sort == NEAR else term.weight, _having(term, snapshot))
         for term in _terms_about(pod, snapshot)
         if term.sort != AWAY
     ]
-    if not weighed:
+    if not weighted:
         return None
     raw = [0] * len(nodes)
-    for weight, (key, pods) in weighed:
-        for at, info in enumerate(nodes):
+    for weight, (key, pods) in weighted:
+        for index, info in enumerate(nodes):
             domain = info.node.metadata.labels.get(key)
             if domain is not None:
-                raw[at] += weight * pods.get(domain, 0)
+                raw[index] += weight * pods.get(domain, 0)
     return raw
 
 
 @once
 def _terms_about(pod: Pod, snapshot: Snapshot) -> list[Term]:
-    """What pods that run say about this one, each term once."""
+    """Return the distinct terms of existing pods that match this pod."""
     if not snapshot.has_affinity:
         return []
-    said, values = tally(_terms_on, None, snapshot.nodes), set(pod.metadata.labels.values())
-    return [t for t in said if t.values <= values and t.is_about(pod, snapshot.namespaces)]
+    terms, values = tally(_terms_on, None, snapshot.nodes), set(pod.metadata.labels.values())
+    return [t for t in terms if t.values <= values and t.is_about(pod, snapshot.namespaces)]
 
 
 def _terms_on(_: None, info: NodeInfo) -> Iterable[tuple[Term, int]]:
@@ -112,7 +114,7 @@ def _terms_on(_: None, info: NodeInfo) -> Iterable[tuple[Term, int]]:
 
 
 def _having(term: Term, snapshot: Snapshot) -> Domains:
-    """Where the pods run that have this term."""
+    """Count the pods that have this term, by domain."""
     return term.topology_key, tally(_having_on, term, snapshot.nodes)
 
 
@@ -123,14 +125,14 @@ def _having_on(term: Term, info: NodeInfo) -> Iterable[tuple[str, int]]:
 
 
 def _spoken_of(terms: tuple[Term, ...], key: str, snapshot: Snapshot) -> Domains:
-    """Where the pods run that all of these terms speak of."""
+    """Count the pods that match all of these terms, by domain."""
     return key, tally(_spoken_of_on, (terms, key, snapshot.namespaces), snapshot.nodes)
 
 
 def _spoken_of_on(
-    asked: tuple[tuple[Term, ...], str, Namespaces], info: NodeInfo
+    query: tuple[tuple[Term, ...], str, Namespaces], info: NodeInfo
 ) -> Iterable[tuple[str, int]]:
-    terms, key, namespaces = asked
+    terms, key, namespaces = query
     pods = info.labelled(terms[0].selector)
     if not pods or key not in info.node.metadata.labels:
         return ()

@@ -1,8 +1,8 @@
-"""From the choice of a node to the binding: assume, Reserve, Permit, PreBind, Bind, PostBind.
+"""Binding cycle: assume, Reserve, Permit, PreBind, Bind and PostBind.
 
-Models ``bindingCycle`` and ``handleBindingCycleError`` (pkg/scheduler/schedule_one.go). Rules of
-this file: a failure at any point ends in :func:`give_up`. Whoever waits keeps its room, and is
-looked at again through the work queue.
+Models ``bindingCycle`` and ``handleBindingCycleError`` (pkg/scheduler/schedule_one.go). A failure
+at any point is handled by :func:`give_up`. A waiting pod keeps its reserved resources and is
+rechecked through the work queue.
 """
 
 from __future__ import annotations
@@ -40,11 +40,13 @@ from wavetank.model.scheduler.unschedulable import ERROR, report
 from wavetank.model.scheduler.volumes import open_claims, wait_for_claims
 
 WAIT_MAX = 900
-"""Seconds that a pod waits at Permit at most, whatever the plugin says."""
+"""Maximum seconds that a pod waits at Permit, whatever timeout the plugin requests."""
 
 
 def assume(view: View, memory: Memory, profile: Profile, pod: Pod, node: str) -> Reconciling:
-    """The pod counts on the node from now on; the binding cycle goes on beside the next pod."""
+    """Assume the pod on the node and run Reserve. Binding proceeds concurrently with the next
+    pod.
+    """
     key = key_of(pod)
     is_slow = bool(memory.plugins or open_claims(view, pod))
     assumed = Assumed(pod.metadata.uid, node, view.now, is_slow=is_slow)
@@ -53,30 +55,30 @@ def assume(view: View, memory: Memory, profile: Profile, pod: Pod, node: str) ->
     if is_slow:
         yield Tell(Reserves(key, node, view, memory))
         yield Enqueue(waiting_pods(memory))
-    name, said = _asked("reserve", view, memory, profile, pod)
-    if isinstance(said, Refusal):
-        return (yield from give_up(view, profile, pod, node, name, said))
+    name, result = _asked("reserve", view, memory, profile, pod)
+    if isinstance(result, Refusal):
+        return (yield from give_up(view, profile, pod, node, name, result))
     return (yield from go_on(view, memory, profile, pod))
 
 
 def go_on(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconciling:
-    """Begin the binding cycle of an assumed pod, unless it has to wait or has waited too long."""
+    """Start the binding cycle of an assumed pod, unless it must wait or has timed out."""
     key = key_of(pod)
     assumed = memory.assumed[key]
     node = assumed.node_name
     if assumed.waits_for == VOLUME_BINDING:
         seconds = profile.config.bind_timeout_seconds
-        name, said = VOLUME_BINDING, wait_for_claims(view, pod, assumed, seconds)
+        name, result = VOLUME_BINDING, wait_for_claims(view, pod, assumed, seconds)
     else:
-        name, said = _asked("permit", view, memory, profile, pod)
-    if isinstance(said, Wait):
-        left = assumed.bound_at + said.seconds - view.now
-        if left > 0:
+        name, result = _asked("permit", view, memory, profile, pod)
+    if isinstance(result, Wait):
+        remaining = assumed.bound_at + result.seconds - view.now
+        if remaining > 0:
             yield Remember(_waiting(memory, pod, name))
-            return Reconciled(left, f"assumed on {node}, it waits for {name}")
-        said = Refusal((f"it has waited for {name} for {said.seconds} s",))
-    if said is not None:
-        return (yield from give_up(view, profile, pod, node, name, said))
+            return Reconciled(remaining, f"assumed on {node}, it waits for {name}")
+        result = Refusal((f"it has waited for {name} for {result.seconds} s",))
+    if result is not None:
+        return (yield from give_up(view, profile, pod, node, name, result))
     if assumed.waits_for:
         yield Remember(_waiting(memory, pod, ""))
     yield Spawn(bind, (view, key, node))
@@ -86,16 +88,20 @@ def go_on(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconciling
 def _asked(
     point: str, view: View, memory: Memory, profile: Profile, pod: Pod
 ) -> tuple[str, Refusal | Wait | None]:
-    """The first plugin that refuses, else the least patient of those that let the pod wait."""
+    """Run an extension point. Return the first rejection, or else the shortest wait, with its
+    plugin.
+    """
     waits, node = {}, memory.assumed[key_of(pod)].node_name
-    for plugin, ask in profile.at[point]:
+    for plugin, run_plugin in profile.at[point]:
         snapshot = snapshot_of(view, memory)
         info = snapshot.named(node)
-        said = Refusal((f"node {node} is gone",)) if info is None else ask(pod, info, snapshot)
-        if isinstance(said, Refusal):
-            return plugin.name, said
-        if said is not None:
-            waits[min(said.seconds, WAIT_MAX)] = plugin.name
+        result = (
+            Refusal((f"node {node} is gone",)) if info is None else run_plugin(pod, info, snapshot)
+        )
+        if isinstance(result, Refusal):
+            return plugin.name, result
+        if result is not None:
+            waits[min(result.seconds, WAIT_MAX)] = plugin.name
     return next(((waits[seconds], Wait(seconds)) for seconds in sorted(waits)), ("", None))
 
 
@@ -114,7 +120,7 @@ def _waiting(memory: Memory, pod: Pod, plugin: str) -> Memory:
 
 @program
 def bind(view: View, key: str, node: str) -> Reconciling:
-    """One binding cycle. It is left while claims are being bound, and begun anew when they are."""
+    """Run one binding cycle. It exits while claims are being bound, and restarts once they are."""
     pod = view.get(Pod, key)
     profile = None if pod is None else profile_for((yield Recall()), pod)
     assert pod is not None and profile is not None
@@ -133,24 +139,24 @@ def bind(view: View, key: str, node: str) -> Reconciling:
 def give_up(
     view: View, profile: Profile, pod: Pod, node: str, plugin: str, refusal: Refusal
 ) -> Reconciling:
-    """Unreserve, last plugin first. The pod backs off, and its room is offered to the others."""
+    """Run Unreserve in reverse order, put the pod in backoff, and wake pods that may now fit."""
     for _, unreserve in reversed(profile.at["unreserve"]):
         yield from unreserve(view, pod, node)
-    key, why = key_of(pod), ", ".join(refusal.reasons)
-    yield from report(view, pod, ERROR, why)
+    key, message = key_of(pod), ", ".join(refusal.reasons)
+    yield from report(view, pod, ERROR, message)
     memory: Memory = yield Recall()
     assumed = _assumed(memory, pod)
     if assumed is None:
-        return Reconciled(note=why)
-    now: View = yield Look()
-    if not is_settled(assumed, now.get(Pod, key)):
-        memory = with_failure(memory, pod, now.now, (plugin,), is_error=True)
+        return Reconciled(note=message)
+    latest: View = yield Look()
+    if not is_settled(assumed, latest.get(Pod, key)):
+        memory = with_failure(memory, pod, latest.now, (plugin,), is_error=True)
     memory = forget(memory, key)
     yield Remember(memory)
-    yield Enqueue(woken_by_room(memory, now, pod, node))
-    return Reconciled(backoff_left(memory, key, now.now), why)
+    yield Enqueue(woken_by_room(memory, latest, pod, node))
+    return Reconciled(backoff_left(memory, key, latest.now), message)
 
 
 def forget(memory: Memory, key: str) -> Memory:
-    """The pod holds no room any longer (``ForgetPod``)."""
+    """Remove the assumed pod, releasing its resources (``ForgetPod``)."""
     return evolve(memory, assumed=memory.assumed.discard(key))

@@ -1,7 +1,7 @@
-"""From what a scheduler's informers show, and what it has assumed, to the snapshot of a cycle.
+"""Scheduler cache: builds each cycle's snapshot from the informers and the assumed pods.
 
-Models ``internal/cache`` (``UpdateSnapshot``). Rules of this file: only the nodes on which
-something has changed since the last snapshot are made anew; the result is that of making all anew.
+Models ``internal/cache`` (``UpdateSnapshot``). Only nodes that changed since the last snapshot are
+rebuilt; the result equals that of a full rebuild.
 """
 
 from __future__ import annotations
@@ -27,23 +27,24 @@ from wavetank.model.scheduler.storage import storage_of
 
 
 def assumed_pod_expired(bound_at: int, now: int) -> bool:
-    """Whether an assumed pod is forgotten although its binding was not seen: never.
+    """Return whether an assumed pod expires before its binding is observed: always False.
 
-    Up to 1.22 it was after 30 seconds (kubernetes/kubernetes#106361, #110925).
+    In Kubernetes 1.22 and earlier it expires after 30 seconds (kubernetes/kubernetes#106361,
+    #110925).
     """
     return False
 
 
 def is_settled(assumed: Assumed, pod: Pod | None) -> bool:
-    """Whether the cache shows what has become of an assumed pod.
+    """Return whether the cache shows an assumed pod as bound or deleted.
 
-    ``pod``: what bears its name there; with another uid it is another pod, and that one is gone.
+    ``pod`` is the cached pod of that name. A different UID means that the assumed pod was deleted.
     """
     return pod is None or pod.metadata.uid != assumed.uid or bool(pod.spec.node_name)
 
 
 def current(view: View, memory: Memory, now: int) -> Memory:
-    """The memory without what the cache shows by now, and without what has expired."""
+    """Return the memory without the assumed pods that are settled or have expired."""
     assumed, pods = memory.assumed, view.cache(Pod).objects
     for key, each in memory.assumed.items():
         cached = pods.get(key)
@@ -54,39 +55,39 @@ def current(view: View, memory: Memory, now: int) -> Memory:
 
 
 def snapshot_of(view: View, memory: Memory) -> Snapshot:
-    """What the scheduler believes of the nodes: what its cache shows, and what it has assumed."""
+    """Return the scheduler's snapshot: its cached objects plus the assumed pods."""
     pods = view.cache(Pod)
-    shown = _shown(view.cache(Node), pods)
-    further = [view.cache(kind) for kind in view.kinds if kind not in (Pod.kind, Node.kind)]
-    if further:
-        around = _around(*further)
-        shown = evolve(around, nodes=shown.nodes, has_affinity=shown.has_affinity)
-        shown = shown if "StorageClass" in view.kinds else evolve(shown, storage=None)
+    snapshot = _shown(view.cache(Node), pods)
+    other_caches = [view.cache(kind) for kind in view.kinds if kind not in (Pod.kind, Node.kind)]
+    if other_caches:
+        around = _around(*other_caches)
+        snapshot = evolve(around, nodes=snapshot.nodes, has_affinity=snapshot.has_affinity)
+        snapshot = snapshot if "StorageClass" in view.kinds else evolve(snapshot, storage=None)
     assumed = current(view, memory, view.now).assumed
-    there = [(pods[key].obj, each.node_name) for key, each in assumed.items()]
-    return with_assumed(shown, there) if there else shown
+    placements = [(pods[key].obj, each.node_name) for key, each in assumed.items()]
+    return with_assumed(snapshot, placements) if placements else snapshot
 
 
 @once
 def _around(*caches: Cache) -> Snapshot:
-    """All but nodes and pods."""
+    """Return a snapshot of all objects other than nodes and pods."""
     objects = [cached.obj for each in caches for cached in each.values()]
     return evolve(snapshot_of_objects(objects), storage=storage_of(objects, is_whole=True))
 
 
 @cache
 def _last() -> list[tuple[Cache, Cache, Snapshot]]:
-    """The one place for the nodes and pods that were last asked about, with their snapshot."""
+    """Return the single-slot memo of the last node cache, pod cache and snapshot."""
     return [(Cache(), Cache(), Snapshot((), has_affinity=False))]
 
 
 def _shown(nodes: Cache, pods: Cache) -> Snapshot:
-    had_nodes, had_pods, snapshot = _last()[0]
+    old_nodes, old_pods, snapshot = _last()[0]
     names: set[str] = set()
-    if nodes is not had_nodes:
-        names.update(name for name, _, _ in nodes.objects.changes_from(had_nodes.objects))
-    if pods is not had_pods:
-        for _, was, now in pods.objects.changes_from(had_pods.objects):
+    if nodes is not old_nodes:
+        names.update(name for name, _, _ in nodes.objects.changes_from(old_nodes.objects))
+    if pods is not old_pods:
+        for _, was, now in pods.objects.changes_from(old_pods.objects):
             names.update(each.obj.spec.node_name for each in (was, now) if each is not None)
     changed = {name: _info(name, nodes, pods) for name in sorted(names) if name}
     snapshot = with_nodes(snapshot, changed) if changed else snapshot
@@ -97,5 +98,5 @@ def _shown(nodes: Cache, pods: Cache) -> Snapshot:
 def _info(name: str, nodes: Cache, pods: Cache) -> NodeInfo | None:
     if name not in nodes:
         return None
-    there = [pod for pod in pods.on_node(name) if not is_terminal(pod)]
-    return with_pods(NodeInfo(nodes[name].obj), there)
+    node_pods = [pod for pod in pods.on_node(name) if not is_terminal(pod)]
+    return with_pods(NodeInfo(nodes[name].obj), node_pods)

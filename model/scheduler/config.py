@@ -1,7 +1,7 @@
-"""What a scheduler is set up with: its profiles, and the arguments of their plugins.
+"""Scheduler configuration: profiles and plugin arguments.
 
-Models ``KubeSchedulerConfiguration`` (kubescheduler.config.k8s.io/v1). Rules of this file: data
-only, so that it is part of a world's configuration and of its traces; defaults are Kubernetes'.
+Models ``KubeSchedulerConfiguration`` (kubescheduler.config.k8s.io/v1), with the Kubernetes
+defaults. It is plain data, so that it can be part of a simulation's configuration and traces.
 """
 
 from __future__ import annotations
@@ -20,19 +20,30 @@ STRATEGIES = ("LeastAllocated", "MostAllocated", "RequestedToCapacityRatio")
 
 @frozen(cache_hash=True)
 class ProfileConfig:
-    """How the pods are scheduled that have this ``scheduler_name``.
+    """A scheduling profile.
 
-    ``release``: "current" or "1.20". ``disabled``: plugins (``ImageLocality``), or one extension
-    point of them (``score/TaintToleration``, ``score/*``). ``weights``: of scores, by plugin.
-    ``percentage_of_nodes_to_score``: 0 lets it fall from 50 to 5 as the cluster grows.
+    - ``scheduler_name``: the profile schedules the pods with this schedulerName.
+    - ``release``: "current" or "1.20".
+    - ``disabled``: disabled plugins (``ImageLocality``) or extension points of plugins
+      (``score/TaintToleration``, ``score/*``).
+    - ``weights``: score weights by plugin.
+    - ``percentage_of_nodes_to_score``: 0 is adaptive, falling from 50 to 5 as the cluster grows.
 
-    NodeResourcesFit: ``scoring_strategy``; ``resources``: their weights in it; ``shape``: points
-    (utilization in percent, score up to 10), ascending; ``ignored_resources``: extended ones, or
-    groups of them, that the filter passes over. NodeResourcesBalancedAllocation:
-    ``balanced_resources``. NodeAffinity: ``added_affinity``, for every pod. InterPodAffinity:
-    ``hard_pod_affinity_weight``. PodTopologySpread: ``default_constraints``, for pods without any;
-    None: the system's. VolumeBinding: ``bind_timeout_seconds``. DefaultPreemption:
-    ``min_candidate_nodes_percentage``, ``min_candidate_nodes_absolute``.
+    Arguments of NodeResourcesFit:
+
+    - ``scoring_strategy``, ``resources``: the strategy, and the weight of each resource in it.
+    - ``shape``: ascending (utilization in percent, score up to 10) points.
+    - ``ignored_resources``: extended resources, or groups of them, that the filter ignores.
+
+    Arguments of other plugins:
+
+    - ``balanced_resources``: for NodeResourcesBalancedAllocation.
+    - ``added_affinity``: for NodeAffinity; applies to every pod.
+    - ``hard_pod_affinity_weight``: for InterPodAffinity.
+    - ``default_constraints``: for PodTopologySpread; applies to pods without constraints. None
+      means the system defaults.
+    - ``bind_timeout_seconds``: for VolumeBinding.
+    - ``min_candidate_nodes_percentage``, ``min_candidate_nodes_absolute``: for DefaultPreemption.
     """
 
     scheduler_name: str = DEFAULT_SCHEDULER
@@ -55,10 +66,12 @@ class ProfileConfig:
 
 @frozen(cache_hash=True)
 class SchedulerConfig:
-    """One scheduler, with one cache and one queue for all of its ``profiles``.
+    """Configuration of one scheduler.
 
-    A pod that has failed backs off for ``pod_initial_backoff_seconds``, twice as long each further
-    time, up to ``pod_max_backoff_seconds``.
+    - ``profiles``: its profiles, which share one cache and one queue.
+    - ``pod_initial_backoff_seconds``: a pod's backoff after its first failed attempt. It doubles
+      with each further failure.
+    - ``pod_max_backoff_seconds``: the maximum backoff.
     """
 
     profiles: tuple[ProfileConfig, ...] = field(default=(ProfileConfig(),), validator=min_len(1))

@@ -1,8 +1,7 @@
-"""Where a pod goes: filter the nodes, score those that are left, take the best.
+"""Node selection: filters the nodes, scores the feasible ones and picks the best.
 
-Models ``schedulePod`` (pkg/scheduler/schedule_one.go). Rules of this file: among nodes of equal
-score the first that was looked at is taken: the real scheduler draws, and which of equals it is
-never matters to what must hold.
+Models ``schedulePod`` (pkg/scheduler/schedule_one.go). Ties go to the first node evaluated. The
+real scheduler picks at random, but no invariant depends on that choice.
 """
 
 from __future__ import annotations
@@ -19,13 +18,18 @@ from wavetank.model.scheduler.refusal import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 
 AT_LEAST = 100
-"""Nodes that fit which are looked for, whatever the percentage."""
+"""Minimum number of feasible nodes to search for, whatever the percentage."""
 
 
 @frozen
 class Decision:
-    """``node``: "" when the pod fits nowhere. ``refusals``: by node; ``plugins``: that made them,
-    ascending. ``looked_at``: how many nodes."""
+    """Result of node selection for one pod.
+
+    - ``node``: the selected node, or "" if the pod fits nowhere.
+    - ``refusals``: the rejection of each infeasible node.
+    - ``plugins``: the sorted names of the plugins that rejected a node.
+    - ``looked_at``: the number of nodes evaluated.
+    """
 
     node: str
     refusals: Mapping[str, Refusal]
@@ -34,7 +38,7 @@ class Decision:
 
 
 def nodes_to_find(nodes: int, percentage: int) -> int:
-    """After how many that fit the search ends in a cluster of so many nodes."""
+    """Return the number of feasible nodes at which the search stops, for this cluster size."""
     return max(AT_LEAST, nodes * (percentage or max(5, 50 - nodes // 125)) // 100)
 
 
@@ -47,36 +51,37 @@ def decide(
     among: Iterable[NodeInfo] | None = None,
     enough: int | None = None,
 ) -> Decision:
-    """The best node for the pod; before all the one where room was made for it.
+    """Select the best node for the pod, trying its nominated node first.
 
-    ``nominated``: pods for which room is being made on the nodes that their status names.
-    ``among``: the nodes to look at, in this order, until ``enough`` of them fit; None: all.
+    ``nominated`` are the pods with a nominated node in their status. ``among`` gives the nodes to
+    evaluate, in order, and the search stops once ``enough`` are feasible. For either, None means
+    all.
     """
-    waited_for = {each.status.nominated_node_name for each in nominated}
-    beside = Preemption(pod, snapshot, nominated, profile=profile)
+    nominated_nodes = {each.status.nominated_node_name for each in nominated}
+    with_nominated = Preemption(pod, snapshot, nominated, profile=profile)
     chosen = snapshot.named(pod.status.nominated_node_name)
-    if chosen and beside.refuses(chosen) is None:
+    if chosen and with_nominated.refuses(chosen) is None:
         return Decision(chosen.name, {}, (), 0)
     rows = prepared(profile, pod, snapshot)
     refusals: dict[str, Refusal] = {}
     plugins: set[str] = set()
-    fitting: list[NodeInfo] = []
+    feasible: list[NodeInfo] = []
     for info in snapshot.nodes if among is None else among:
-        if info.name in waited_for:
-            plugin, refusal = beside.first_refusal(info)
+        if info.name in nominated_nodes:
+            plugin, refusal = with_nominated.first_refusal(info)
         else:
             plugin, refusal = first_refusal(rows, pod, info)
         if refusal is not None:
             refusals[info.name] = refusal
             plugins.add(plugin)
             continue
-        fitting.append(info)
-        if len(fitting) == enough:
+        feasible.append(info)
+        if len(feasible) == enough:
             break
-    node = fitting[0].name if fitting else ""
-    if len(fitting) > 1:
-        totals = [0] * len(fitting)
-        for _, points in profile.scores(pod, fitting, snapshot):
+    node = feasible[0].name if feasible else ""
+    if len(feasible) > 1:
+        totals = [0] * len(feasible)
+        for _, points in profile.scores(pod, feasible, snapshot):
             totals = list(map(add, totals, points))
-        node = fitting[totals.index(max(totals))].name
-    return Decision(node, refusals, tuple(sorted(plugins)), len(fitting) + len(refusals))
+        node = feasible[totals.index(max(totals))].name
+    return Decision(node, refusals, tuple(sorted(plugins)), len(feasible) + len(refusals))

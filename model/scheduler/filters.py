@@ -1,8 +1,8 @@
-"""The filters that look at one node alone: why a pod cannot run there.
+"""Filter plugins that depend only on the pod and a single node.
 
-Models NodeUnschedulable, NodeName, TaintToleration, NodeAffinity, NodePorts and NodeResourcesFit.
-Rules of this file: a filter sees the pod, the node and what its PreFilter has found, which stands
-before it here.
+Models NodeUnschedulable, NodeName, TaintToleration, NodeAffinity, NodePorts and NodeResourcesFit. A
+filter receives the pod, the node and its PreFilter state. In this file each PreFilter precedes its
+filter.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ EVERY_ADDRESS = frozenset({"", "0.0.0.0"})
 
 
 def node_unschedulable(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
-    """A cordoned node takes no pods but those that tolerate it."""
+    """Filter: reject a cordoned node unless the pod tolerates the unschedulable taint."""
     if not info.node.spec.unschedulable:
         return None
     tolerated = untolerated((UNSCHEDULABLE,), pod.spec.tolerations) is None
@@ -30,14 +30,14 @@ def node_unschedulable(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal 
 
 
 def node_name(pod: Pod, info: NodeInfo, name: str) -> Refusal | None:
-    """A pod that names its node runs nowhere else."""
+    """Filter: reject every node except the one in the pod's ``spec.nodeName``."""
     if name == info.name:
         return None
     return never("node(s) didn't match the requested node name")
 
 
 def taint_toleration(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
-    """Every NoSchedule and NoExecute taint has to be tolerated."""
+    """Filter: reject a node with an untolerated NoSchedule or NoExecute taint."""
     taints = info.node.spec.taints
     taint = untolerated(taints, pod.spec.tolerations) if taints else None
     if taint is None:
@@ -46,14 +46,18 @@ def taint_toleration(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | 
 
 
 def asks_for_nodes(pod: Pod, added: NodeAffinity) -> NodeAffinity | None:
-    """What the profile has ``added`` to the pod's node affinity; None where both take any node."""
+    """PreFilter: return the profile's ``added`` affinity; None if it and the pod require
+    nothing.
+    """
     spec = pod.spec
-    asks = spec.node_selector or (spec.affinity is not None and spec.affinity.node is not None)
-    return added if asks or added.required is not None else None
+    has_requirements = spec.node_selector or (
+        spec.affinity is not None and spec.affinity.node is not None
+    )
+    return added if has_requirements or added.required is not None else None
 
 
 def node_affinity(pod: Pod, info: NodeInfo, added: NodeAffinity) -> Refusal | None:
-    """Node selector and required node affinity."""
+    """Filter: check the node selector and the required node affinity."""
     if added.required is not None:
         terms = added.required.node_selector_terms
         if not node_affinity_matches({}, terms, info.node.metadata.labels, info.name):
@@ -62,23 +66,23 @@ def node_affinity(pod: Pod, info: NodeInfo, added: NodeAffinity) -> Refusal | No
 
 
 def ports_wanted(pod: Pod) -> list[ContainerPort] | None:
-    """The pod's ports at the node's own address, None without any."""
+    """PreFilter: return the pod's host ports, or None if it has none."""
     return host_ports(pod) or None
 
 
 def node_ports(pod: Pod, info: NodeInfo, wanted: Sequence[ContainerPort]) -> Refusal | None:
-    """A port of the node is taken by one pod, on each of its addresses."""
+    """Filter: reject a node on which a requested host port is in use on an overlapping host IP."""
     for other in info.ports:
-        for mine in wanted:
-            if (mine.host_port, mine.protocol) == (other.host_port, other.protocol) and (
-                mine.host_ip == other.host_ip or {mine.host_ip, other.host_ip} & EVERY_ADDRESS
+        for port in wanted:
+            if (port.host_port, port.protocol) == (other.host_port, other.protocol) and (
+                port.host_ip == other.host_ip or {port.host_ip, other.host_ip} & EVERY_ADDRESS
             ):
                 return Refusal(("node(s) didn't have free ports for the requested pod ports",))
     return None
 
 
 def room_wanted(pod: Pod, ignored: tuple[str, ...]) -> list[tuple[str, int]]:
-    """(resource, amount) of the pod's requests, but for extended ones that are ``ignored``."""
+    """PreFilter: return the pod's (resource, amount) requests, except ``ignored`` extended ones."""
     return [
         (name, amount)
         for name, amount in pod_requests(pod).items()
@@ -89,31 +93,31 @@ def room_wanted(pod: Pod, ignored: tuple[str, ...]) -> list[tuple[str, int]]:
 def node_resources_fit(
     pod: Pod, info: NodeInfo, wanted: Sequence[tuple[str, int]]
 ) -> Refusal | None:
-    """What the node has left of every resource; no preemption helps where it is too small."""
-    allocatable, there = info.node.status.allocatable, info.requested
-    short: tuple[str, ...] = ()
+    """Filter: reject a node with too little of a resource left; unresolvable if it is too small."""
+    allocatable, requested = info.node.status.allocatable, info.requested
+    insufficient: tuple[str, ...] = ()
     is_too_small = False
     for name, amount in wanted:
-        has = allocatable.get(name, 0)
-        if amount > has - there.get(name, 0):
-            short += (name,)
-            is_too_small = is_too_small or (amount > has and name != "pods")
-    return short_of(short, is_too_small) if short else None
+        capacity = allocatable.get(name, 0)
+        if amount > capacity - requested.get(name, 0):
+            insufficient += (name,)
+            is_too_small = is_too_small or (amount > capacity and name != "pods")
+    return short_of(insufficient, is_too_small) if insufficient else None
 
 
 @lru_cache(maxsize=256)
 def short_of(names: tuple[str, ...], unresolvable: bool = False) -> Refusal:
-    """The refusal of a node on which these resources do not suffice."""
+    """Return the rejection for a node that has too little of these resources."""
     return Refusal(tuple(map(lacks, in_order(names))), unresolvable)
 
 
 def lacks(name: str) -> str:
-    """What is said of a resource that does not suffice."""
+    """Return the scheduler's message for an insufficient resource."""
     return "Too many pods" if name == "pods" else f"Insufficient {name}"
 
 
 def in_order(names: Iterable[str]) -> list[str]:
-    """Resources as the scheduler goes through them: its own first, then the others."""
+    """Sort resource names in the scheduler's order: built-in resources first, then the rest."""
     first = ("pods", "cpu", "memory", "ephemeral-storage")
     return sorted(
         names, key=lambda name: (first.index(name) if name in first else len(first), name)

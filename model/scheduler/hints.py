@@ -1,8 +1,8 @@
-"""Queueing hints: whether an event may help a pod that a plugin has refused.
+"""Queueing hints: whether an event may make a pod that a plugin rejected schedulable.
 
-Models ``EventsToRegister`` of the default plugins. Rules of this file: in doubt a hint says yes,
-which costs a cycle; a wrong no leaves the pod waiting for the flush. A change of the pod itself is
-worth a try whatever the plugin, and is not asked about here.
+Models ``EventsToRegister`` of the default plugins. When in doubt a hint returns True, which costs
+one scheduling cycle; a wrong False leaves the pod waiting for the periodic flush. A change to the
+pod itself always requeues it and is not handled here.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ OF_STORAGE = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSIN
 
 
 def sides(event: WatchEvent, kind: str) -> tuple[Any, Any]:
-    """The object before and after, None where there is none, or it is of another kind."""
+    """Return the event's (old, new) objects; each is None if absent or of another kind."""
     if event.kind != kind:
         return None, None
     return event.old, None if event.type == "DELETED" else event.obj
@@ -45,7 +45,10 @@ def _room_of(pod: Pod | None) -> tuple[str, ...] | None:
 
 
 def a_pod_leaves(pod: Pod, event: WatchEvent) -> bool:
-    """Another no longer takes what it had, or what was kept for it against this one."""
+    """Return whether another pod releases resources that were unavailable to ``pod``.
+
+    The other pod was either bound, or nominated with at least the priority of ``pod``.
+    """
     was, now = map(_room_of, sides(event, Pod.kind))
     if was in (None, now):
         return False
@@ -53,7 +56,9 @@ def a_pod_leaves(pod: Pod, event: WatchEvent) -> bool:
 
 
 def a_node_opens(pod: Pod, event: WatchEvent, refuses: Callable[..., Any], state: Any) -> bool:
-    """A filter that looks at nothing but the node lets the pod in, and did not before."""
+    """Return whether a node that failed the node-only filter ``refuses``, or is new, now passes
+    it.
+    """
     was, now = (
         each and not refuses(pod, NodeInfo(each), state) for each in sides(event, Node.kind)
     )
@@ -61,7 +66,7 @@ def a_node_opens(pod: Pod, event: WatchEvent, refuses: Callable[..., Any], state
 
 
 def a_port_is_free(pod: Pod, event: WatchEvent) -> bool:
-    """A node comes, or a pod leaves that had one of these ports."""
+    """Return whether a node is added, or a pod with a conflicting host port leaves."""
     if a_pod_leaves(pod, event):
         beside = NodeInfo(Node(pod.metadata), (event.old,))
         return node_ports(pod, beside, host_ports(pod)) is not None
@@ -69,7 +74,10 @@ def a_port_is_free(pod: Pod, event: WatchEvent) -> bool:
 
 
 def room_grows(pod: Pod, event: WatchEvent, wanted: list[tuple[str, int]]) -> bool:
-    """A pod leaves or takes less of what is ``wanted``; a node that is large enough has more."""
+    """Return whether the event may free up the ``wanted`` resources.
+
+    That is the case if a pod leaves or requests less, or if a large enough node is added or grows.
+    """
     was, now = sides(event, Pod.kind)
     if _room_of(was):
         return a_pod_leaves(pod, event) or _is_less(
@@ -86,7 +94,9 @@ def _is_less(one: Any, other: Any, wanted: list[tuple[str, int]]) -> bool:
 
 
 def _pods_change(pod: Pod, event: WatchEvent, concerns: Callable[[Pod], list[bool]]) -> bool:
-    """A pod that some rule ``concerns`` comes or leaves, or is labelled into or out of it."""
+    """Return whether a pod that matches ``concerns`` is bound, leaves, or changes how it
+    matches.
+    """
 
     def counted(other: Pod) -> list[bool] | None:
         return concerns(other) if other.spec.node_name and any(concerns(other)) else None
@@ -97,11 +107,15 @@ def _pods_change(pod: Pod, event: WatchEvent, concerns: Callable[[Pod], list[boo
 
 
 def neighbours_change(pod: Pod, event: WatchEvent) -> bool:
-    """The pods that it speaks of or that speak of it are others, or its domains are."""
+    """Return whether the event changes the pods or domains relevant to inter-pod affinity."""
 
     def concerns(other: Pod) -> list[bool]:
         pairs = (pod, other), (other, pod)
-        return [matches(t.selector, of.metadata.labels) for who, of in pairs for t in terms_of(who)]
+        return [
+            matches(t.selector, target.metadata.labels)
+            for source, target in pairs
+            for t in terms_of(source)
+        ]
 
     def domains(node: Node) -> object:
         return [node.metadata.labels.get(each.topology_key) for each in terms_of(pod)]
@@ -110,7 +124,11 @@ def neighbours_change(pod: Pod, event: WatchEvent) -> bool:
 
 
 def spread_changes(pod: Pod, event: WatchEvent) -> bool:
-    """The same for its constraints. Of those that it has by default nothing is known here."""
+    """Return whether the event changes the pods or domains of the pod's spread constraints.
+
+    Default constraints are not known here, so without its own constraints every pod and label
+    counts.
+    """
     own = pod.spec.topology_spread_constraints
 
     def concerns(other: Pod) -> list[bool]:
@@ -124,10 +142,10 @@ def spread_changes(pod: Pod, event: WatchEvent) -> bool:
 
 
 def volumes_move(pod: Pod, event: WatchEvent) -> bool:
-    """Claims, volumes or classes change, or where a node is."""
+    """Return whether a storage object or a node's labels changed."""
     return event.kind in OF_STORAGE or _differs(event, Node.kind, lambda it: it.metadata.labels)
 
 
 def a_volume_is_free(pod: Pod, event: WatchEvent) -> bool:
-    """Claims or limits change, a node comes, or a pod leaves."""
+    """Return whether claims or attach limits changed, a node was added, or a pod left."""
     return event.kind in OF_STORAGE or _a_node_comes(event) or a_pod_leaves(pod, event)

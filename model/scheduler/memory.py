@@ -1,8 +1,8 @@
-"""What the scheduler remembers between two scheduling cycles; gone with its process.
+"""In-memory scheduler state that persists between scheduling cycles and is lost on restart.
 
 Models the assumed pods of ``internal/cache``, the nominator of ``internal/queue`` and the set of
-pods for which victims are being deleted (``framework/preemption/executor.go``). Rules of this file:
-pods are remembered by key with their uid, so that a namesake inherits nothing.
+pods whose victims are being deleted (``framework/preemption/executor.go``). Entries are stored by
+pod key and include the UID, so a recreated pod of the same name inherits nothing.
 """
 
 from __future__ import annotations
@@ -22,12 +22,14 @@ DEFAULT = SchedulerConfig()
 
 @frozen
 class Assumed:
-    """A pod that counts on its node already: which (uid), where, and since when it was bound.
+    """An assumed pod: it counts against its node before its binding is observed.
 
-    ``uid``: the pod's. ``node_name``: where it was bound. ``bound_at``: seconds on the scheduler's
-    clock. ``waits_for``: the plugin that holds its binding up, "" for none. ``is_slow``: other
-    things may happen between the decision and the request for its binding. ``written``: kind, key
-    and new version of the claims and volumes that PreBind has changed for it.
+    - ``uid``: the pod's UID.
+    - ``node_name``: the selected node.
+    - ``bound_at``: when it was assumed, in seconds on the scheduler's clock.
+    - ``waits_for``: the plugin that is delaying its binding, or "".
+    - ``is_slow``: whether other steps can interleave between the decision and the bind request.
+    - ``written``: (kind, key, new resourceVersion) of each claim and volume that PreBind updated.
     """
 
     uid: Uid
@@ -40,10 +42,13 @@ class Assumed:
 
 @frozen
 class Failed:
-    """A pod whose last attempt has failed.
+    """A pod whose last scheduling attempt failed.
 
-    ``uid``: the pod's. ``plugins``: that refused it, ascending. ``backoff``: for how many seconds
-    it backs off, ``until`` when. ``is_error``: it had a node, and comes back without any event.
+    - ``uid``: the pod's UID.
+    - ``plugins``: the sorted names of the plugins that rejected it.
+    - ``backoff``, ``until``: the length of its backoff in seconds, and when that ends.
+    - ``is_error``: it failed after a node was selected, and is retried without waiting for an
+      event.
     """
 
     uid: Uid
@@ -55,10 +60,7 @@ class Failed:
 
 @frozen
 class Nominated:
-    """A pod for which room is being made on a node.
-
-    ``uid``: the pod's. ``node_name``: where.
-    """
+    """A preemptor's nomination: the pod's ``uid``, and the ``node_name`` being freed for it."""
 
     uid: Uid
     node_name: NodeName
@@ -66,14 +68,16 @@ class Nominated:
 
 @frozen
 class Memory:
-    """What one process of the scheduler remembers.
+    """The state of one scheduler process.
 
-    ``assumed``: by pod key; gone once the cache shows them bound. ``failed``: by key, the
-    pods that were tried in vain and are not bound yet. ``nominated``: by key, the pods that room
-    is being made for; ``preempting``: by key the uids of those with victims before the last.
-    ``next_node``: the place of the node at which the next search begins. ``config``: as it was read
-    at the start, None for the default. ``plugins``: those of a user's own that it is built with.
-    ``tells``: it writes into pods why they have no node.
+    - ``assumed``: the assumed pods by key, until the cache shows them as bound.
+    - ``failed``: the unbound pods whose last attempt failed, by key.
+    - ``nominated``: the nominated pods, by key.
+    - ``preempting``: by key, the UID of each preemptor that has not reached its last victim yet.
+    - ``next_node``: the index of the node at which the next search starts.
+    - ``config``: the configuration read at startup, or None for the default.
+    - ``plugins``: the custom plugins that the scheduler is built with.
+    - ``tells``: whether it writes the ``PodScheduled=False`` condition to pods.
     """
 
     assumed: FrozenMap[ObjectKey, Assumed] = FrozenMap()
@@ -87,7 +91,7 @@ class Memory:
 
 
 def nominate(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
-    """Room is made for the pod on this node from now on, "" for none."""
+    """Return the memory with the pod nominated for the node; "" clears the nomination."""
     if not node_name:
         nominated = memory.nominated.discard(key)
     else:
@@ -96,33 +100,33 @@ def nominate(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
 
 
 def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
-    """Room is kept from the moment of the decision, before the pod's status can tell it.
+    """Record the nomination at decision time, before the pod's status reflects it.
 
-    Up to 1.13 it was not (kubernetes/kubernetes#72124).
+    Kubernetes 1.13 and earlier do not (kubernetes/kubernetes#72124).
     """
     return nominate(memory, key, pod, node_name)
 
 
 def is_responsible(memory: Memory, pod: Pod) -> bool:
-    """Whether the pod names one of its profiles; of other pods it only sees where they run."""
+    """Return whether the pod names one of this scheduler's profiles. Others only occupy nodes."""
     profiles = (memory.config or DEFAULT).profiles
     return any(each.scheduler_name == pod.spec.scheduler_name for each in profiles)
 
 
 def follow(memory: Memory, event: WatchEvent) -> Memory:
-    """The nominations as the pod's status tells them; failures end with the wait for a node.
+    """Sync the nomination with the pod's status, and clear its failure once it needs no node.
 
-    One that was decided here and is not in the status yet stays (``UpdateNominatedPod``).
+    A nomination made here that is not yet in the status is kept (``UpdateNominatedPod``).
     """
     if event.kind != Pod.kind:
         return memory
     pod: Pod = event.obj
     is_over = event.type == "DELETED" or pod.spec.node_name or is_terminal(pod)
-    was = event.old
-    if is_over or was is None or was.metadata.uid != pod.metadata.uid:
+    old = event.old
+    if is_over or old is None or old.metadata.uid != pod.metadata.uid:
         if event.key in memory.failed:
             memory = evolve(memory, failed=memory.failed.discard(event.key))
-    elif was.status.nominated_node_name == pod.status.nominated_node_name == "":
+    elif old.status.nominated_node_name == pod.status.nominated_node_name == "":
         return memory
-    told = "" if is_over else pod.status.nominated_node_name
-    return nominate(memory, event.key, pod, told if is_responsible(memory, pod) else "")
+    nominated_node = "" if is_over else pod.status.nominated_node_name
+    return nominate(memory, event.key, pod, nominated_node if is_responsible(memory, pod) else "")

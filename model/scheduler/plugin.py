@@ -1,8 +1,8 @@
-"""What a plugin of the scheduler is: a name, and a function for each extension point that it has.
+"""Scheduler plugin interface: a name, and one function per implemented extension point.
 
-Models the interfaces of ``pkg/scheduler/framework``. Rules of this file: plugins are pure and keep
-nothing; what is reserved for a pod is that it is in the snapshot. Those of the binding cycle are
-programs, which may ask the API server.
+Models the interfaces of ``pkg/scheduler/framework``. Plugins are pure and stateless; a pod's only
+reservation is its presence in the snapshot. Binding cycle plugins are programs and can make API
+requests.
 """
 
 from __future__ import annotations
@@ -23,33 +23,40 @@ from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 
 @frozen
 class Wait:
-    """What Permit says of a pod that keeps its room and is not bound yet: at most ``seconds``."""
+    """Permit result: the pod stays assumed but unbound, for at most ``seconds``."""
 
     seconds: int
 
 
 Binding: TypeAlias = Program[Ask, Any, Refusal | None]
-"""A part of the binding cycle: it yields requests, and returns what went wrong, None if nothing."""
+"""A binding cycle step: yields API requests, and returns a rejection or None on success."""
 
 
 def _point() -> Any:
-    """Functions are no part of a world's value: there a plugin is its name."""
+    """Declare an extension point field. Functions are excluded from state equality and digests."""
     return field(default=None, eq=False, repr=False, kw_only=True, metadata={"digest": False})
 
 
 @frozen
 class Plugin:
-    """One row of a profile, with its ``name``. None stands for: nothing against it, or skip me.
+    """A scheduler plugin. An extension point returns None for success, or to skip the plugin.
 
-    ``pre_enqueue``: why the pod is gated. ``pre_filter``: the state of one cycle, which ``filter``
-    gets with each node; without it the state is the snapshot. ``is_local``: the state does not
-    depend on which pods run. ``post_filter``: for a pod that fits nowhere, a program that makes
-    room and returns what it has done, "" for nothing. ``score``: a number for each of the nodes
-    that fit; ``normalize`` brings them to 0..100; ``weight``: what they count. ``reserve``,
-    ``permit``: see the snapshot with the pod on its node; Permit is asked again about those that
-    wait whenever a pod is assumed or forgotten. ``pre_bind``, ``bind``, ``post_bind``: the binding
-    cycle; the first plugin with ``bind`` binds. ``unreserve``: after a failure from Reserve on.
-    ``hint``: whether an event may help a pod that this plugin has refused; without it, any may.
+    - ``name``: the plugin's name.
+    - ``pre_enqueue``: returns why the pod is gated.
+    - ``pre_filter``, ``filter``: the first computes the cycle state, which the second receives with
+      each node. Without a PreFilter, the state is the snapshot.
+    - ``is_local``: the cycle state does not depend on which pods are running.
+    - ``post_filter``: a program that frees capacity for a pod that fits nowhere. It returns a
+      description of what it did, or "".
+    - ``score``, ``normalize``, ``weight``: the raw score of each feasible node, its scaling to
+      0..100, and its multiplier.
+    - ``reserve``, ``permit``: receive the snapshot with the pod on its node. Permit runs again for
+      waiting pods whenever a pod is assumed or forgotten.
+    - ``pre_bind``, ``bind``, ``post_bind``: the binding cycle. The first plugin with ``bind``
+      binds.
+    - ``unreserve``: runs after a failure in Reserve or later.
+    - ``hint``: whether an event may help a pod that this plugin rejected. Without it, any event
+      may.
     """
 
     name: str
@@ -73,4 +80,4 @@ class Plugin:
 FUNCTIONS = ("pre_enqueue", "pre_filter", "filter", "score", "reserve", "permit")
 PROGRAMS = ("post_filter", "pre_bind", "bind", "post_bind", "unreserve")
 POINTS = (*FUNCTIONS, *PROGRAMS)
-"""The extension points."""
+"""Names of all extension points."""

@@ -1,9 +1,9 @@
-"""The default plugins, as a table in their order.
+"""The default scheduler plugins, in execution order.
 
-Models ``apis/config/v1/default_plugins.go``. Rules of this file: one row a plugin, with the
-arguments of a profile. The lambdas look a function up when they are called, so that a defect can
-replace it. PrioritySort is ``queue.pop``; DefaultPreemption asks the other rows, so the scheduler
-brings its PostFilter (``preempting.py``).
+Models ``apis/config/v1/default_plugins.go``, with one entry per plugin, configured from the
+profile's arguments. The lambdas look up their function at call time, so that a defect can replace
+it. PrioritySort is ``queue.pop``. DefaultPreemption calls the other plugins, so the scheduler
+itself supplies its PostFilter (``preempting.py``).
 """
 
 from __future__ import annotations
@@ -21,17 +21,17 @@ from wavetank.model.scheduler.refusal import Refusal, never
 PREEMPTION, VOLUME_BINDING = "DefaultPreemption", "VolumeBinding"
 
 LOOK_AROUND = ("VolumeRestrictions", "PodTopologySpread", "InterPodAffinity")
-"""Those whose PreFilter counts the pods of all nodes."""
+"""Plugins whose PreFilter counts the pods on all nodes."""
 
 
 def default_binder(view: View, pod: Pod, node: str) -> Binding:
-    """Ask the API server for the binding of this very pod."""
-    answer: Response = yield Bind(key_of(pod), node, pod.metadata.uid)
-    return None if answer.ok else Refusal((f"{answer.reason}: {answer.message}",))
+    """Bind the pod to the node through the API server, with a UID precondition."""
+    response: Response = yield Bind(key_of(pod), node, pod.metadata.uid)
+    return None if response.ok else Refusal((f"{response.reason}: {response.message}",))
 
 
 def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
-    """Those of the current release."""
+    """Return the default plugins of the current release."""
     defaults = args.default_constraints
     rows = (
         Plugin(
@@ -40,7 +40,7 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
         ),
         Plugin(
             "NodeUnschedulable",
-            filter=lambda *seen: filters.node_unschedulable(*seen),
+            filter=lambda *inputs: filters.node_unschedulable(*inputs),
             hint=lambda pod, event: hints.a_node_opens(
                 pod, event, filters.node_unschedulable, None
             ),
@@ -48,11 +48,11 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
         Plugin(
             "NodeName",
             pre_filter=lambda pod, _: pod.spec.node_name or None,
-            filter=lambda *seen: filters.node_name(*seen),
+            filter=lambda *inputs: filters.node_name(*inputs),
         ),
         Plugin(
             "TaintToleration",
-            filter=lambda *seen: filters.taint_toleration(*seen),
+            filter=lambda *inputs: filters.taint_toleration(*inputs),
             score=lambda pod, nodes, _: scoring.taint_toleration_scores(pod, nodes),
             normalize=lambda raw: scores.normalized(raw, reverse=True),
             weight=3,
@@ -61,7 +61,7 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
         Plugin(
             "NodeAffinity",
             pre_filter=lambda pod, _: filters.asks_for_nodes(pod, args.added_affinity),
-            filter=lambda *seen: filters.node_affinity(*seen),
+            filter=lambda *inputs: filters.node_affinity(*inputs),
             score=lambda pod, nodes, _: scoring.node_affinity_scores(pod, nodes, args),
             normalize=lambda raw: scores.normalized(raw),
             weight=2,
@@ -72,13 +72,13 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
         Plugin(
             "NodePorts",
             pre_filter=lambda pod, _: filters.ports_wanted(pod),
-            filter=lambda *seen: filters.node_ports(*seen),
-            hint=lambda *seen: hints.a_port_is_free(*seen),
+            filter=lambda *inputs: filters.node_ports(*inputs),
+            hint=lambda *inputs: hints.a_port_is_free(*inputs),
         ),
         Plugin(
             "NodeResourcesFit",
             pre_filter=lambda pod, _: filters.room_wanted(pod, args.ignored_resources),
-            filter=lambda *seen: filters.node_resources_fit(*seen),
+            filter=lambda *inputs: filters.node_resources_fit(*inputs),
             score=lambda pod, nodes, _: scoring.allocation_scores(pod, nodes, args),
             hint=lambda pod, event: hints.room_grows(
                 pod, event, filters.room_wanted(pod, args.ignored_resources)
@@ -86,50 +86,50 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
         ),
         Plugin(
             "VolumeRestrictions",
-            pre_filter=lambda *seen: volumes.exclusive(*seen),
-            filter=lambda *seen: volumes.volume_restrictions(*seen),
-            hint=lambda *seen: hints.a_volume_is_free(*seen),
+            pre_filter=lambda *inputs: volumes.exclusive(*inputs),
+            filter=lambda *inputs: volumes.volume_restrictions(*inputs),
+            hint=lambda *inputs: hints.a_volume_is_free(*inputs),
         ),
         Plugin(
             "NodeVolumeLimits",
-            pre_filter=lambda *seen: volumes.to_attach(*seen),
-            filter=lambda *seen: volumes.node_volume_limits(*seen),
-            hint=lambda *seen: hints.a_volume_is_free(*seen),
+            pre_filter=lambda *inputs: volumes.to_attach(*inputs),
+            filter=lambda *inputs: volumes.node_volume_limits(*inputs),
+            hint=lambda *inputs: hints.a_volume_is_free(*inputs),
         ),
         Plugin(
             VOLUME_BINDING,
-            pre_filter=lambda *seen: volumes.storage_for(*seen),
-            filter=lambda *seen: volumes.volume_binding(*seen),
-            pre_bind=lambda *seen: volumes.ask_for_volumes(*seen),
-            hint=lambda *seen: hints.volumes_move(*seen),
+            pre_filter=lambda *inputs: volumes.storage_for(*inputs),
+            filter=lambda *inputs: volumes.volume_binding(*inputs),
+            pre_bind=lambda *inputs: volumes.ask_for_volumes(*inputs),
+            hint=lambda *inputs: hints.volumes_move(*inputs),
         ),
         Plugin(
             "VolumeZone",
-            pre_filter=lambda *seen: volumes.zones_of(*seen),
-            filter=lambda *seen: volumes.volume_zone(*seen),
-            hint=lambda *seen: hints.volumes_move(*seen),
+            pre_filter=lambda *inputs: volumes.zones_of(*inputs),
+            filter=lambda *inputs: volumes.volume_zone(*inputs),
+            hint=lambda *inputs: hints.volumes_move(*inputs),
         ),
         Plugin(
             "PodTopologySpread",
             pre_filter=lambda pod, snapshot: spread.limits(pod, snapshot, defaults),
-            filter=lambda *seen: spread.pod_topology_spread(*seen),
+            filter=lambda *inputs: spread.pod_topology_spread(*inputs),
             score=lambda pod, nodes, snapshot: spread.pod_topology_spread_scores(
                 pod, nodes, snapshot, defaults
             ),
             normalize=lambda raw: spread.fewer_is_better(raw),
             weight=2,
-            hint=lambda *seen: hints.spread_changes(*seen),
+            hint=lambda *inputs: hints.spread_changes(*inputs),
         ),
         Plugin(
             "InterPodAffinity",
-            pre_filter=lambda *seen: affinity.count(*seen),
-            filter=lambda *seen: affinity.inter_pod_affinity(*seen),
+            pre_filter=lambda *inputs: affinity.count(*inputs),
+            filter=lambda *inputs: affinity.inter_pod_affinity(*inputs),
             score=lambda pod, nodes, snapshot: affinity.preferred_weights(
                 pod, nodes, snapshot, args.hard_pod_affinity_weight
             ),
             normalize=lambda raw: scores.stretched(raw, min(raw), max(raw)),
             weight=2,
-            hint=lambda *seen: hints.neighbours_change(*seen),
+            hint=lambda *inputs: hints.neighbours_change(*inputs),
         ),
         Plugin(PREEMPTION),
         Plugin(
@@ -142,6 +142,6 @@ def default_plugins(args: ProfileConfig) -> tuple[Plugin, ...]:
                 (*pod.spec.init_containers, *pod.spec.containers), nodes, snapshot
             ),
         ),
-        Plugin("DefaultBinder", bind=lambda *seen: default_binder(*seen)),
+        Plugin("DefaultBinder", bind=lambda *inputs: default_binder(*inputs)),
     )
     return tuple(evolve(each, is_local=each.name not in LOOK_AROUND) for each in rows)

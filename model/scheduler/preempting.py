@@ -1,11 +1,12 @@
-"""A pod that fits nowhere makes room for itself: less important pods are deleted.
+"""Preemption execution: deletes lower-priority pods for a pod that fits nowhere.
 
 Models ``Evaluator.Preempt`` and ``prepareCandidateAsync`` (pkg/scheduler/framework/preemption) and
-``handleSchedulingFailure`` (schedule_one.go). Rules of this file: who has to go is told by
-``preemption.py``. The victims are deleted beside the scheduling cycles, one after the other, and
-until the turn of the last the pod is not scheduled; then it waits until they are gone. Its room is
-kept in memory from the moment of the decision, and told in its status for a scheduler that starts
-anew. As with the real one, deletions name no uid.
+``handleSchedulingFailure`` (schedule_one.go). Victims are selected in ``preemption.py`` and deleted
+one at a time, concurrently with the scheduling cycles. The preemptor is not retried before the last
+victim's turn, and then waits until the victims are gone.
+
+The nomination is recorded in memory at decision time, and written to the pod's status for a
+restarted scheduler. As upstream, the deletes have no UID precondition.
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ from wavetank.model.scheduler.unschedulable import saying, with_status
 
 
 def nominated_pods(view: View, memory: Memory) -> tuple[Pod, ...]:
-    """Those for which room is being made, each with its node in its status."""
+    """Return the nominated pods, each with ``nominatedNodeName`` set in its status."""
     pods = view.cache(Pod)
     found = ((pods[key].obj, each.node_name) for key, each in memory.nominated.items())
     return tuple(evolve(pod, status=_nominated(pod.status, node)) for pod, node in found)
@@ -54,22 +55,22 @@ def _nominated(status: PodStatus, node_name: str) -> PodStatus:
 def make_room(
     view: View, pod: Pod, snapshot: Snapshot, nominated: Sequence[Pod], profile: Profile
 ) -> Program[Ask, Any, str]:
-    """Have less important pods deleted where that helps. Gives what came of it, in words."""
+    """Start preempting lower-priority pods if that helps. Return a description of the result."""
     key = key_of(pod)
     memory: Memory = yield Recall()
     if pod.spec.priority <= least_priority(Same(snapshot)) and key not in memory.nominated:
         return ""
-    known = PodDisruptionBudget.kind in view.kinds
-    budgets = view.list(PodDisruptionBudget) if known else ()
-    asked = Preemption(pod, snapshot, tuple(nominated), budgets, profile)
-    if not asked.is_eligible():
+    watches_budgets = PodDisruptionBudget.kind in view.kinds
+    budgets = view.list(PodDisruptionBudget) if watches_budgets else ()
+    preemption = Preemption(pod, snapshot, tuple(nominated), budgets, profile)
+    if not preemption.is_eligible():
         return "it waits for its room"
-    found = asked.candidates()
-    if not found:
+    candidates = preemption.candidates()
+    if not candidates:
         yield Remember(nominate(memory, key, pod, ""))
         return ""
-    node = best(found)[0]
-    victims = {each.node_name: tuple(map(key_of, each.victims)) for each in found}[node]
+    node = best(candidates)[0]
+    victims = {each.node_name: tuple(map(key_of, each.victims)) for each in candidates}[node]
     yield Tell(MakesRoom(key, node, victims, view, memory))
     memory = reserve(memory, key, pod, node)
     yield Remember(evolve(memory, preempting=memory.preempting.set(key, pod.metadata.uid)))
@@ -79,14 +80,14 @@ def make_room(
 
 @lru_cache(maxsize=16)
 def least_priority(snapshot: Same[Snapshot]) -> float:
-    """That of the least important pod that runs anywhere."""
+    """Return the lowest priority of any pod on any node."""
     pods = (pod.spec.priority for info in snapshot.it.nodes for pod in info.pods)
     return min(pods, default=float("inf"))
 
 
 @program
 def preempt(view: View, key: str, node: str, victims: tuple[str, ...]) -> Reconciling:
-    """Delete the victims. Less important pods that wait for room on the node look elsewhere."""
+    """Clear the nominations of lower-priority pods for the node, then delete the victims."""
     priority = view.cache(Pod)[key].obj.spec.priority
     for other in nominated_pods(view, (yield Recall())):
         if other.status.nominated_node_name == node and other.spec.priority < priority:
@@ -104,8 +105,12 @@ def preempt(view: View, key: str, node: str, victims: tuple[str, ...]) -> Reconc
 
 
 def _delete(victim: str) -> Program[Ask, Any, list[str]]:
-    """Gives what went wrong. One that is gone already counts: no event will tell of its room."""
-    answer: Response = yield from with_status(victim, lambda pod: saying(pod.status, PREEMPTED))
-    if answer.ok:
-        answer = yield Delete(Pod.kind, victim)
-    return [] if answer.ok else [f"{victim}: {answer.reason}"]
+    """Delete one victim and return its errors.
+
+    A victim that is already gone counts as an error, because no event will announce the freed
+    capacity.
+    """
+    response: Response = yield from with_status(victim, lambda pod: saying(pod.status, PREEMPTED))
+    if response.ok:
+        response = yield Delete(Pod.kind, victim)
+    return [] if response.ok else [f"{victim}: {response.reason}"]

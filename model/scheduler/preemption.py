@@ -1,8 +1,7 @@
-"""Preemption: which pods would have to go so that a pod fits, on which node.
+"""Preemption victim selection: which pods must be deleted, on which node, for a pod to fit.
 
-Models ``plugins/defaultpreemption`` and ``pkg/scheduler/framework/preemption``. Rules of this file:
-nothing is decided by chance; where the real scheduler would take any of several nodes, all are
-named.
+Models ``plugins/defaultpreemption`` and ``pkg/scheduler/framework/preemption``. The selection is
+deterministic: where the real scheduler could pick any of several nodes, all of them are returned.
 """
 
 from __future__ import annotations
@@ -24,11 +23,11 @@ from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, only_with, wit
 
 @frozen
 class Candidate:
-    """A node on which the pod would fit.
+    """A node on which the pod would fit after preemption.
 
-    ``node_name``: its name. ``victims``: the pods that have to go, the most important first
-    (in 1.20: first those whose budget would be broken).
-    ``violations``: how many of them break a budget.
+    - ``node_name``: the node's name.
+    - ``victims``: the pods to delete, most important first (in 1.20, PDB-violating pods first).
+    - ``violations``: the number of victims whose deletion violates a PodDisruptionBudget.
     """
 
     node_name: str
@@ -38,11 +37,13 @@ class Candidate:
 
 @frozen
 class Preemption:
-    """What one scheduling cycle knows when a pod fits nowhere.
+    """Inputs to preemption in one scheduling cycle.
 
-    ``pod``: the one that waits. ``snapshot``: what runs where. ``nominated``: pending pods for
-    which room is being made, each on its ``nominated_node_name``. ``budgets``: as last counted.
-    ``profile``: the plugins that are asked.
+    - ``pod``: the pending pod.
+    - ``snapshot``: the nodes and their pods.
+    - ``nominated``: pending pods that have a ``nominated_node_name``.
+    - ``budgets``: the PodDisruptionBudgets, with their last computed status.
+    - ``profile``: the plugins to run.
     """
 
     pod: Pod
@@ -52,30 +53,34 @@ class Preemption:
     profile: Profile = CURRENT
 
     def is_eligible(self) -> bool:
-        """Whether the pod may make room for itself: not where its policy forbids it, nor while
-        less important pods are still leaving the node that was chosen for it before."""
+        """Return whether the pod may preempt.
+
+        It may not if its preemptionPolicy is Never, or while lower-priority pods are still
+        terminating on its nominated node.
+        """
         pod = self.pod
         if pod.spec.rest.get("preemptionPolicy") == "Never":
             return False
         info = self.snapshot.named(pod.status.nominated_node_name)
         if info is None or not self._may_help(info):
             return True
-        less = (each for each in info.pods if each.spec.priority < pod.spec.priority)
-        return not any(is_leaving(each, self.profile.is_1_20) for each in less)
+        lower_priority = (each for each in info.pods if each.spec.priority < pod.spec.priority)
+        return not any(is_leaving(each, self.profile.is_1_20) for each in lower_priority)
 
     def _may_help(self, info: NodeInfo) -> bool:
         refusal = self.refuses(info)
         return refusal is not None and not refusal.unresolvable
 
     def refuses(self, info: NodeInfo) -> Refusal | None:
-        """Why the pod does not fit on the node as ``info`` has it."""
+        """Return why the pod does not fit on the node described by ``info``, or None."""
         return self.first_refusal(info)[1]
 
     def first_refusal(self, info: NodeInfo) -> tuple[str, Refusal | None]:
-        """The same with the plugin that says so.
+        """Return the first plugin that rejects the node, and its rejection.
 
-        Nominated pods that are no less important count as if they ran there; and it has to fit
-        without them, too, for they may never come (``RunFilterPluginsWithNominatedPods``).
+        Nominated pods of equal or higher priority count as running on the node. The pod must also
+        fit without them, because they may never be scheduled there
+        (``RunFilterPluginsWithNominatedPods``).
         """
         expected = [
             each
@@ -84,24 +89,27 @@ class Preemption:
             and each.metadata.uid != self.pod.metadata.uid
             and each.spec.priority >= self.pod.spec.priority
         ]
-        for there in (with_pods(info, expected), info) if expected else (info,):
-            seen = (
-                with_node(self.snapshot, there) if expected or self._looks_around else self.snapshot
+        for node_info in (with_pods(info, expected), info) if expected else (info,):
+            snapshot = (
+                with_node(self.snapshot, node_info)
+                if expected or self._looks_around
+                else self.snapshot
             )
-            found = first_refusal(prepared(self.profile, self.pod, seen), self.pod, there)
-            if found[1] is not None:
+            result = first_refusal(prepared(self.profile, self.pod, snapshot), self.pod, node_info)
+            if result[1] is not None:
                 break
-        return found
+        return result
 
     @cached_property
     def _looks_around(self) -> bool:
-        """Whether PreFilter would find something else with fewer pods on a node."""
+        """Whether removing pods from a node could change the PreFilter state."""
         return not all(row[0].is_local for row in prepared(self.profile, self.pod, self.snapshot))
 
     def candidates(self) -> tuple[Candidate, ...]:
-        """The nodes on which the pod would fit if less important ones went, ascending by name.
+        """Return the nodes on which preemption would make the pod fit, sorted by name.
 
-        The search ends when there are as many as the profile asks for, and one breaks no budget.
+        The search stops once it has the profile's minimum number of candidates and at least one of
+        them violates no PDB.
         """
         args, found = self.profile.config, list[Candidate]()
         nodes = list(filter(self._may_help, self.snapshot.nodes))
@@ -109,30 +117,30 @@ class Preemption:
         enough = max(share, args.min_candidate_nodes_absolute)
         for each in filter(None, map(self._candidate, nodes)):
             found.append(each)
-            if len(found) >= enough and not all(one.violations for one in found):
+            if len(found) >= enough and not all(candidate.violations for candidate in found):
                 break
         return tuple(found)
 
     def _candidate(self, info: NodeInfo) -> Candidate | None:
-        """The least that has to go from the node; None when that does not help."""
-        least = self.pod.spec.priority
-        stay = [each for each in info.pods if each.spec.priority >= least]
-        less = [each for each in info.pods if each.spec.priority < least]
-        if not less or self.refuses(left := only_with(info, stay)) is not None:
+        """Return the node's minimal set of victims, or None if preemption does not help there."""
+        priority = self.pod.spec.priority
+        kept = [each for each in info.pods if each.spec.priority >= priority]
+        lower_priority = [each for each in info.pods if each.spec.priority < priority]
+        if not lower_priority or self.refuses(remaining := only_with(info, kept)) is not None:
             return None
-        guarded, free = _by_budget(sorted(less, key=_importance), self.budgets)
+        violating, non_violating = _by_budget(sorted(lower_priority, key=_importance), self.budgets)
         victims: list[Pod] = []
-        broken = 0
-        for number, each in enumerate((*guarded, *free)):
-            # As many as possible are spared, those with a budget first.
-            if self.refuses(spared := with_pods(left, (each,))) is None:
-                left = spared
+        violations = 0
+        for number, each in enumerate((*violating, *non_violating)):
+            # Spare as many pods as possible, starting with those that would violate a PDB.
+            if self.refuses(spared := with_pods(remaining, (each,))) is None:
+                remaining = spared
             else:
                 victims.append(each)
-                broken += number < len(guarded)
+                violations += number < len(violating)
         if not self.profile.is_1_20:
             victims.sort(key=_importance)
-        return Candidate(info.name, tuple(victims), broken) if victims else None
+        return Candidate(info.name, tuple(victims), violations) if victims else None
 
 
 PREEMPTED = Condition(
@@ -140,11 +148,13 @@ PREEMPTED = Condition(
     reason="PreemptionByScheduler",
     message="default-scheduler: preempting to accommodate a higher priority pod",
 )
-"""What is written into a pod that has to go for another's sake."""
+"""Condition set on a preemption victim."""
 
 
 def is_leaving(pod: Pod, whyever: bool) -> bool:
-    """Whether the pod is on its way out because it was preempted, or for any other reason."""
+    """Return whether the pod is terminating due to preemption or, with ``whyever``, for any
+    reason.
+    """
     if pod.metadata.deletion_timestamp is None:
         return False
     return whyever or any(
@@ -154,34 +164,36 @@ def is_leaving(pod: Pod, whyever: bool) -> bool:
 
 
 def _importance(pod: Pod) -> tuple[float, float]:
-    """More important first: by priority, then what has run for longer (``MoreImportantPod``)."""
+    """Return a sort key: higher priority first, then earlier start (``MoreImportantPod``)."""
     return -pod.spec.priority, _started(pod)
 
 
 def _started(pod: Pod) -> float:
-    """When its kubelet took it on; one that has not been taken on begins now."""
+    """Return the pod's start time. A pod that has not started sorts as the most recent."""
     return inf if pod.status.start_time is None else pod.status.start_time
 
 
 def _by_budget(
     pods: Sequence[Pod], budgets: Sequence[PodDisruptionBudget]
 ) -> tuple[list[Pod], list[Pod]]:
-    """The pods whose eviction, one after the other, would break a budget; and the others."""
-    left = [budget.status.disruptions_allowed for budget in budgets]
-    guarded: list[Pod] = []
-    free: list[Pod] = []
+    """Split the pods into those whose deletion, in this order, violates a PDB, and the rest."""
+    allowed = [budget.status.disruptions_allowed for budget in budgets]
+    violating: list[Pod] = []
+    non_violating: list[Pod] = []
     for pod in pods:
-        breaks = False
+        violates = False
         for number, budget in enumerate(budgets):
             if _guards(budget, pod):
-                left[number] -= 1
-                breaks = breaks or left[number] < 0
-        (guarded if breaks else free).append(pod)
-    return guarded, free
+                allowed[number] -= 1
+                violates = violates or allowed[number] < 0
+        (violating if violates else non_violating).append(pod)
+    return violating, non_violating
 
 
 def _guards(budget: PodDisruptionBudget, pod: Pod) -> bool:
-    """One that has been evicted already is not counted twice; an empty selector guards nothing."""
+    """Return whether the PDB covers the pod. Empty selectors and already evicted pods do not
+    count.
+    """
     selector = budget.spec.selector
     return (
         budget.metadata.namespace == pod.metadata.namespace
@@ -193,7 +205,7 @@ def _guards(budget: PodDisruptionBudget, pod: Pod) -> bool:
 
 
 SHIFT = 2**31
-"""Added to each priority before they are summed, so that more victims are never better."""
+"""Offset added to each priority before summing, so that more victims never score better."""
 
 PREFERENCES: tuple[Callable[[Candidate], float], ...] = (
     lambda each: each.violations,
@@ -202,18 +214,20 @@ PREFERENCES: tuple[Callable[[Candidate], float], ...] = (
     lambda each: len(each.victims),
     lambda each: -_first_started(each.victims),
 )
-"""Least is best; each decides among those that are equal by the ones before."""
+"""Criteria for choosing a candidate. Lower is better, and each breaks ties of the previous one."""
 
 
 def _first_started(victims: Sequence[Pod]) -> float:
-    """When the first of the most important victims was started."""
+    """Return the earliest start time among the highest-priority victims."""
     return _started(min(victims, key=_importance))
 
 
 def best(found: Sequence[Candidate]) -> tuple[str, ...]:
-    """The nodes among which the real scheduler takes any (``pickOneNodeForPreemption``)."""
-    left = list(found)
+    """Return the equally good nodes that the real scheduler may pick
+    (``pickOneNodeForPreemption``).
+    """
+    remaining = list(found)
     for preference in PREFERENCES:
-        least = min(map(preference, left), default=None)
-        left = [each for each in left if preference(each) == least]
-    return tuple(each.node_name for each in left)
+        least = min(map(preference, remaining), default=None)
+        remaining = [each for each in remaining if preference(each) == least]
+    return tuple(each.node_name for each in remaining)

@@ -1,7 +1,7 @@
-"""A profile of the scheduler: its plugins, and how they are run for one pod.
+"""Scheduler profile: its plugins, and the framework that runs them for one pod.
 
-Models ``framework/runtime``. Rules of this file: it knows no filter and no score by name. The
-default is that of the current release; what another does otherwise is in a file of its own.
+Models ``framework/runtime``. This module refers to no filter or score plugin by name. The default
+profile is that of the current release; the differences of other releases are in their own modules.
 """
 
 from __future__ import annotations
@@ -26,15 +26,17 @@ from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 Filter: TypeAlias = Callable[[Pod, NodeInfo, Any], Refusal | None]
 
 Prepared: TypeAlias = Sequence[tuple[Plugin, Filter, Any]]
-"""The plugins that have something to ask of nodes in one cycle, with their filters and states."""
+"""The filter plugins active in one cycle, each with its filter function and PreFilter state."""
 
 
 @frozen(eq=False)
 class Profile:
-    """What is made of a ``config``: its ``plugins`` by name, in their order.
+    """A scheduling profile, built from its configuration.
 
-    ``at``: by extension point those that have it, each with its function. ``preempts``: whether
-    DefaultPreemption is among them.
+    - ``config``: the configuration.
+    - ``plugins``: the plugins by name, in execution order.
+    - ``at``: by extension point, the enabled plugins and their functions.
+    - ``preempts``: whether DefaultPreemption is enabled.
     """
 
     config: ProfileConfig
@@ -44,26 +46,30 @@ class Profile:
 
     @property
     def is_1_20(self) -> bool:
-        """Whether it preempts and backs off as that release did."""
+        """Whether preemption and backoff behave as in Kubernetes 1.20."""
         return self.config.release == "1.20"
 
     @property
     def filters(self) -> tuple[tuple[str, Filter], ...]:
-        """Each filter by itself, by name, as a function of pod, node and snapshot."""
+        """Each filter's name and a standalone function of (pod, node, snapshot) that runs it."""
         return tuple((each.name, partial(self._alone, each)) for each, _ in self.at["filter"])
 
-    def _alone(self, one: Plugin, pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
-        rows = [row for row in prepared(self, pod, snapshot) if row[0] is one]
+    def _alone(
+        self, plugin: Plugin, pod: Pod, info: NodeInfo, snapshot: Snapshot
+    ) -> Refusal | None:
+        rows = [row for row in prepared(self, pod, snapshot) if row[0] is plugin]
         return first_refusal(rows, pod, info)[1]
 
     def refuses(self, pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
-        """What the first plugin says that has something against the node."""
+        """Return the first filter's rejection of the node, or None if the pod fits."""
         return first_refusal(prepared(self, pod, snapshot), pod, info)[1]
 
     def scores(
         self, pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot
     ) -> Iterator[tuple[str, Sequence[int]]]:
-        """Of each plugin that does not skip the pod: a score a node, normalised and weighed."""
+        """Yield (plugin name, normalized and weighted node scores), except for plugins that
+        skip.
+        """
         for plugin, score in self.at["score"]:
             raw = score(pod, nodes, snapshot)
             if raw is not None:
@@ -73,29 +79,29 @@ class Profile:
     def weighed(
         self, pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot
     ) -> Mapping[str, Mapping[str, int]]:
-        """The same as node -> plugin -> points; a plugin that skips gives 0."""
-        found = {info.name: {each.name: 0 for each, _ in self.at["score"]} for info in nodes}
+        """Return the weighted scores as node -> plugin -> score. A plugin that skips scores 0."""
+        by_node = {info.name: {each.name: 0 for each, _ in self.at["score"]} for info in nodes}
         for name, points in self.scores(pod, nodes, snapshot) if nodes else ():
             for info, each in zip(nodes, points, strict=True):
-                found[info.name][name] = each
-        return found
+                by_node[info.name][name] = each
+        return by_node
 
 
 @once
 def prepared(profile: Profile, pod: Pod, snapshot: Snapshot) -> Prepared:
-    """Run PreFilter. Where one refuses the pod, that is said of every node."""
-    found = []
+    """Run PreFilter. If a plugin rejects the pod, that rejection applies to every node."""
+    rows = []
     for plugin, check in profile.at["filter"]:
         state = snapshot if plugin.pre_filter is None else plugin.pre_filter(pod, snapshot)
         if isinstance(state, Refusal):
-            return [(plugin, lambda pod, info, said: said, evolve(state, of_the_pod=True))]
+            return [(plugin, lambda pod, info, refusal: refusal, evolve(state, of_the_pod=True))]
         if state is not None:
-            found.append((plugin, check, state))
-    return found
+            rows.append((plugin, check, state))
+    return rows
 
 
 def first_refusal(rows: Prepared, pod: Pod, info: NodeInfo) -> tuple[str, Refusal | None]:
-    """Run Filter: the first plugin that has something against the node, and what; or ("", None)."""
+    """Run Filter. Return the first rejecting plugin's name and its rejection, or ("", None)."""
     for plugin, check, state in rows:
         refusal = check(pod, info, state)
         if refusal is not None:
@@ -104,20 +110,21 @@ def first_refusal(rows: Prepared, pod: Pod, info: NodeInfo) -> tuple[str, Refusa
 
 
 def profile_of(config: ProfileConfig, own: Sequence[Plugin] = ()) -> Profile:
-    """The profile with a user's ``own`` plugins: after the default ones, but before the binder.
+    """Build a profile, inserting the custom plugins ``own`` after the defaults and before the
+    binder.
 
-    Raises ``ValueError`` for a plugin or extension point that is not there, for a strategy without
-    its shape, and when nobody binds.
+    Raise ``ValueError`` for an unknown plugin or extension point, for RequestedToCapacityRatio
+    without a shape, or if no Bind plugin is enabled.
     """
     if config.scoring_strategy == "RequestedToCapacityRatio" and not config.shape:
         raise ValueError("the strategy RequestedToCapacityRatio needs a shape")
     *stock, binder = (plugins_1_20 if config.release == "1.20" else default_plugins)(config)
     rows = {each.name: each for each in (*stock, *own, binder)}
-    for said in (*config.disabled, *config.weights):
-        point, _, name = said.rpartition("/")
+    for entry in (*config.disabled, *config.weights):
+        point, _, name = entry.rpartition("/")
         if point not in ("", *POINTS):
             raise ValueError(f"no extension point {point!r}; there are: {', '.join(POINTS)}")
-        if name not in rows and said != f"{point}/*":
+        if name not in rows and entry != f"{point}/*":
             raise ValueError(f"no plugin {name!r}{nearest(name, rows)}; known: {', '.join(rows)}")
     plugins = {
         name: evolve(each, weight=config.weights.get(name, each.weight))

@@ -1,10 +1,15 @@
-"""The scheduling queue: which pod is next, and what brings back one that has failed.
+"""Scheduling queue: the order of pending pods, and the requeueing of failed ones.
 
-Models ``internal/queue`` (``PriorityQueue``). Rules of this file: the four queues are told from the
-work queue of the process and its memory. A pod is *gated* while PreEnqueue refuses it;
-*unschedulable* from a refusal until a hint or the flush puts it into the work queue; there it is in
-*backoff* until its time is over, and else *active*. When nothing is active the backoff of a refused
-pod is cut short (``SchedulerPopFromBackoffQ``); that after an error never is.
+Models ``internal/queue`` (``PriorityQueue``). The four queues are derived from the process's work
+queue and memory. A pod is:
+
+- *gated* while PreEnqueue rejects it;
+- *unschedulable* from a rejection until a queueing hint or the flush adds it to the work queue;
+- in *backoff* while it is in the work queue and its backoff has not expired;
+- *active* while it is in the work queue otherwise.
+
+When no pod is active, the backoff of a rejected pod is cut short (``SchedulerPopFromBackoffQ``).
+Backoff after an error never is.
 """
 
 from __future__ import annotations
@@ -26,32 +31,34 @@ from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.scheduler.profile import Profile, profile_of
 
 FLUSH_SECONDS = 300
-"""After so long an unschedulable pod is tried again although nothing has changed."""
+"""Seconds after which an unschedulable pod is retried even if nothing has changed."""
 
 
 @lru_cache(maxsize=32)
 def profiles(config: SchedulerConfig, own: Same[tuple[Plugin, ...]]) -> Mapping[str, Profile]:
-    """Those of a scheduler, by name. Raises ``ValueError`` as :func:`profile_of` does."""
+    """Return a scheduler's profiles by name. Raise ``ValueError`` as :func:`profile_of` does."""
     return {each.scheduler_name: profile_of(each, own.it) for each in config.profiles}
 
 
 def profile_for(memory: Memory, pod: Pod) -> Profile | None:
-    """By which the pod is to be scheduled; None when it wants no node, or none from here."""
+    """Return the pod's profile, or None if it needs no scheduling or names another scheduler."""
     if pod.spec.node_name or is_deleting(pod) or is_terminal(pod):
         return None
     return profiles(memory.config or DEFAULT, Same(memory.plugins)).get(pod.spec.scheduler_name)
 
 
 def is_held_back(profile: Profile, pod: Pod) -> bool:
-    """Run PreEnqueue."""
+    """Run PreEnqueue and return whether the pod is gated."""
     return any(gate(pod) is not None for _, gate in profile.at["pre_enqueue"])
 
 
 def with_failure(
     memory: Memory, pod: Pod, now: int, plugins: tuple[str, ...], *, is_error: bool = False
 ) -> Memory:
-    """These plugins have refused the pod, or have met an error: it backs off twice as long
-    as after the last failure, if that was of the same sort."""
+    """Record that these plugins rejected the pod or hit an error, and start its backoff.
+
+    The backoff doubles if the previous failure was of the same kind.
+    """
     key, config = key_of(pod), memory.config or DEFAULT
     before = memory.failed.get(key)
     seconds = config.pod_initial_backoff_seconds
@@ -62,13 +69,13 @@ def with_failure(
 
 
 def backoff_left(memory: Memory, key: str, now: int) -> int:
-    """Seconds for which the pod still backs off."""
+    """Return the seconds left of the pod's backoff."""
     failed = memory.failed.get(key)
     return 0 if failed is None else max(0, min(failed.until - now, failed.backoff))
 
 
 def pop(memory: Memory, view: View, keys: Sequence[Hashable]) -> Hashable:
-    """Active pods before those in backoff; by priority, then as they came (``PrioritySort``)."""
+    """Pick the next pod: active before backoff, then by priority, then FIFO (``PrioritySort``)."""
     pods = view.cache(Pod).objects
 
     def place(key: Hashable) -> tuple[int, int]:
@@ -80,7 +87,7 @@ def pop(memory: Memory, view: View, keys: Sequence[Hashable]) -> Hashable:
 
 
 def own_key(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """A pod without a node is looked at when it comes or goes, or more than its status changes."""
+    """Enqueue an unbound pod when it is added or deleted, or its metadata or spec changes."""
     if event.kind != Pod.kind or event.obj.spec.node_name:
         return ()
     was, now = (each and (each.metadata, each.spec) for each in sides(event, Pod.kind))
@@ -88,13 +95,13 @@ def own_key(view: View, event: WatchEvent) -> tuple[str, ...]:
 
 
 def waiting_pods(memory: Memory) -> tuple[str, ...]:
-    """Those that are assumed, and whose binding a plugin holds up."""
+    """Return the keys of the assumed pods whose binding a plugin is delaying."""
     return tuple(key for key, each in memory.assumed.items() if each.waits_for)
 
 
 def woken(memory: Memory, view: View, event: WatchEvent) -> tuple[str, ...]:
-    """The pods that wait on their nodes, and the unschedulable ones that the event may help."""
-    found = list(waiting_pods(memory))
+    """Return the waiting assumed pods, and the unschedulable pods that the event may help."""
+    keys = list(waiting_pods(memory))
     was, now = (each and each.metadata.uid for each in sides(event, Pod.kind))
     if event.key in memory.assumed and was and (was != now or is_terminal(event.obj)):
         event = _leaving(event.old, memory.assumed[event.key].node_name)
@@ -103,28 +110,33 @@ def woken(memory: Memory, view: View, event: WatchEvent) -> tuple[str, ...]:
         if pod and (profile := profile_for(memory, pod)):
             hints = [profile.plugins[name].hint for name in failed.plugins]
             if not hints or any(hint is None or hint(pod, event) for hint in hints):
-                found.append(key)
-    return tuple(found)
+                keys.append(key)
+    return tuple(keys)
 
 
 def _leaving(pod: Pod, node: str) -> WatchEvent:
-    there = evolve(pod, spec=evolve(pod.spec, node_name=node))
-    return WatchEvent("DELETED", Pod.kind, key_of(pod), there, there)
+    bound = evolve(pod, spec=evolve(pod.spec, node_name=node))
+    return WatchEvent("DELETED", Pod.kind, key_of(pod), bound, bound)
 
 
 def woken_by_room(memory: Memory, view: View, pod: Pod, node: str) -> tuple[str, ...]:
-    """Those that it may help when the pod is no longer assumed on the node."""
+    """Return the pods to requeue when ``pod`` is no longer assumed on the node."""
     return woken(memory, view, _leaving(pod, node))
 
 
 def is_preempting(memory: Memory, pod: Pod) -> bool:
-    """Whether victims of the pod are still to be deleted before its last, which holds it back."""
+    """Return whether the pod is held back because its preemption has not reached the last
+    victim.
+    """
     return memory.preempting.get(key_of(pod)) == pod.metadata.uid
 
 
 def queue_of(process: Process, view: View, pod: Pod) -> str:
-    """Where a scheduler has the pod: active, backoff, unschedulable, gated, waiting (at Permit or
-    for its claims) or binding; "" for nowhere."""
+    """Return the pod's state in a scheduler, or "" if the scheduler does not track it.
+
+    The states are active, backoff, unschedulable, gated, waiting (at Permit or for its claims) and
+    binding.
+    """
     memory: Memory = process.memory
     key, profile = key_of(pod), profile_for(memory, pod)
     if profile is None:

@@ -1,7 +1,7 @@
-"""Why a pod cannot run on a node, as a value.
+"""Filter results: the reasons that a pod cannot run on a node.
 
-Models ``framework.Status`` of the scheduler's Filter plugins. Rules of this file: reasons are in
-the words that ``kubectl describe pod`` shows.
+Models ``framework.Status`` of the scheduler's Filter plugins. Reasons use the wording that
+``kubectl describe pod`` shows.
 """
 
 from __future__ import annotations
@@ -14,11 +14,12 @@ from attrs import frozen
 
 @frozen
 class Refusal:
-    """What one plugin has against a node.
+    """One plugin's rejection of a node.
 
-    ``reasons``: at least one. ``unresolvable``: it would not help if pods left the node, so that
-    preemption is not tried there (code ``UnschedulableAndUnresolvable``). ``of_the_pod``: PreFilter
-    has said it, before any node was looked at.
+    - ``reasons``: one or more messages.
+    - ``unresolvable``: removing pods would not help, so preemption skips the node (code
+      ``UnschedulableAndUnresolvable``).
+    - ``of_the_pod``: the rejection came from PreFilter, before any node was evaluated.
     """
 
     reasons: tuple[str, ...]
@@ -27,12 +28,12 @@ class Refusal:
 
 
 def never(reason: str) -> Refusal:
-    """A refusal that no preemption can help."""
+    """Return a rejection that preemption cannot resolve."""
     return Refusal((reason,), unresolvable=True)
 
 
 def explain(refusals: Mapping[str, Refusal]) -> str:
-    """The scheduler's sentence: how many nodes there are, and how many for each reason."""
+    """Format the scheduler's "0/N nodes are available" message, with a node count per reason."""
     counts = Counter(reason for refusal in refusals.values() for reason in refusal.reasons)
     if not refusals:
         return "no nodes available to schedule pods"

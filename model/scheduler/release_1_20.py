@@ -1,6 +1,6 @@
-"""What the scheduler of Kubernetes 1.20 does otherwise.
+"""Scheduler plugins of Kubernetes 1.20, where they differ from the current release.
 
-Rules of this file: only the differences, each with where it comes from in that release.
+Only the differences are defined here, with their upstream source in that release.
 """
 
 from __future__ import annotations
@@ -41,13 +41,13 @@ from wavetank.model.scheduler.spread import (
 
 
 def node_affinity_1_20(pod: Pod, info: NodeInfo, added: NodeAffinity) -> Refusal | None:
-    """The same in other words."""
+    """Run the NodeAffinity filter, with the 1.20 message."""
     refusal = node_affinity(pod, info, added)
     return None if refusal is None else never("node(s) didn't match Pod's node affinity")
 
 
 def taint_toleration_1_20(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
-    """The same in other words."""
+    """Run the TaintToleration filter, with the 1.20 message."""
     taint = untolerated(info.node.spec.taints, pod.spec.tolerations)
     if taint is None:
         return None
@@ -55,7 +55,7 @@ def taint_toleration_1_20(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refus
 
 
 def inter_pod_affinity_1_20(pod: Pod, info: NodeInfo, counts: Counts) -> Refusal | None:
-    """With a first reason that says the same of all."""
+    """Run the InterPodAffinity filter, prepending the generic 1.20 reason."""
     refusal = inter_pod_affinity(pod, info, counts)
     if refusal is None:
         return None
@@ -66,35 +66,42 @@ def inter_pod_affinity_1_20(pod: Pod, info: NodeInfo, counts: Counts) -> Refusal
 def node_resources_fit_1_20(
     pod: Pod, info: NodeInfo, asked: Sequence[tuple[str, int]]
 ) -> Refusal | None:
-    """A node that is overcommitted in cpu, memory or storage takes only pods that ask for nothing
-    at all (``fitsRequest``)."""
+    """Run the NodeResourcesFit filter of 1.20 (``fitsRequest``).
+
+    A node that is overcommitted in CPU, memory or storage accepts only pods that request nothing at
+    all.
+    """
     wanted = dict(asked)
     names = {"pods"}
     if wanted.keys() - names:
         names |= {"cpu", "memory", "ephemeral-storage", *wanted}
-    allocatable, there = info.node.status.allocatable, info.requested
-    short = [
+    allocatable, requested = info.node.status.allocatable, info.requested
+    insufficient = [
         name
         for name in names
-        if there.get(name, 0) + wanted.get(name, 0) > allocatable.get(name, 0)
+        if requested.get(name, 0) + wanted.get(name, 0) > allocatable.get(name, 0)
     ]
-    return short_of(tuple(sorted(short))) if short else None
+    return short_of(tuple(sorted(insufficient))) if insufficient else None
 
 
 def least_allocated_1_20(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
-    """The overhead of a pod counts in whole units (``calculatePodResourceRequest``)."""
+    """Score by free capacity, with pod overhead in whole units
+    (``calculatePodResourceRequest``).
+    """
     rows = usage(nodes, ("cpu", "memory"), _counted(pod), counted=True)
-    return [sum(least_allocated(used, has) for used, has in row) // 2 for row in rows]
+    return [sum(least_allocated(used, capacity) for used, capacity in row) // 2 for row in rows]
 
 
 def balanced_1_20(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
-    """Another formula, and pods that ask for nothing count here, too."""
+    """Score by the 1.20 balanced allocation formula, which also scores pods without requests."""
     rows = usage(nodes, ("cpu", "memory"), _counted(pod), counted=True)
     return [balanced_allocation_1_20(*row) for row in rows]
 
 
 def _counted(pod: Pod) -> dict[str, int]:
-    """What the pod counts as, with its overhead in whole units, also of cpu (``Value``)."""
+    """Return the pod's scoring requests, with CPU overhead rounded up to whole units
+    (``Value``).
+    """
     overhead = pod.spec.overhead
     counted = dict(counted_requests(pod))
     if "cpu" in overhead:
@@ -103,19 +110,22 @@ def _counted(pod: Pod) -> dict[str, int]:
 
 
 def prefer_avoid_pods(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
-    """Nodes whose annotation asks to avoid the pods of some controllers; others have all points."""
+    """Score for NodePreferAvoidPods: every node gets the maximum.
+
+    The node annotation that asks to avoid the pods of certain controllers is not read.
+    """
     return [MAX_NODE_SCORE for _ in nodes]
 
 
 def plugins_1_20(args: ProfileConfig) -> tuple[Plugin, ...]:
-    """The default plugins of that release."""
+    """Return the default plugins of Kubernetes 1.20."""
 
     def spread(pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> list[int]:
-        """Cut off, not rounded; and the system's constraints want both labels, too."""
+        """Truncate scores instead of rounding; the system constraints also require both labels."""
         soft = constraints_of(pod, snapshot, SOFT, args.default_constraints, empty_is_all=True)
         return list(map(int, crowding(pod, nodes, snapshot, soft, needs_all=True)))
 
-    otherwise: dict[str, dict[str, Any]] = {
+    overrides: dict[str, dict[str, Any]] = {
         "TaintToleration": {"filter": taint_toleration_1_20, "weight": 1},
         "NodeAffinity": {"filter": node_affinity_1_20, "weight": 1},
         "NodeResourcesFit": {"filter": node_resources_fit_1_20, "score": None},
@@ -138,5 +148,5 @@ def plugins_1_20(args: ProfileConfig) -> tuple[Plugin, ...]:
     return (
         Plugin("NodePreferAvoidPods", score=prefer_avoid_pods, weight=10000),
         Plugin("NodeResourcesLeastAllocated", score=least_allocated_1_20),
-        *(evolve(each, **otherwise.get(each.name, {})) for each in default_plugins(args)),
+        *(evolve(each, **overrides.get(each.name, {})) for each in default_plugins(args)),
     )

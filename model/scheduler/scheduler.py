@@ -1,8 +1,8 @@
-"""The scheduler: one pod at a time, filters, scores, assume, bind.
+"""Scheduler main loop: filters, scores, assumes and binds one pod at a time.
 
-Models ``pkg/scheduler/schedule_one.go``. Rules of this file: a decision sees the scheduler's own
-snapshot. The pod is assumed on its node at once and the binding is sent later (binding cycles run
-beside the scheduling cycle). Several schedulers are processes that know nothing of each other.
+Models ``pkg/scheduler/schedule_one.go``. Each decision uses the scheduler's own snapshot. The pod
+is assumed on its node immediately and the binding is sent later; binding cycles run concurrently
+with the scheduling cycle. Multiple schedulers are independent processes.
 """
 
 from __future__ import annotations
@@ -29,15 +29,15 @@ from wavetank.model.scheduler.unschedulable import UNSCHEDULABLE, report
 from wavetank.model.sorts import ProcessName
 
 NAMES = tuple(map(ProcessName, ("scheduler", "scheduler-2", "scheduler-3")))
-"""The processes of a world's schedulers, in the order of their configurations."""
+"""Process names of the schedulers, in the order of their configurations."""
 
 OF_SPREADING = ("Service", "ReplicaSet", "StatefulSet")
-"""Whose pods are spread together by default."""
+"""Kinds whose selectors group pods for the default topology spread constraints."""
 
 
 @program
 def schedule(view: View, key: str) -> Reconciling:
-    """Take one pod from the queue, and run a scheduling cycle if it is to have one."""
+    """Process one pod from the queue, running a scheduling cycle if it is due for one."""
     memory, pod = current(view, (yield Recall()), view.now), view.get(Pod, key)
     profile = None if pod is None else queue.profile_for(memory, pod)
     if profile is None and key in queue.waiting_pods(memory):
@@ -51,9 +51,9 @@ def schedule(view: View, key: str) -> Reconciling:
         return Reconciled(note="its binding is on the way")
     if queue.is_preempting(memory, pod):
         return Reconciled(queue.FLUSH_SECONDS, "its victims are being deleted")
-    left = queue.backoff_left(memory, key, view.now)
-    if left and (memory.failed[key].is_error or profile.is_1_20):
-        return Reconciled(left, "it backs off")
+    backoff = queue.backoff_left(memory, key, view.now)
+    if backoff and (memory.failed[key].is_error or profile.is_1_20):
+        return Reconciled(backoff, "it backs off")
     return (yield from _cycle(view, memory, profile, pod))
 
 
@@ -70,22 +70,22 @@ def _cycle(view: View, memory: Memory, profile: Profile, pod: Pod) -> Reconcilin
     if decision.node:
         return (yield from assume(view, memory, profile, pod, decision.node))
     yield Remember(queue.with_failure(memory, pod, view.now, decision.plugins))
-    done = ""
+    outcome = ""
     if profile.preempts:
-        done = yield from make_room(view, pod, snapshot, nominated, profile)
+        outcome = yield from make_room(view, pod, snapshot, nominated, profile)
     for _, post_filter in profile.at["post_filter"]:
-        if not done:
-            done = yield from post_filter(view, pod, snapshot)
+        if not outcome:
+            outcome = yield from post_filter(view, pod, snapshot)
     yield from report(view, pod, UNSCHEDULABLE, explain(decision.refusals))
-    return Reconciled(queue.FLUSH_SECONDS, f"{explain(decision.refusals)} {done or ''}".strip())
+    return Reconciled(queue.FLUSH_SECONDS, f"{explain(decision.refusals)} {outcome or ''}".strip())
 
 
 def scheduler(
     number: int = 0, plugins: tuple[Plugin, ...] = (), *, tells: bool = False
 ) -> Controller:
-    """The scheduler that reads this one of a world's configurations, built with these plugins.
+    """Build the scheduler that uses configuration ``number``, with these custom plugins.
 
-    ``tells``: it writes into pods why they have no node.
+    With ``tells``, it writes the ``PodScheduled=False`` condition to pods.
     """
     start = Memory(plugins=plugins, tells=tells)
 
@@ -94,7 +94,8 @@ def scheduler(
             if number:
                 raise ValueError(f"{NAMES[number]} needs {number + 1} configurations in schedulers")
             return start
-        queue.profiles(world.schedulers[number], Same(plugins))  # a wrong one is refused at once
+        # fail early on an invalid configuration
+        queue.profiles(world.schedulers[number], Same(plugins))
         return evolve(start, config=world.schedulers[number])
 
     return Controller(

@@ -1,9 +1,8 @@
-"""The scores: among the nodes where a pod can run, how good each one is.
+"""Scoring formulas for ranking feasible nodes.
 
-Models the default Score plugins for resources, taints and node affinity. Rules of this file: the
-formulas take plain numbers; a score is an integer from 0 to 100, as the plugin gives it before
-its weight. Where the code computes in floating point, the same operations in the same order are
-used here, so that rounding falls the same way.
+Models the default Score plugins for resources, taints and node affinity as functions of plain
+numbers. A score is an integer from 0 to 100, before the plugin's weight is applied. Floating-point
+operations match upstream in kind and order, so that results round the same way.
 """
 
 from __future__ import annotations
@@ -16,17 +15,19 @@ MAX_NODE_SCORE = 100
 
 
 def least_allocated(requested: int, capacity: int) -> int:
-    """More room left is better: the free share of one resource, in percent, rounded down."""
+    """Return the free share of one resource in percent, rounded down."""
     return max(0, capacity - requested) * MAX_NODE_SCORE // capacity if capacity else 0
 
 
 def most_allocated(requested: int, capacity: int) -> int:
-    """Less room left is better: the used share of a capacity above 0, in percent, rounded down."""
+    """Return the used share of one resource in percent, rounded down. ``capacity`` must be > 0."""
     return min(requested, capacity) * MAX_NODE_SCORE // capacity
 
 
 def on_shape(shape: Sequence[tuple[int, int]], utilization: int) -> int:
-    """The score on the broken line through the points (utilization, score up to 10)."""
+    """Interpolate a score on the piecewise linear function through (utilization, score up to
+    10).
+    """
     utilization = max(utilization, shape[0][0])
     for (left, low), (right, high) in pairwise(shape):
         if utilization < right:
@@ -35,10 +36,10 @@ def on_shape(shape: Sequence[tuple[int, int]], utilization: int) -> int:
 
 
 def balanced_allocation(usage: Sequence[tuple[int, int]]) -> int:
-    """Even use of the resources is better: 100 less the deviation of their used shares.
+    """Return 100 minus the standard deviation of the resources' utilization, in percent.
 
-    ``usage`` lists (requested, capacity), the pod included; resources without capacity are
-    passed over.
+    ``usage`` lists (requested, capacity), including the pod. Resources without capacity are
+    skipped.
     """
     shares = [min(1.0, requested / capacity) for requested, capacity in usage if capacity > 0]
     deviation = 0.0
@@ -51,7 +52,7 @@ def balanced_allocation(usage: Sequence[tuple[int, int]]) -> int:
 
 
 def balanced_allocation_1_20(cpu: tuple[int, int], memory: tuple[int, int]) -> int:
-    """The formula of release 1.20: 0 on a full node, else 100 less the difference of shares."""
+    """Return the 1.20 score: 0 on a full node, else 100 minus the difference in utilization."""
     if any(requested >= capacity for requested, capacity in (cpu, memory)):
         return 0
     shares = [requested / capacity for requested, capacity in (cpu, memory)]
@@ -59,7 +60,7 @@ def balanced_allocation_1_20(cpu: tuple[int, int], memory: tuple[int, int]) -> i
 
 
 def normalized(raw: Sequence[int], *, reverse: bool = False) -> tuple[int, ...]:
-    """Raw counts brought to 0..100 by the largest; ``reverse`` where fewer is better."""
+    """Scale raw counts to 0..100 relative to the largest; use ``reverse`` if fewer is better."""
     if not any(raw):
         return (MAX_NODE_SCORE if reverse else 0,) * len(raw)
     highest = max(raw)
@@ -68,7 +69,7 @@ def normalized(raw: Sequence[int], *, reverse: bool = False) -> tuple[int, ...]:
 
 
 def stretched(raw: Sequence[int], least: int, most: int) -> list[int]:
-    """The numbers brought to 0..100 from the range that they are in."""
+    """Scale the values linearly from the range ``least``..``most`` to 0..100."""
     if most == least:
         return [0 for _ in raw]
     return [int(MAX_NODE_SCORE * ((score - least) / (most - least))) for score in raw]

@@ -1,8 +1,8 @@
-"""The Score plugins: among the nodes where a pod can run, how good each one is.
+"""Score plugins: rank the nodes on which a pod can run.
 
-Models the default Score plugins (``pkg/scheduler/framework/plugins``). Rules of this file: a
-plugin is asked about all these nodes at once and answers with a number for each, as it is before
-normalisation; or with None where it has nothing to say of the pod.
+Models the default Score plugins (``pkg/scheduler/framework/plugins``). A plugin receives all
+feasible nodes at once. It returns a raw score for each, before normalization, or None to skip the
+pod.
 """
 
 from __future__ import annotations
@@ -25,18 +25,19 @@ from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, counted_reques
 from wavetank.model.scheduler.tally import tally
 
 Usage: TypeAlias = tuple[tuple[int, int], ...]
-"""(used with the pod, capacity) of some resources of one node."""
+"""(used including the pod, capacity) for each of several resources on one node."""
 
 SMALLEST_IMAGE, LARGEST_IMAGE = 23 * 1024**2, 1000 * 1024**2
-"""Bytes between which the images of a container count (``imagelocality``)."""
+"""Range of image sizes per container that affects the score, in bytes (``imagelocality``)."""
 
 
 def taint_toleration_scores(pod: Pod, nodes: Sequence[NodeInfo]) -> list[int]:
-    """How many taints say PreferNoSchedule and are not tolerated."""
-    stood = pod.spec.tolerations
+    """Return each node's number of untolerated PreferNoSchedule taints."""
+    tolerations = pod.spec.tolerations
     return [
         sum(
-            taint.effect == "PreferNoSchedule" and not any(tolerates(each, taint) for each in stood)
+            taint.effect == "PreferNoSchedule"
+            and not any(tolerates(each, taint) for each in tolerations)
             for taint in info.node.spec.taints
         )
         if info.node.spec.taints
@@ -48,7 +49,7 @@ def taint_toleration_scores(pod: Pod, nodes: Sequence[NodeInfo]) -> list[int]:
 def node_affinity_scores(
     pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig
 ) -> list[int] | None:
-    """The weights of the preferred terms that the node matches."""
+    """Return each node's total weight of matching preferred node affinity terms."""
     affinity = pod.spec.affinity
     terms = args.added_affinity.preferred + (() if affinity is None else affinity.preferred_nodes)
     if not terms:
@@ -66,15 +67,17 @@ def node_affinity_scores(
 def image_locality_scores(
     containers: Sequence[Container], nodes: Sequence[NodeInfo], snapshot: Snapshot
 ) -> list[int] | None:
-    """More of the images are there already, by size; one that few nodes have counts less."""
-    having = tally(_images_on, None, snapshot.nodes)
+    """Score nodes by the size of the pod's images they have, discounting images on few nodes."""
+    node_counts = tally(_images_on, None, snapshot.nodes)
     wanted = [with_tag(container.image) for container in containers]
-    shares = [(name, having[name] / len(snapshot.nodes)) for name in wanted if name in having]
+    shares = [
+        (name, node_counts[name] / len(snapshot.nodes)) for name in wanted if name in node_counts
+    ]
     if not shares:
         return None
     least, most = SMALLEST_IMAGE, LARGEST_IMAGE * len(wanted)
-    there = (sum(int(info.images.get(name, 0) * share) for name, share in shares) for info in nodes)
-    return [MAX_NODE_SCORE * (min(max(e, least), most) - least) // (most - least) for e in there]
+    sizes = (sum(int(info.images.get(name, 0) * share) for name, share in shares) for info in nodes)
+    return [MAX_NODE_SCORE * (min(max(e, least), most) - least) // (most - least) for e in sizes]
 
 
 def _images_on(_: None, info: NodeInfo) -> Iterable[tuple[str, int]]:
@@ -82,12 +85,12 @@ def _images_on(_: None, info: NodeInfo) -> Iterable[tuple[str, int]]:
 
 
 def with_tag(image: str) -> str:
-    """The name of an image with the tag that it has when it names none."""
+    """Return the image name, adding ``:latest`` if it has no tag."""
     return image if image.rfind(":") > image.rfind("/") else f"{image}:latest"
 
 
 def allocation_scores(pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig) -> list[int]:
-    """How full each node would be, by the profile's strategy."""
+    """Score each node's resource allocation with the pod, using the profile's strategy."""
     rows = usage(nodes, args.resources, counted_requests(pod), counted=True)
     weights = tuple(args.resources.values())
     return [_allocation(row, weights, args.scoring_strategy, args.shape) for row in rows]
@@ -95,25 +98,25 @@ def allocation_scores(pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig) 
 
 @lru_cache(maxsize=16384)
 def _allocation(row: Usage, weights: tuple[int, ...], strategy: str, shape: Usage) -> int:
-    """The weighted mean over the resources that the node has."""
+    """Return the weighted mean score over the resources that the node has."""
     is_shaped = strategy == "RequestedToCapacityRatio"
     formula = least_allocated if strategy == "LeastAllocated" else most_allocated
-    total = weighed = 0
-    for at, (used, capacity) in enumerate(row):
+    total = total_weight = 0
+    for index, (used, capacity) in enumerate(row):
         if not capacity:
             continue
         score = on_shape(shape, formula(used, capacity)) if is_shaped else formula(used, capacity)
         if score or not is_shaped:
-            total, weighed = total + score * weights[at], weighed + weights[at]
-    if not weighed:
+            total, total_weight = total + score * weights[index], total_weight + weights[index]
+    if not total_weight:
         return 0
-    return int(total / weighed + 0.5) if is_shaped else total // weighed
+    return int(total / total_weight + 0.5) if is_shaped else total // total_weight
 
 
 def balanced_allocation_scores(
     pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig
 ) -> list[int] | None:
-    """Even use of the resources is better; a pod that requests none of them is skipped."""
+    """Score nodes by how evenly their resources are used; skip a pod that requests none of them."""
     wanted = pod_requests(pod)
     if not any(map(wanted.get, args.balanced_resources)):
         return None
@@ -128,9 +131,10 @@ def _balance(row: Usage) -> int:
 def usage(
     nodes: Sequence[NodeInfo], names: Iterable[str], more: Mapping[str, int], *, counted: bool
 ) -> Iterable[Usage]:
-    """Of each node with ``more`` on it, by what its pods are ``counted`` as or by their requests.
+    """Return each node's (used, capacity) per resource, with the requests in ``more`` added.
 
-    No node has any of an extended resource that the pod does not ask for.
+    With ``counted``, existing pods contribute their scoring requests instead of their actual
+    requests. An extended resource that the pod does not request has capacity 0.
     """
     columns = []
     for name in names:

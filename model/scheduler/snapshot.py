@@ -1,7 +1,7 @@
-"""What the scheduler believes to be on each node: its cache, the assumed pods included.
+"""Scheduler snapshot: the pods and requested resources on each node, including assumed pods.
 
-Models ``internal/cache``. Rules of this file: a pod that was *assumed* (the binding is on its way)
-counts as if it were bound, until the cache shows it bound or the binding has failed.
+Models ``internal/cache``. An *assumed* pod (one whose binding is in flight) counts as bound until
+the cache shows the binding or the binding fails.
 """
 
 from __future__ import annotations
@@ -37,22 +37,27 @@ from wavetank.model.scheduler.terms import Namespaces, Term, terms_of
 
 
 def selects(pod: Pod, node: Node) -> bool:
-    """Whether the node is one of those that the pod asks for, by its selector and affinity."""
+    """Return whether the node matches the pod's node selector and required node affinity."""
     required = None if pod.spec.affinity is None else pod.spec.affinity.node
     meta = node.metadata
     return node_affinity_matches(pod.spec.node_selector, required, meta.labels, meta.name)
 
 
 def pod_requests(pod: Pod) -> FrozenMap[str, int]:
-    """What a pod asks for, by resource, and one of ``pods``."""
+    """Return the pod's requests by resource, including one unit of ``pods``."""
     return _requests_of_spec(Same(pod.spec))
 
 
 @lru_cache(maxsize=1024)
 def _requests_of_spec(spec: Same[PodSpec]) -> FrozenMap[str, int]:
-    """A pod is asked about once for every node, so its spec is looked for first."""
-    it = spec.it
-    return _requests_of(Same(it.containers), Same(it.init_containers), it.resources, it.overhead)
+    """Return a spec's requests, cached by identity because they are needed once per node."""
+    pod_spec = spec.it
+    return _requests_of(
+        Same(pod_spec.containers),
+        Same(pod_spec.init_containers),
+        pod_spec.resources,
+        pod_spec.overhead,
+    )
 
 
 @lru_cache(maxsize=1024)
@@ -62,7 +67,7 @@ def _requests_of(
     resources: ResourceRequirements | None,
     overhead: FrozenMap[str, int],
 ) -> FrozenMap[str, int]:
-    """What a spec with these asks for; the pods of one template share them."""
+    """Return the requests for these spec fields, which the pods of one template share."""
     spec = PodSpec(
         containers.it, init_containers=init_containers.it, resources=resources, overhead=overhead
     )
@@ -70,15 +75,20 @@ def _requests_of(
 
 
 COUNTED_AT_LEAST: FrozenMap[str, int] = FrozenMap({"cpu": 100, "memory": 200 * 1024**2})
-"""What a container that requests nothing of these counts as when nodes are scored (millicores,
-bytes): else all such pods would go to one node. See ``pkg/scheduler/util/pod_resources.go``."""
+"""Default requests used for scoring when a container has none (millicores, bytes).
+
+Without them, all such pods would land on one node. See ``pkg/scheduler/util/pod_resources.go``.
+"""
 
 
 @lru_cache(maxsize=1024)
 def _counted(spec: Same[PodSpec]) -> FrozenMap[str, int]:
-    it = spec.it
-    containers, first = _at_least(Same(it.containers)), _at_least(Same(it.init_containers))
-    return _requests_of(containers, first, it.resources, it.overhead)
+    pod_spec = spec.it
+    containers, init_containers = (
+        _at_least(Same(pod_spec.containers)),
+        _at_least(Same(pod_spec.init_containers)),
+    )
+    return _requests_of(containers, init_containers, pod_spec.resources, pod_spec.overhead)
 
 
 @lru_cache(maxsize=1024)
@@ -91,12 +101,12 @@ def _at_least(containers: Same[tuple[Container, ...]]) -> Same[tuple[Container, 
 
 
 def counted_requests(pod: Pod) -> FrozenMap[str, int]:
-    """What a pod counts as when nodes are scored, see :data:`COUNTED_AT_LEAST`."""
+    """Return the pod's requests for scoring, with the :data:`COUNTED_AT_LEAST` defaults."""
     return _counted(Same(pod.spec))
 
 
 def host_ports(pod: Pod) -> list[ContainerPort]:
-    """What its containers and sidecars listen on at the node's own address."""
+    """Return the host ports of the pod's containers and sidecars."""
     running = pod.spec.containers
     if pod.spec.init_containers:
         running += tuple(c for c in pod.spec.init_containers if c.restart_policy == "Always")
@@ -105,11 +115,12 @@ def host_ports(pod: Pod) -> list[ContainerPort]:
 
 @frozen
 class NodeInfo:
-    """A node, the pods on it, and what they request in all.
+    """A node, its pods and their total requests.
 
-    ``node``: as cached. ``pods``: those bound to it or assumed there that have not ended.
-    ``requested``: the sum of their requests by resource; ``counted``: of what they count as when
-    nodes are scored.
+    - ``node``: the cached Node.
+    - ``pods``: the non-terminal pods bound to it or assumed on it.
+    - ``requested``: the sum of their requests, by resource.
+    - ``counted``: the same sum with the scoring defaults applied.
     """
 
     node: Node
@@ -124,30 +135,32 @@ class NodeInfo:
 
     @cached_property
     def ports(self) -> Sequence[ContainerPort]:
-        """Those of the node that are taken."""
+        """The host ports in use on the node."""
         return [port for pod in self.pods for port in host_ports(pod)]
 
     @cached_property
     def images(self) -> Mapping[str, int]:
-        """Bytes of the images that it has, by each of their names."""
+        """The size in bytes of each image on the node, under each of its names."""
         return {name: each.size_bytes for each in self.node.status.images for name in each.names}
 
     @cached_property
     def terms(self) -> Mapping[Term, int]:
-        """What its pods say about other pods, and how many of them say it."""
-        found: dict[Term, int] = {}
+        """The inter-pod affinity terms of the node's pods, with the number of pods that have
+        each.
+        """
+        counts: dict[Term, int] = {}
         for pod in self.pods:
             for term in terms_of(pod):
-                found[term] = found.get(term, 0) + 1
-        return found
+                counts[term] = counts.get(term, 0) + 1
+        return counts
 
     @cached_property
     def label_values(self) -> frozenset[str]:
-        """Of all its pods: most selectors can tell by them that they find nobody here."""
+        """All label values of the node's pods, used to rule out most selectors quickly."""
         return frozenset().union(*[pod.metadata.labels.values() for pod in self.pods])
 
     def labelled(self, selector: LabelSelector | None) -> Sequence[Pod]:
-        """Its pods with such labels, of any namespace."""
+        """Return the node's pods that match the selector, in any namespace."""
         if selector is None or not self.label_values.issuperset(selector.match_labels.values()):
             return ()
         pods: Sequence[Pod] = self.pods
@@ -165,12 +178,14 @@ _NAME = attrgetter("node.metadata.name")
 
 @frozen(slots=False)
 class Snapshot:
-    """All nodes by name, as one scheduling cycle sees them.
+    """The cluster as one scheduling cycle sees it.
 
-    ``nodes``: ascending by name. ``services``, ``owners`` (selectors of controllers by kind,
-    namespace and name): with whose other pods a pod is spread that says nothing itself.
-    ``storage``: claims and volumes, None where nobody binds them. ``namespaces``: their labels.
-    ``has_affinity``: False only if no pod there has any, which spares looking.
+    - ``nodes``: all nodes, sorted by name.
+    - ``services``, ``owners``: the Services, and the controllers' selectors by (kind, namespace,
+      name). They group pods for the default spread constraints.
+    - ``storage``: claims and volumes, or None if no controller binds them.
+    - ``namespaces``: the labels of each namespace.
+    - ``has_affinity``: False only if no pod has an affinity, which allows a fast path.
     """
 
     nodes: tuple[NodeInfo, ...]
@@ -181,7 +196,7 @@ class Snapshot:
     has_affinity: bool = field(default=True, eq=False)
 
     def named(self, name: str) -> NodeInfo | None:
-        """The node of this name, None when there is none."""
+        """Return the node with this name, or None."""
         at = bisect_left(self.nodes, name, key=_NAME)
         return self.nodes[at] if at < len(self.nodes) and self.nodes[at].name == name else None
 
@@ -189,74 +204,76 @@ class Snapshot:
 def take_snapshot(
     nodes: Iterable[Node], pods: Iterable[Pod], services: Iterable[Service] = ()
 ) -> Snapshot:
-    """The snapshot of these objects.
+    """Build a snapshot from these objects.
 
-    A pod that has ended takes nothing; one that is being deleted does, until it is gone.
+    Terminal pods use no resources. Terminating pods do until they are gone.
     """
-    on: dict[str, list[Pod]] = {}
+    by_node: dict[str, list[Pod]] = {}
     for pod in pods:
         if not is_terminal(pod):
-            on.setdefault(pod.spec.node_name, []).append(pod)
+            by_node.setdefault(pod.spec.node_name, []).append(pod)
     infos = [
-        with_pods(NodeInfo(node), on.get(node.metadata.name, ()))
+        with_pods(NodeInfo(node), by_node.get(node.metadata.name, ()))
         for node in sorted(nodes, key=lambda node: node.metadata.name)
     ]
     return Snapshot(tuple(infos), tuple(services), has_affinity=any(map(_has_affinity, infos)))
 
 
 def snapshot_of_objects(objects: Iterable[KubeObject]) -> Snapshot:
-    """The snapshot of a cluster with these objects, of any kinds.
+    """Build a snapshot from objects of any kinds.
 
-    Claims count if there is a volume, a StorageClass or a CSINode among them.
+    Claims are considered only if the objects include a PersistentVolume, StorageClass or CSINode.
     """
-    of: dict[str, list[Any]] = defaultdict(list)
+    by_kind: dict[str, list[Any]] = defaultdict(list)
     for obj in objects:
-        of[obj.kind].append(obj)
-    has_storage = not of.keys().isdisjoint(("PersistentVolume", "StorageClass", "CSINode"))
+        by_kind[obj.kind].append(obj)
+    has_storage = not by_kind.keys().isdisjoint(("PersistentVolume", "StorageClass", "CSINode"))
     return evolve(
-        take_snapshot(of["Node"], of["Pod"], of["Service"]),
-        storage=storage_of(chain(*of.values()), is_whole=False) if has_storage else None,
+        take_snapshot(by_kind["Node"], by_kind["Pod"], by_kind["Service"]),
+        storage=storage_of(chain(*by_kind.values()), is_whole=False) if has_storage else None,
         owners={
             (each.kind, each.metadata.namespace, each.metadata.name): each.spec.selector
-            for each in (*of["ReplicaSet"], *of["StatefulSet"])
+            for each in (*by_kind["ReplicaSet"], *by_kind["StatefulSet"])
         },
-        namespaces=FrozenMap({e.metadata.name: e.metadata.labels for e in of["Namespace"]}),
+        namespaces=FrozenMap({e.metadata.name: e.metadata.labels for e in by_kind["Namespace"]}),
     )
 
 
 def with_assumed(snapshot: Snapshot, assumed: Iterable[tuple[Pod, str]]) -> Snapshot:
-    """The snapshot with these pods on these nodes as well."""
-    on: dict[str, list[Pod]] = {}
-    for pod, where in assumed:
+    """Return the snapshot with each (pod, node name) pair added."""
+    by_node: dict[str, list[Pod]] = {}
+    for pod, node_name in assumed:
         if not is_terminal(pod):
-            on.setdefault(where, []).append(pod)
-    infos = filter(None, map(snapshot.named, on))
-    changed = {info.name: _with_pods(Same(info), tuple(map(Same, on[info.name]))) for info in infos}
+            by_node.setdefault(node_name, []).append(pod)
+    infos = filter(None, map(snapshot.named, by_node))
+    changed = {
+        info.name: _with_pods(Same(info), tuple(map(Same, by_node[info.name]))) for info in infos
+    }
     return with_nodes(snapshot, changed)
 
 
 def with_node(snapshot: Snapshot, info: NodeInfo) -> Snapshot:
-    """The snapshot with one node as it would be."""
-    is_so = snapshot.named(info.name) is info
-    return snapshot if is_so else with_nodes(snapshot, {info.name: info})
+    """Return the snapshot with one node replaced by ``info``."""
+    is_unchanged = snapshot.named(info.name) is info
+    return snapshot if is_unchanged else with_nodes(snapshot, {info.name: info})
 
 
 def with_nodes(snapshot: Snapshot, changed: Mapping[str, NodeInfo | None]) -> Snapshot:
-    """The snapshot in which the nodes of these names are new, otherwise, or (None) gone."""
+    """Return the snapshot with these nodes added, replaced or (for None) removed."""
     nodes = list(snapshot.nodes)
     for name, info in changed.items():
         at = bisect_left(nodes, name, key=_NAME)
-        is_there = at < len(nodes) and nodes[at].name == name
-        nodes[at : at + is_there] = () if info is None else (info,)
+        exists = at < len(nodes) and nodes[at].name == name
+        nodes[at : at + exists] = () if info is None else (info,)
     has_affinity = snapshot.has_affinity or any(map(_has_affinity, filter(None, changed.values())))
     return evolve(snapshot, nodes=tuple(nodes), has_affinity=has_affinity)
 
 
 def without_pod(info: NodeInfo, pod: Pod) -> NodeInfo:
-    """The node without this very pod of its own."""
+    """Return the NodeInfo without this pod, which is matched by identity."""
     requested, counted = (
-        {name: amount - less.get(name, 0) for name, amount in had.items()}
-        for had, less in (
+        {name: amount - removed.get(name, 0) for name, amount in totals.items()}
+        for totals, removed in (
             (info.requested, pod_requests(pod)),
             (info.counted, counted_requests(pod)),
         )
@@ -265,20 +282,20 @@ def without_pod(info: NodeInfo, pod: Pod) -> NodeInfo:
 
 
 def only_with(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
-    """The node with these pods and no others."""
+    """Return the NodeInfo with exactly these pods."""
     return with_pods(NodeInfo(info.node), pods)
 
 
 def with_pods(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
-    """The node with these pods as well."""
+    """Return the NodeInfo with these pods added."""
     more = tuple(pods)
     requested = _sum(info.requested, map(pod_requests, more))
     counted = _sum(info.counted, map(counted_requests, more))
     return NodeInfo(info.node, (*info.pods, *more), requested, counted)
 
 
-def _sum(had: Mapping[str, int], more: Iterable[Mapping[str, int]]) -> dict[str, int]:
-    total = dict(had)
+def _sum(base: Mapping[str, int], more: Iterable[Mapping[str, int]]) -> dict[str, int]:
+    total = dict(base)
     for each in more:
         for name, amount in each.items():
             total[name] = total.get(name, 0) + amount
@@ -287,7 +304,7 @@ def _sum(had: Mapping[str, int], more: Iterable[Mapping[str, int]]) -> dict[str,
 
 @lru_cache(maxsize=1024)
 def _with_pods(info: Same[NodeInfo], pods: tuple[Same[Pod], ...]) -> NodeInfo:
-    """The same object for the same pods: most nodes stay as they were for the pod before."""
+    """Memoize :func:`with_pods`, because most nodes are unchanged from one cycle to the next."""
     return with_pods(info.it, [pod.it for pod in pods])
 
 

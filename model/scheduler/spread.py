@@ -1,8 +1,8 @@
-"""Topology spread constraints: how evenly pods run over the values of a node label.
+"""PodTopologySpread plugin: spreads pods evenly across the values of a node label.
 
-Models ``plugins/podtopologyspread``. Rules of this file: what runs is counted before the nodes are
-looked at. A cordoned node counts as a domain, for its taint is ignored by default; a pod that stops
-does not count.
+Models ``plugins/podtopologyspread``. Existing pods are counted before any node is evaluated. A
+cordoned node still counts as a domain, because taints are ignored by default. Terminating pods are
+not counted.
 """
 
 from __future__ import annotations
@@ -35,12 +35,12 @@ from wavetank.model.scheduler.terms import narrowed
 Constraints: TypeAlias = tuple[TopologySpreadConstraint, ...]
 
 Limit: TypeAlias = tuple[str, Mapping[str, int], float]
-"""A label of nodes, the pods by its values, and beside how many of them one more may come."""
+"""A topology key, pod counts by domain, and the highest count that still admits another pod."""
 
 HOSTNAME = "kubernetes.io/hostname"
 HARD, SOFT = "DoNotSchedule", "ScheduleAnyway"
 SYSTEM = (TopologySpreadConstraint(HOSTNAME, 3, SOFT), TopologySpreadConstraint(ZONE, 5, SOFT))
-"""How pods are spread of which neither they nor the profile say anything."""
+"""System default constraints, used if neither the pod nor the profile specifies any."""
 
 SKEWED = Refusal(("node(s) didn't match pod topology spread constraints",))
 UNLABELLED = never(f"{SKEWED.reasons[0]} (missing required label)")
@@ -54,24 +54,32 @@ def constraints_of(
     *,
     empty_is_all: bool = False,
 ) -> Constraints:
-    """The pod's constraints that are HARD, or SOFT. If it has none at all, the ``defaults`` (None:
-    the system's) spread it with the other pods of its Services and of its controller.
+    """Return the pod's constraints whose ``whenUnsatisfiable`` is ``effect`` (HARD or SOFT).
 
-    An empty selector counts nobody; in old releases everybody (``empty_is_all``).
+    A pod without any constraints uses ``defaults`` (None means the system defaults), with the
+    selectors of its Services and its controller. An empty selector matches no pods or, with
+    ``empty_is_all`` as in old releases, all pods.
     """
     own, labels = pod.spec.topology_spread_constraints, pod.metadata.labels
     if own:
         pairs = ((c, narrowed(c.label_selector, c.match_label_keys, "In", labels)) for c in own)
         return tuple(
-            evolve(c, label_selector=its if empty_is_all or _asks_something(its) else None)
-            for c, its in pairs
+            evolve(
+                c,
+                label_selector=narrowed_selector
+                if empty_is_all or _asks_something(narrowed_selector)
+                else None,
+            )
+            for c, narrowed_selector in pairs
             if c.when_unsatisfiable == effect
         )
     if not snapshot.services and not snapshot.owners:
         return ()
-    said = [c for c in (SYSTEM if defaults is None else defaults) if c.when_unsatisfiable == effect]
-    selector = _default_selector(pod, snapshot) if said else None
-    return () if selector is None else tuple(evolve(c, label_selector=selector) for c in said)
+    applicable = [
+        c for c in (SYSTEM if defaults is None else defaults) if c.when_unsatisfiable == effect
+    ]
+    selector = _default_selector(pod, snapshot) if applicable else None
+    return () if selector is None else tuple(evolve(c, label_selector=selector) for c in applicable)
 
 
 def _asks_something(selector: LabelSelector | None) -> bool:
@@ -80,20 +88,30 @@ def _asks_something(selector: LabelSelector | None) -> bool:
 
 def _default_selector(pod: Pod, snapshot: Snapshot) -> LabelSelector | None:
     meta, owner = pod.metadata, controller_of(pod)
-    its = None if owner is None else snapshot.owners.get((owner.kind, meta.namespace, owner.name))
-    selected = {} if its is None else dict(its.match_labels)
+    owner_selector = (
+        None if owner is None else snapshot.owners.get((owner.kind, meta.namespace, owner.name))
+    )
+    selected = {} if owner_selector is None else dict(owner_selector.match_labels)
     for service in snapshot.services:
-        chosen = service.spec.selector
-        if service.metadata.namespace == meta.namespace and chosen.items() <= meta.labels.items():
-            selected.update(chosen)
-    expressions = () if its is None else its.match_expressions
+        service_selector = service.spec.selector
+        if (
+            service.metadata.namespace == meta.namespace
+            and service_selector.items() <= meta.labels.items()
+        ):
+            selected.update(service_selector)
+    expressions = () if owner_selector is None else owner_selector.match_expressions
     return LabelSelector(FrozenMap(selected), expressions) if selected or expressions else None
 
 
 @frozen(cache_hash=True)
 class _Over:
-    """The nodes over which pods are spread by the label ``key``: those with all labels ``needed``,
-    with ``node_selector`` and ``required``, whose taints ``tolerations`` stand (None: any)."""
+    """The nodes that are eligible for one spread constraint.
+
+    - ``key``: the topology key.
+    - ``needed``: the labels that a node must have.
+    - ``node_selector``, ``required``: the node selector and node affinity that it must match.
+    - ``tolerations``: must tolerate its taints; None ignores taints.
+    """
 
     key: str
     needed: frozenset[str]
@@ -114,23 +132,23 @@ def _over(spread: TopologySpreadConstraint, pod: Pod, needed: frozenset[str]) ->
 
 
 def _domain(over: _Over, info: NodeInfo, number: int = 1) -> Iterable[tuple[str, int]]:
-    """The node's domain with this number; nothing for a node that does not count."""
-    labels, stood = info.node.metadata.labels, over.tolerations
+    """Return the node's domain paired with ``number``, or nothing if the node is not eligible."""
+    labels, tolerations = info.node.metadata.labels, over.tolerations
     if not over.needed <= labels.keys():
         return ()
     if (over.node_selector or over.required is not None) and not node_affinity_matches(
         over.node_selector, over.required, labels, info.name
     ):
         return ()
-    if stood is not None and untolerated(info.node.spec.taints, stood) is not None:
+    if tolerations is not None and untolerated(info.node.spec.taints, tolerations) is not None:
         return ()
     return ((labels.get(over.key, ""), number),)
 
 
 def _pods_on(
-    asked: tuple[_Over, str, LabelSelector | None], info: NodeInfo
+    query: tuple[_Over, str, LabelSelector | None], info: NodeInfo
 ) -> Iterable[tuple[str, int]]:
-    over, namespace, selector = asked
+    over, namespace, selector = query
     number = _there(namespace, selector, info)
     return _domain(over, info, number) if number else ()
 
@@ -145,25 +163,25 @@ def _there(namespace: str, selector: LabelSelector | None, info: NodeInfo) -> in
 def limits(
     pod: Pod, snapshot: Snapshot, defaults: Constraints | None, *, empty_is_all: bool = False
 ) -> list[Limit] | None:
-    """PreFilter: one limit for each constraint that has to hold; None where none has."""
+    """PreFilter: return one limit per hard constraint, or None if there are none."""
     constraints = constraints_of(pod, snapshot, HARD, defaults, empty_is_all=empty_is_all)
     if not constraints:
         return None
     needed = frozenset(each.topology_key for each in constraints)
-    found: list[Limit] = []
+    result: list[Limit] = []
     for spread in constraints:
         over, selector = _over(spread, pod, needed), spread.label_selector
         domains = len(tally(_domain, over, snapshot.nodes))
         pods = tally(_pods_on, (over, pod.metadata.namespace, selector), snapshot.nodes)
         has_empty = len(pods) < domains or domains < (spread.min_domains or 0)
         least = 0 if has_empty else min(pods.values(), default=inf)
-        itself = matches(selector, pod.metadata.labels)
-        found.append((spread.topology_key, pods, least + spread.max_skew - itself))
-    return found
+        matches_itself = matches(selector, pod.metadata.labels)
+        result.append((spread.topology_key, pods, least + spread.max_skew - matches_itself))
+    return result
 
 
 def pod_topology_spread(pod: Pod, info: NodeInfo, state: Sequence[Limit]) -> Refusal | None:
-    """Each constraint has room for one more pod in the domain of the node."""
+    """Filter: reject a node whose domain would exceed a constraint's maxSkew with the pod."""
     labels = info.node.metadata.labels
     for key, pods, most in state:
         if key not in labels:
@@ -176,33 +194,43 @@ def pod_topology_spread(pod: Pod, info: NodeInfo, state: Sequence[Limit]) -> Ref
 def crowding(
     pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot, soft: Constraints, *, needs_all: bool
 ) -> list[float]:
-    """For each node how many such pods its domains have; one of few domains weighs less.
+    """Return each node's raw score: the matching pods in its domains, weighted by domain count.
 
-    ``needs_all``: a node that lacks one of the labels is left out, and has -1.
+    A constraint with few domains weighs less. With ``needs_all``, a node that lacks one of the
+    topology labels is ignored and gets -1.
     """
     needed = frozenset(each.topology_key for each in soft if needs_all)
     labels = [info.node.metadata.labels for info in nodes]
     raw = [0.0 if needed <= each.keys() else -1.0 for each in labels]
-    judged = [at for at, score in enumerate(raw) if score == 0]
+    scored = [index for index, score in enumerate(raw) if score == 0]
     for spread in soft:
-        key, selector, space = spread.topology_key, spread.label_selector, pod.metadata.namespace
-        having = [at for at in judged if key in labels[at]]
+        key, selector, namespace = (
+            spread.topology_key,
+            spread.label_selector,
+            pod.metadata.namespace,
+        )
+        with_key = [index for index in scored if key in labels[index]]
         if key == HOSTNAME:
-            domains, counts = len(judged), [_there(space, selector, nodes[at]) for at in having]
+            domains, counts = (
+                len(scored),
+                [_there(namespace, selector, nodes[index]) for index in with_key],
+            )
         else:
-            pods = tally(_pods_on, (_over(spread, pod, needed), space, selector), snapshot.nodes)
-            domains = len({labels[at].get(key) for at in judged})
-            counts = [pods.get(labels[at][key], 0) for at in having]
+            pods = tally(
+                _pods_on, (_over(spread, pod, needed), namespace, selector), snapshot.nodes
+            )
+            domains = len({labels[index].get(key) for index in scored})
+            counts = [pods.get(labels[index][key], 0) for index in with_key]
         weight = log(domains + 2)
-        for at, count in zip(having, counts, strict=True):
-            raw[at] += count * weight + (spread.max_skew - 1)
+        for index, count in zip(with_key, counts, strict=True):
+            raw[index] += count * weight + (spread.max_skew - 1)
     return raw
 
 
 def pod_topology_spread_scores(
     pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot, defaults: Constraints | None
 ) -> list[int] | None:
-    """The :func:`crowding` of each node, rounded; None for a pod that is not spread."""
+    """Score: return each node's rounded :func:`crowding`, or None without soft constraints."""
     soft = constraints_of(pod, snapshot, SOFT, defaults)
     if not soft:
         return None
@@ -211,9 +239,9 @@ def pod_topology_spread_scores(
 
 
 def fewer_is_better(raw: Sequence[int]) -> list[int]:
-    """NormalizeScore: the least crowded node has 100, one that was left out 0."""
-    judged = [each for each in raw if each >= 0]
-    if not any(judged):
+    """NormalizeScore: the least crowded node gets 100, and an ignored node gets 0."""
+    scored = [each for each in raw if each >= 0]
+    if not any(scored):
         return [0 if each < 0 else MAX_NODE_SCORE for each in raw]
-    least, most = min(judged), max(judged)
+    least, most = min(scored), max(scored)
     return [0 if each < 0 else MAX_NODE_SCORE * (most + least - each) // most for each in raw]

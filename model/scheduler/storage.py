@@ -1,7 +1,7 @@
-"""Claims, volumes and classes as one scheduling cycle sees them, and what nodes can attach.
+"""Storage state for one scheduling cycle: claims, volumes, classes and node attach limits.
 
-Rules of this file: a volume counts against the limit of its CSI driver; those of the old plugins in
-the tree against the driver that they are migrated to (``csi-translation-lib``).
+A volume counts against the attach limit of its CSI driver. An in-tree volume counts against the
+driver that it is migrated to (``csi-translation-lib``).
 """
 
 from __future__ import annotations
@@ -33,17 +33,19 @@ MIGRATED = (
     ("azureDisk", "diskURI", "kubernetes.io/azure-disk", "disk.csi.azure.com"),
     ("cinder", "volumeID", "kubernetes.io/cinder", "cinder.csi.openstack.org"),
 )
-"""Source of a volume, the field that names the disk, its provisioner, and its driver."""
+"""In-tree volume types, as (volume source, disk ID field, provisioner, CSI driver)."""
 
 _DRIVERS = FrozenMap({provisioner: driver for _, _, provisioner, driver in MIGRATED})
 
 
 @frozen
 class Storage:
-    """``claims`` by key, ``volumes`` by name, and ``classes``.
+    """The storage objects of a snapshot.
 
-    ``limits``: by node and driver, how many volumes can be attached, as CSINode objects say.
-    ``is_whole``: a volume that is not here is nowhere; else it was only left out of the input.
+    - ``claims``, ``volumes``, ``classes``: claims by key, volumes by name, and the StorageClasses.
+    - ``limits``: the maximum number of attached volumes by node and driver, from CSINode objects.
+    - ``is_whole``: whether a volume missing here does not exist, as opposed to being omitted from
+      the input.
     """
 
     claims: Mapping[str, PersistentVolumeClaim]
@@ -60,40 +62,42 @@ class Storage:
         return found
 
     def choices(self, claim: PersistentVolumeClaim, node: Node | None) -> list[PersistentVolume]:
-        """The volumes that the claim can get on the node (None: anywhere), the smallest first."""
+        """Return the volumes that the claim can bind on the node (None: any), smallest first."""
         among = (each for key in ("", key_of(claim)) for each in self._by_claim.get(key, ()))
         return volumes_for(claim, class_of(claim, self.classes), among, node)
 
     def volume_of(self, key: str) -> PersistentVolume | None:
-        """That of the claim with this key, None while it has none."""
+        """Return the volume of the claim with this key, or None if it has none."""
         claim = self.claims.get(key)
         return None if claim is None else self.volumes.get(claim.spec.rest.get("volumeName", ""))
 
     def attachments(self, pod: Pod) -> Iterator[tuple[str, str]]:
-        """(driver, volume) of what is attached for the pod; a claim stands for one to be made."""
-        space = pod.metadata.namespace
-        for _, said in items_of(pod.spec.rest, "volumes"):
-            name = text_of(within(said, "persistentVolumeClaim"), "claimName")
-            if "ephemeral" in said:
-                name = f"{pod.metadata.name}-{said.get('name')}"
-            key = f"{space}/{name}"
+        """Yield the pod's (driver, volume) pairs. A claim's key stands for an unprovisioned
+        volume.
+        """
+        namespace = pod.metadata.namespace
+        for _, pod_volume in items_of(pod.spec.rest, "volumes"):
+            name = text_of(within(pod_volume, "persistentVolumeClaim"), "claimName")
+            if "ephemeral" in pod_volume:
+                name = f"{pod.metadata.name}-{pod_volume.get('name')}"
+            key = f"{namespace}/{name}"
             volume, claim = self.volume_of(key), self.claims.get(key)
             if volume is not None or claim is None:
-                yield from _disk(said if volume is None else volume.spec.rest)
-            elif (of := class_of(claim, self.classes)) is not None:
-                yield _DRIVERS.get(of.provisioner, of.provisioner), key
+                yield from _disk(pod_volume if volume is None else volume.spec.rest)
+            elif (storage_class := class_of(claim, self.classes)) is not None:
+                yield _DRIVERS.get(storage_class.provisioner, storage_class.provisioner), key
 
 
 def storage_of(objects: Iterable[Any], *, is_whole: bool) -> Storage:
-    """That among these objects of any kinds."""
-    of: dict[str, dict[str, Any]] = defaultdict(dict)
+    """Build a :class:`Storage` from objects of any kinds."""
+    by_kind: dict[str, dict[str, Any]] = defaultdict(dict)
     for each in objects:
-        of[each.kind][
+        by_kind[each.kind][
             key_of(each) if each.kind == PersistentVolumeClaim.kind else each.metadata.name
         ] = each
-    limits = {name: attach_limits(each) for name, each in of["CSINode"].items()}
-    claims, volumes = of[PersistentVolumeClaim.kind], of[PersistentVolume.kind]
-    return Storage(claims, volumes, tuple(of[StorageClass.kind].values()), limits, is_whole)
+    limits = {name: attach_limits(each) for name, each in by_kind["CSINode"].items()}
+    claims, volumes = by_kind[PersistentVolumeClaim.kind], by_kind[PersistentVolume.kind]
+    return Storage(claims, volumes, tuple(by_kind[StorageClass.kind].values()), limits, is_whole)
 
 
 def _disk(source: Rest) -> Iterator[tuple[str, str]]:

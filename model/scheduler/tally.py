@@ -1,8 +1,8 @@
-"""Sums over all nodes that cost only what has changed since they were last asked for.
+"""Incremental sums over all nodes, recomputed only for the nodes that changed.
 
-Stands for the generations of ``internal/cache``, and for ``AddPod`` and ``RemovePod`` of PreFilter
-states. Rules of this file: an answer is that of counting everything anew, whatever was asked
-before; and one that was given is never changed.
+Stands in for the generations of ``internal/cache``, and for ``AddPod`` and ``RemovePod`` of
+PreFilter states. A result always equals a full recount, whatever the earlier queries were, and is
+never mutated after it is returned.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ Nodes: TypeAlias = tuple[NodeInfo, ...]
 def tally(
     of_node: Callable[[Q, NodeInfo], Iterable[tuple[K, int]]], question: Q, nodes: Nodes
 ) -> Mapping[K, int]:
-    """By key, the sum of what ``of_node`` says of each node; in no order, and without zeros."""
+    """Sum by key the pairs that ``of_node`` returns for each node; unordered, and without zeros."""
     last = _last(of_node, question)
     before, sums = last[0]
     if before is nodes:
@@ -45,15 +45,15 @@ def tally(
 
 @lru_cache(maxsize=4096)
 def _last(of_node: Hashable, question: Hashable) -> list[tuple[Nodes, dict[Any, int]]]:
-    """The one place for the nodes that were last asked about, with the answer."""
+    """Return a query's single-slot memo of the last nodes and their sums."""
     return [((), {})]
 
 
 def changed(before: Nodes, now: Nodes) -> tuple[Nodes, Nodes]:
-    """What to take from the one and to add to it, so that it is the other."""
+    """Return the (removed, added) nodes that turn ``before`` into ``now``."""
     if len(before) == len(now):
         places = list(compress(range(len(now)), map(is_not, before, now)))
         return tuple([before[at] for at in places]), tuple([now[at] for at in places])
-    was, is_now = set(map(id, before)), set(map(id, now))
-    gone = tuple([info for info in before if id(info) not in is_now])
-    return gone, tuple([info for info in now if id(info) not in was])
+    before_ids, now_ids = set(map(id, before)), set(map(id, now))
+    gone = tuple([info for info in before if id(info) not in now_ids])
+    return gone, tuple([info for info in now if id(info) not in before_ids])

@@ -1,7 +1,7 @@
-"""Which pods a term of affinity or a spread constraint speaks of, whoever has said it.
+"""Pod affinity terms and spread selectors, resolved to be independent of the declaring pod.
 
-Models ``framework.AffinityTerm``. Rules of this file: the namespace and the labels of the pod that
-has a term are worked into it, so that the terms of a thousand replicas are one value.
+Models ``framework.AffinityTerm``. The declaring pod's namespace and labels are resolved into the
+term, so that a thousand replicas share one value.
 """
 
 from __future__ import annotations
@@ -19,17 +19,20 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.same import Same
 
 Namespaces: TypeAlias = FrozenMap[str, FrozenMap[str, str]]
-"""The labels of namespaces, by name. One that is not known has the label of its name."""
+"""Namespace labels by namespace name. An unknown namespace has only its name label."""
 
 NEAR, AWAY, PREFERRED = "affinity", "anti-affinity", "preferred"
 
 
 @frozen(cache_hash=True)
 class Term:
-    """Pods with the labels of ``selector``, in ``namespaces`` or those of ``namespace_selector``.
+    """A resolved pod affinity or anti-affinity term.
 
-    ``topology_key``: the label whose equal values make nodes near. ``sort``: NEAR or AWAY where it
-    is required, else PREFERRED with its ``weight``, below 0 for away.
+    - ``selector``: the label selector for pods.
+    - ``namespaces``, ``namespace_selector``: the namespaces in which pods match.
+    - ``topology_key``: the node label whose values define the domains.
+    - ``sort``: NEAR or AWAY for a required term, otherwise PREFERRED.
+    - ``weight``: the weight of a preferred term; negative for anti-affinity.
     """
 
     selector: LabelSelector | None
@@ -41,7 +44,7 @@ class Term:
 
     @cached_property
     def values(self) -> frozenset[str]:
-        """Values of labels that each of its pods has: enough to tell most others."""
+        """Label values that every matching pod has, used to rule out most pods quickly."""
         selector = self.selector or LabelSelector()
         single = (
             e for e in selector.match_expressions if e.operator == "In" and len(e.values) == 1
@@ -49,12 +52,12 @@ class Term:
         return frozenset((*selector.match_labels.values(), *(each.values[0] for each in single)))
 
     def is_about(self, pod: Pod, known: Namespaces) -> bool:
-        """Whether it speaks of this pod."""
-        space = pod.metadata.namespace
-        if space not in self.namespaces:
+        """Return whether the term matches the pod; ``known`` holds the namespace labels."""
+        namespace = pod.metadata.namespace
+        if namespace not in self.namespaces:
             if self.namespace_selector is None:
                 return False
-            labels = {**known.get(space, {}), "kubernetes.io/metadata.name": space}
+            labels = {**known.get(namespace, {}), "kubernetes.io/metadata.name": namespace}
             if not matches(self.namespace_selector, labels):
                 return False
         return matches(self.selector, pod.metadata.labels)
@@ -63,8 +66,10 @@ class Term:
 def narrowed(
     selector: LabelSelector | None, keys: Iterable[str], operator: str, labels: Mapping[str, str]
 ) -> LabelSelector | None:
-    """The selector that also asks for the values which ``labels`` has for these keys (``In``), or
-    for others (``NotIn``): ``matchLabelKeys`` and ``mismatchLabelKeys``."""
+    """Return the selector with a requirement added for the value in ``labels`` of each key.
+
+    ``operator`` is ``In`` for ``matchLabelKeys`` and ``NotIn`` for ``mismatchLabelKeys``.
+    """
     more = [Requirement(key, operator, (labels[key],)) for key in keys if key in labels]
     if selector is None:
         return None
@@ -72,19 +77,23 @@ def narrowed(
 
 
 def terms_of(pod: Pod) -> tuple[Term, ...]:
-    """All that the pod says about other pods."""
+    """Return all of the pod's inter-pod affinity and anti-affinity terms."""
     affinity, meta = pod.spec.affinity, pod.metadata
     return () if affinity is None else _of_this(Same(affinity), meta.namespace, meta.labels)
 
 
 @lru_cache(maxsize=8192)
-def _of_this(affinity: Same[Affinity], space: str, labels: FrozenMap[str, str]) -> tuple[Term, ...]:
-    def term(said: PodAffinityTerm, sort: str, weight: int = 0) -> Term:
-        selector, spaces = said.label_selector, namespace_selector_of(said)
+def _of_this(
+    affinity: Same[Affinity], namespace: str, labels: FrozenMap[str, str]
+) -> tuple[Term, ...]:
+    def term(spec: PodAffinityTerm, sort: str, weight: int = 0) -> Term:
+        selector, namespace_selector = spec.label_selector, namespace_selector_of(spec)
         for name, operator in (("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn")):
-            selector = narrowed(selector, said.rest.get(name) or (), operator, labels)
-        named = said.namespaces or ((space,) if spaces is None else ())
-        return _the_one(Term(selector, named, spaces, said.topology_key, sort, weight))
+            selector = narrowed(selector, spec.rest.get(name) or (), operator, labels)
+        namespaces = spec.namespaces or ((namespace,) if namespace_selector is None else ())
+        return _the_one(
+            Term(selector, namespaces, namespace_selector, spec.topology_key, sort, weight)
+        )
 
     return (
         *(term(each, NEAR) for each in affinity.it.pod),
@@ -95,5 +104,5 @@ def _of_this(affinity: Same[Affinity], space: str, labels: FrozenMap[str, str]) 
 
 @lru_cache(maxsize=8192)
 def _the_one(term: Term) -> Term:
-    """One object for equal terms, which are then not compared field by field."""
+    """Intern a term, so that equal terms are compared by identity instead of field by field."""
     return term

@@ -1,8 +1,8 @@
-"""A pod whose attempt has failed is told where room is made for it, and why it has no node.
+"""Pod status updates after a failed scheduling attempt: nominated node and PodScheduled.
 
-Models ``updatePod`` of ``handleSchedulingFailure`` (pkg/scheduler/schedule_one.go). Rules of this
-file: it is one write beside the cycles (``SchedulerAsyncAPICalls``), made only when it says
-something new. Nobody inside a world reads ``PodScheduled=False``, so only served clusters have it.
+Models ``updatePod`` of ``handleSchedulingFailure`` (pkg/scheduler/schedule_one.go). The update is
+one asynchronous write (``SchedulerAsyncAPICalls``), made only if it changes something. No simulated
+component reads ``PodScheduled=False``, so it is written only in served clusters.
 """
 
 from __future__ import annotations
@@ -23,22 +23,27 @@ from wavetank.model.sorts import Uid
 UNSCHEDULABLE, ERROR = "Unschedulable", "SchedulerError"
 
 TRIES = 8
-"""How often a change of a pod's status is tried when others are faster."""
+"""Maximum attempts at a pod status update that keeps conflicting."""
 
 
 def report(view: View, pod: Pod, reason: str, message: str) -> Program[Ask, Any, None]:
-    """Have the pod's status say what is remembered of it now."""
+    """Start an asynchronous write of the pod's current nomination and scheduling failure."""
     memory: Memory = yield Recall()
     key = key_of(pod)
     node = memory.nominated[key].node_name if key in memory.nominated else ""
-    why = Condition("PodScheduled", "False", view.now, reason, message) if memory.tells else None
-    if why or node != pod.status.nominated_node_name:
-        yield Spawn(tell, (view, key, pod.metadata.uid, node, why))
+    not_scheduled = (
+        Condition("PodScheduled", "False", view.now, reason, message) if memory.tells else None
+    )
+    if not_scheduled or node != pod.status.nominated_node_name:
+        yield Spawn(tell, (view, key, pod.metadata.uid, node, not_scheduled))
 
 
 @program
 def tell(view: View, key: str, uid: Uid, node: str, why: Condition | None) -> Reconciling:
-    """Write it, unless the pod has a node by now; an error goes to whoever bears the name."""
+    """Write the nomination and the condition, unless the pod has been bound or replaced.
+
+    A SchedulerError condition is written regardless, to whichever pod has the name.
+    """
 
     def told(pod: Pod) -> PodStatus:
         status = pod.status if why is None else saying(pod.status, why)
@@ -46,26 +51,26 @@ def tell(view: View, key: str, uid: Uid, node: str, why: Condition | None) -> Re
             return evolve(status, nominated_node_name=node)
         return status if why and why.reason == ERROR else pod.status
 
-    answer: Response = yield from with_status(key, told)
-    return Reconciled(note=f"its status is told: {answer.reason or 'done'}")
+    response: Response = yield from with_status(key, told)
+    return Reconciled(note=f"its status is told: {response.reason or 'done'}")
 
 
 def saying(status: PodStatus, said: Condition) -> PodStatus:
-    """The status with this condition in the place of that of its type, whose time stays."""
-    was = condition(status.conditions, said.type)
-    if was is None:
+    """Return the status with the condition added or replaced, keeping its old transition time."""
+    existing = condition(status.conditions, said.type)
+    if existing is None:
         return evolve(status, conditions=(*status.conditions, said))
-    said = evolve(said, last_transition_time=was.last_transition_time)
-    return evolve(status, conditions=tuple(said if e is was else e for e in status.conditions))
+    said = evolve(said, last_transition_time=existing.last_transition_time)
+    return evolve(status, conditions=tuple(said if e is existing else e for e in status.conditions))
 
 
 def with_status(key: str, change: Callable[[Pod], PodStatus]) -> Program[Ask, Any, Response]:
-    """A patch of a pod's status: what others write at the same time stays."""
+    """Patch a pod's status by read-modify-write with retries, preserving concurrent changes."""
     for _ in range(TRIES):
-        answer: Response = yield Get(Pod.kind, key)
-        if answer.ok and change(answer.obj) != answer.obj.status:
-            wanted = evolve(answer.obj, status=change(answer.obj))
-            answer = yield UpdateStatus(wanted, answer.resource_version)
-        if answer.code != 409:
+        response: Response = yield Get(Pod.kind, key)
+        if response.ok and change(response.obj) != response.obj.status:
+            wanted = evolve(response.obj, status=change(response.obj))
+            response = yield UpdateStatus(wanted, response.resource_version)
+        if response.code != 409:
             break
-    return answer
+    return response

@@ -1,8 +1,8 @@
-"""The filters that look at a pod's claims: where its volumes are, or could be.
+"""Volume plugins: filter nodes by where a pod's volumes are, or can be provisioned.
 
-Models the plugins VolumeRestrictions, NodeVolumeLimits, VolumeBinding and VolumeZone, each with its
-PreFilter first. Rules of this file: claims are asked about where somebody binds them
-(``Snapshot.storage``); elsewhere they are in nobody's way.
+Models the plugins VolumeRestrictions, NodeVolumeLimits, VolumeBinding and VolumeZone; each
+PreFilter precedes its filter. Claims are checked only if a controller binds them
+(``Snapshot.storage``), and are ignored otherwise.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ from wavetank.model.scheduler.storage import Storage
 from wavetank.model.scheduler.tally import tally
 
 Disk: TypeAlias = tuple[tuple[object, ...], bool]
-"""A disk that a pod names itself, and whether others who only read may have it too."""
+"""An inline disk volume's identity, and whether it can be shared with other read-only users."""
 
 DISKS = (
     ("awsElasticBlockStore", ("volumeID",)),
@@ -55,7 +55,7 @@ TOPOLOGY = (
     (ZONE, "failure-domain.beta.kubernetes.io/zone"),
     ("topology.kubernetes.io/region", "failure-domain.beta.kubernetes.io/region"),
 )
-"""Labels that say where a volume or a node is, each with its older name."""
+"""Zone and region labels of volumes and nodes, each with its deprecated name."""
 
 IN_USE = Refusal(
     (
@@ -66,7 +66,7 @@ IN_USE = Refusal(
 
 
 def exclusive(pod: Pod, snapshot: Snapshot) -> tuple[list[Disk], bool] | None:
-    """The pod's own disks, and whether another pod has a claim of it that is for a single one."""
+    """PreFilter: return the pod's inline disks, and whether a ReadWriteOncePod claim is in use."""
     if "volumes" not in pod.spec.rest:
         return None
     claims = {} if snapshot.storage is None else snapshot.storage.claims
@@ -84,23 +84,25 @@ def _disks(pod: Pod) -> Iterator[Disk]:
     for _, volume in items_of(pod.spec.rest, "volumes"):
         for source, names in DISKS:
             if source in volume:
-                said = within(volume, source)
-                shares = bool(said.get("readOnly")) and source != "awsElasticBlockStore"
-                yield (source, *map(said.get, names)), shares
+                fields = within(volume, source)
+                shares = bool(fields.get("readOnly")) and source != "awsElasticBlockStore"
+                yield (source, *map(fields.get, names)), shares
 
 
 def volume_restrictions(pod: Pod, info: NodeInfo, state: tuple[list[Disk], bool]) -> Refusal | None:
-    """A disk is written by one pod of a node; a claim that one pod may use is used by no other."""
-    mine, is_taken = state
+    """Filter: reject a node with a conflicting disk, and all nodes if a ReadWriteOncePod claim is
+    in use.
+    """
+    disks, is_taken = state
     for other in info.pods:
         for disk, shares in _disks(other):
-            if any(disk == own and not (shares and reads) for own, reads in mine):
+            if any(disk == own and not (shares and reads) for own, reads in disks):
                 return Refusal(("node(s) had no available disk",))
     return IN_USE if is_taken else None
 
 
 def to_attach(pod: Pod, snapshot: Snapshot) -> tuple[Storage, list[tuple[str, str]]] | None:
-    """What would be attached for the pod."""
+    """PreFilter: return the storage state and the volumes that the pod needs attached."""
     storage = snapshot.storage
     if storage is None:
         return None
@@ -111,19 +113,23 @@ def to_attach(pod: Pod, snapshot: Snapshot) -> tuple[Storage, list[tuple[str, st
 def node_volume_limits(
     pod: Pod, info: NodeInfo, state: tuple[Storage, list[tuple[str, str]]]
 ) -> Refusal | None:
-    """No driver gets more volumes than the node can attach; one that pods share counts once."""
+    """Filter: reject a node if a driver's attach limit is exceeded. Shared volumes count once."""
     storage, wanted = state
-    for driver, most in storage.limits.get(info.name, {}).items():
-        mine = {volume for its, volume in wanted if its == driver}
+    for driver, limit in storage.limits.get(info.name, {}).items():
+        needed = {volume for volume_driver, volume in wanted if volume_driver == driver}
         others = (each for other in info.pods for each in storage.attachments(other))
-        there = {volume for its, volume in others if its == driver} if mine else mine
-        if not mine <= there and len(mine | there) > most:
+        attached = (
+            {volume for volume_driver, volume in others if volume_driver == driver}
+            if needed
+            else needed
+        )
+        if not needed <= attached and len(needed | attached) > limit:
             return Refusal(("node(s) exceed max volume count",))
     return None
 
 
 def storage_for(pod: Pod, snapshot: Snapshot) -> Storage | Refusal | None:
-    """Claims and volumes, for a pod that has a claim; or why one of them is of no use anywhere."""
+    """PreFilter: return the storage state for a pod with claims, or reject an unusable claim."""
     storage = snapshot.storage
     if storage is None or not any(claims_of(pod)):
         return None
@@ -143,7 +149,7 @@ def storage_for(pod: Pod, snapshot: Snapshot) -> Storage | Refusal | None:
 
 
 def volume_binding(pod: Pod, info: NodeInfo, storage: Storage) -> Refusal | None:
-    """Its volumes can be on the node, and one can be found or made for each claim without."""
+    """Filter: check bound volumes' node affinity, and that unbound claims can get a volume here."""
     volumes = filter(None, map(storage.volume_of, claims_of(pod)))
     if not all(can_be_on(each, info.node) for each in volumes):
         return never("node(s) didn't match PersistentVolume's node affinity")
@@ -159,16 +165,21 @@ def volume_binding(pod: Pod, info: NodeInfo, storage: Storage) -> Refusal | None
 def _matched(
     pod: Pod, info: NodeInfo, storage: Storage
 ) -> list[tuple[PersistentVolumeClaim, PersistentVolume | None]]:
-    """The pod's open claims, each with a volume of its own if there is one on the node.
+    """Pair each of the pod's unbound claims with a distinct available volume on the node, or None.
 
-    Those of the pods that are assumed there choose before (Reserve); of a pod the smallest first.
+    Claims of pods already assumed on the node choose first (Reserve). Within a pod, the smallest
+    claim chooses first.
     """
     own = _open(pod, storage)
     taken: dict[str, PersistentVolume | None] = {}
     for each in (*info.pods, pod) if own else ():
         for claim in _open(each, storage):
-            left = (it for it in storage.choices(claim, info.node) if it not in taken.values())
-            taken.setdefault(key_of(claim), next(left, None))
+            available = (
+                volume
+                for volume in storage.choices(claim, info.node)
+                if volume not in taken.values()
+            )
+            taken.setdefault(key_of(claim), next(available, None))
     return [(claim, taken[key_of(claim)]) for claim in own]
 
 
@@ -178,7 +189,7 @@ def _open(pod: Pod, storage: Storage) -> list[PersistentVolumeClaim]:
 
 
 def open_claims(view: View, pod: Pod) -> list[str]:
-    """The keys of the pod's claims that the scheduler does not see bound."""
+    """Return the keys of the pod's claims that the scheduler's cache does not show as bound."""
     if StorageClass.kind not in view.kinds:
         return []
     claims = ((key, view.get(PersistentVolumeClaim, key)) for key in claims_of(pod))
@@ -186,30 +197,33 @@ def open_claims(view: View, pod: Pod) -> list[str]:
 
 
 def ask_for_volumes(view: View, pod: Pod, node: str) -> Binding:
-    """PreBind: a volume that was found names its claim; a claim without says for which node."""
+    """PreBind: set claimRef on each matched volume, and the selected node on unmatched claims."""
     if not open_claims(view, pod):
         return None
     snapshot = snapshot_of(view, (yield Recall()))
     info = snapshot.named(node)
     assert info is not None and snapshot.storage is not None
     for claim, volume in _matched(pod, info, snapshot.storage):
-        notes = claim.metadata.annotations.set(SELECTED_NODE, node)
-        selecting = evolve(claim, metadata=evolve(claim.metadata, annotations=notes))
-        answer: Response = yield view.update(with_claim(volume, claim) if volume else selecting)
-        if not answer.ok:
-            return Refusal((f"{answer.reason}: {answer.message}",))
+        annotations = claim.metadata.annotations.set(SELECTED_NODE, node)
+        selecting = evolve(claim, metadata=evolve(claim.metadata, annotations=annotations))
+        response: Response = yield view.update(with_claim(volume, claim) if volume else selecting)
+        if not response.ok:
+            return Refusal((f"{response.reason}: {response.message}",))
         memory: Memory = yield Recall()
         if assumed := memory.assumed.get(key_of(pod)):
-            new = answer.obj.kind, key_of(answer.obj), answer.resource_version
+            new = response.obj.kind, key_of(response.obj), response.resource_version
             assumed = evolve(assumed, written=(*assumed.written, new))
             yield Remember(evolve(memory, assumed=memory.assumed.set(key_of(pod), assumed)))
     return None
 
 
 def wait_for_claims(view: View, pod: Pod, assumed: Assumed, seconds: int) -> Refusal | Wait | None:
-    """After PreBind: for at most so long, while some are open. Once the cache shows its writes,
-    each of those has to be there still, with its node or with a volume that names it. In the
-    end the node has to reach the volumes that they have got (``checkBindings``)."""
+    """Wait up to ``seconds`` after PreBind for the pod's claims to be bound (``checkBindings``).
+
+    Once the cache reflects the PreBind writes, each unbound claim must still exist, and either have
+    the selected node or be referenced by a volume. When all are bound, their volumes must be
+    accessible from the node.
+    """
     for kind, key, version in assumed.written:
         cached = view.cache(kind).get(key)
         if cached and cached.resource_version < version:
@@ -234,7 +248,9 @@ def wait_for_claims(view: View, pod: Pod, assumed: Assumed, seconds: int) -> Ref
 
 
 def zones_of(pod: Pod, snapshot: Snapshot) -> list[tuple[str, str, list[str]]] | None:
-    """(label, its current name, values) by which the pod's volumes say where they are."""
+    """PreFilter: return (label, its current name, values) for the topology labels of the
+    volumes.
+    """
     if snapshot.storage is None:
         return None
     return [
@@ -249,7 +265,7 @@ def zones_of(pod: Pod, snapshot: Snapshot) -> list[tuple[str, str, list[str]]] |
 def volume_zone(
     pod: Pod, info: NodeInfo, zones: list[tuple[str, str, list[str]]]
 ) -> Refusal | None:
-    """Such a volume is on nodes of its zone and region only; or on those that tell neither."""
+    """Filter: reject a node outside the volumes' zone or region, unless it has no such labels."""
     labels = info.node.metadata.labels
     if not any(label in labels for names in TOPOLOGY for label in names):
         return None

@@ -144,7 +144,7 @@ def _one_by_one(new_and_old: _Here, is_up: Callable[[Pod], bool], max_unavailabl
     candidates: list[Pod] = []
     for new, old in new_and_old.values():
         if len(new) + len(old) != 1:
-            unavailable += 1  # one is missing, or too many
+            unavailable += 1  # the node has no pod, or more than one
         elif new:
             unavailable += not is_up(new[0])
         else:
