@@ -63,9 +63,7 @@ class CustomKind:
     def new(
         self, name: str, spec: Mapping[str, Any] = NOTHING, *, namespace: str = "default"
     ) -> CustomResource:
-        """Create an object of this kind. ``spec`` is JSON; ``namespace`` is "" if
-        cluster-scoped.
-        """
+        """Build an object of this kind. ``spec`` is JSON; ``namespace`` is "" if cluster-scoped."""
         metadata = ObjectMeta(name, namespace)
         return CustomResource(
             self.custom_kind, metadata, freeze(dict(spec)), api_version=self.api_version

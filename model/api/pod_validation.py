@@ -1,8 +1,8 @@
 """Validation of a pod spec, in a Pod or in a template.
 
-Models ``ValidatePodSpec`` (pkg/apis/core/validation/validation.go). Each function yields causes,
-and no result depends on a name alone. Containers, scheduling constraints and uninterpreted structs
-are validated in separate modules.
+Models ``ValidatePodSpec`` (pkg/apis/core/validation/validation.go). Each function yields causes.
+Names of other objects are checked for their format only. Containers, scheduling constraints and
+uninterpreted structs are validated in separate modules.
 """
 
 from __future__ import annotations

@@ -77,9 +77,7 @@ def service(obj: Service) -> Causes:
 
 
 def special_use(text: str) -> str | None:
-    """Describe the special-purpose range that an IP address is in, or return None if it is in
-    none.
-    """
+    """Describe the special-purpose range of an IP address; return None for an ordinary address."""
     address = ip_address(text)
     if address.is_unspecified:
         return "unspecified"

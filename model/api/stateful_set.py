@@ -1,7 +1,7 @@
-"""StatefulSets: pods with names and volumes of their own.
+"""StatefulSet types: pods with stable names and their own volumes.
 
-Models apps/v1 ``types.go``. Rules of this file: ``max_unavailable`` is an integer or a percentage
-such as ``"25%"``; claims are kept as the JSON that they are.
+Models apps/v1 ``types.go``. ``max_unavailable`` is an integer or a percentage such as ``"25%"``.
+Volume claim templates are stored as JSON.
 """
 
 from __future__ import annotations
@@ -19,9 +19,10 @@ from wavetank.model.sorts import Generation, Steady
 
 @frozen
 class PartitionedUpdate:
-    """Which pods are replaced, and how many at once.
+    """The parameters of a StatefulSet's rolling update.
 
-    ``partition``: those from this ordinal on. ``max_unavailable``: None for one.
+    ``partition``: only pods with at least this ordinal are replaced. ``max_unavailable``: how many
+    are replaced at once; None means 1.
     """
 
     partition: int = wire(0, written=True)
@@ -31,7 +32,10 @@ class PartitionedUpdate:
 
 @frozen
 class StatefulSetUpdateStrategy:
-    """``type``: RollingUpdate, as ``rolling_update`` says, or OnDelete: users delete the pods."""
+    """The update strategy of a StatefulSet.
+
+    ``type``: RollingUpdate, configured by ``rolling_update``, or OnDelete (users delete the pods).
+    """
 
     type: str = "RollingUpdate"
     rolling_update: PartitionedUpdate | None = None
@@ -40,9 +44,10 @@ class StatefulSetUpdateStrategy:
 
 @frozen
 class ClaimRetention:
-    """What becomes of a pod's claims: Retain or Delete.
+    """The retention policy for a pod's PersistentVolumeClaims: Retain or Delete.
 
-    ``when_deleted``: with the StatefulSet; ``when_scaled``: with a pod that is one too many.
+    ``when_deleted`` applies when the StatefulSet is deleted, ``when_scaled`` when it is scaled
+    down.
     """
 
     when_deleted: str = "Retain"
@@ -52,7 +57,7 @@ class ClaimRetention:
 
 @frozen
 class Ordinals:
-    """``start``: the ordinal of the first pod."""
+    """The numbering of a StatefulSet's pods. ``start`` is the ordinal of the first pod."""
 
     start: int = wire(0, written=True)
     rest: Rest = NOTHING
@@ -60,14 +65,17 @@ class Ordinals:
 
 @frozen
 class StatefulSetSpec:
-    """``replicas`` pods of ``template``, each with a name of its own, found by ``selector``.
+    """The desired state of a StatefulSet.
 
-    ``service_name``: the Service that gives them their addresses. ``pod_management_policy``:
-    OrderedReady (one after the other) or Parallel. ``update_strategy``: how they are replaced.
-    ``min_ready_seconds``: for how long a pod has to be ready to be available.
-    ``revision_history_limit``: old versions that are kept. ``volume_claim_templates``: a claim of
-    each for every pod, as JSON; ``persistent_volume_claim_retention_policy``: for how long.
-    ``ordinals``: how the pods are numbered, None from 0 on.
+    - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
+    - ``service_name``: the governing Service, which gives the pods their network identity.
+    - ``pod_management_policy``: OrderedReady (one pod at a time) or Parallel.
+    - ``update_strategy``: how pods are replaced.
+    - ``min_ready_seconds``: how long a pod must be ready before it counts as available.
+    - ``revision_history_limit``: the number of old revisions to retain.
+    - ``volume_claim_templates``: claim templates as JSON; each pod gets one claim per template.
+    - ``persistent_volume_claim_retention_policy``: when those claims are deleted.
+    - ``ordinals``: the numbering of the pods; None starts at 0.
     """
 
     replicas: int = 1
@@ -93,13 +101,14 @@ class StatefulSetSpec:
 
 @frozen
 class StatefulSetStatus:
-    """What the StatefulSet controller has counted.
+    """The observed state of a StatefulSet.
 
-    ``replicas``: pods; ``ready_replicas``, ``available_replicas``: so many of them are;
-    ``current_replicas``, ``updated_replicas``: of the versions that ``current_revision`` and
-    ``update_revision`` name, which are the same between two updates. ``observed_generation``: of
-    the spec that was counted by. ``collision_count``: how often the name of a version was taken.
-    ``conditions``: none are told.
+    - ``replicas``, ``ready_replicas``, ``available_replicas``: total, ready and available pods.
+    - ``current_revision``, ``update_revision``: revision names, equal except during an update.
+    - ``current_replicas``, ``updated_replicas``: the number of pods at each of these revisions.
+    - ``observed_generation``: the generation of the spec that the counts refer to.
+    - ``collision_count``: the number of revision name collisions.
+    - ``conditions``: the controller sets none.
     """
 
     replicas: int = wire(0, written=True)

@@ -1,7 +1,7 @@
-"""Volumes: what there is, what pods claim, and classes by which volumes are made.
+"""Storage types: PersistentVolume, PersistentVolumeClaim, StorageClass and CSINode.
 
 Models ``PersistentVolume`` and ``PersistentVolumeClaim`` (core/v1) and ``StorageClass``
-(storage/v1). Rules of this file: carried, not read, but for sizes and classes.
+(storage/v1). Apart from sizes and classes, most fields are stored as uninterpreted JSON.
 """
 
 from __future__ import annotations
@@ -20,7 +20,10 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class VolumeStatus:
-    """Of a volume or a claim. ``phase``: Pending, Available, Bound, Released, Failed or Lost."""
+    """The status of a volume or a claim.
+
+    ``phase``: Pending, Available, Bound, Released, Failed or Lost.
+    """
 
     phase: str = "Pending"
     rest: Rest = NOTHING
@@ -28,7 +31,10 @@ class VolumeStatus:
 
 @frozen
 class PersistentVolumeSpec:
-    """``capacity``: its size, by resource. ``storage_class_name``: "" for no class."""
+    """The spec of a PersistentVolume.
+
+    ``capacity``: its size, by resource. ``storage_class_name``: its class, or "" for none.
+    """
 
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap(
         {"persistentVolumeReclaimPolicy": "Retain", "volumeMode": "Filesystem"}
@@ -41,7 +47,7 @@ class PersistentVolumeSpec:
 
 @frozen
 class PersistentVolume:
-    """A volume, of no namespace: ``metadata``, ``spec`` and ``status``."""
+    """A PersistentVolume, which is cluster-scoped: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "PersistentVolume"
 
@@ -53,7 +59,10 @@ class PersistentVolume:
 
 @frozen
 class PersistentVolumeClaimSpec:
-    """``resources``: the size that is asked for. ``storage_class_name``: None for the default."""
+    """The spec of a PersistentVolumeClaim.
+
+    ``resources``: the requested size. ``storage_class_name``: its class, or None for the default.
+    """
 
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap({"volumeMode": "Filesystem"})
 
@@ -64,7 +73,7 @@ class PersistentVolumeClaimSpec:
 
 @frozen
 class PersistentVolumeClaim:
-    """A claim of a volume: ``metadata``, ``spec`` and ``status``."""
+    """A PersistentVolumeClaim: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "PersistentVolumeClaim"
 
@@ -76,7 +85,7 @@ class PersistentVolumeClaim:
 
 @frozen
 class StorageClass:
-    """A class of volumes, of no namespace: ``metadata``, and who makes them (``provisioner``)."""
+    """A StorageClass, which is cluster-scoped: ``metadata`` and its volumes' ``provisioner``."""
 
     kind: ClassVar[str] = "StorageClass"
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap(
@@ -90,7 +99,7 @@ class StorageClass:
 
 @frozen
 class CSINode:
-    """The CSI drivers of the node that has the name in ``metadata``; of no namespace."""
+    """A CSINode, which is cluster-scoped: the CSI drivers of the node named in ``metadata``."""
 
     kind: ClassVar[str] = "CSINode"
 
@@ -99,7 +108,7 @@ class CSINode:
 
 
 def attach_limits(node: CSINode) -> dict[str, int]:
-    """How many volumes the node can have, by driver; one that names no number has no limit."""
+    """Return the node's volume attachment limit by driver. Drivers without a limit are omitted."""
     drivers = (each for _, each in items_of(within(node.rest, "spec"), "drivers"))
-    said = ((text_of(each, "name"), within(each, "allocatable").get("count")) for each in drivers)
-    return {name: count for name, count in said if isinstance(count, int)}
+    counts = ((text_of(each, "name"), within(each, "allocatable").get("count")) for each in drivers)
+    return {name: count for name, count in counts if isinstance(count, int)}

@@ -1,7 +1,7 @@
-"""What has to hold of volumes, of what is claimed of them, and of their classes.
+"""Validation of PersistentVolumes, PersistentVolumeClaims and StorageClasses.
 
 Models ``ValidatePersistentVolume`` and ``ValidatePersistentVolumeClaim`` (pkg/apis/core/validation)
-and ``ValidateStorageClass``. Rules of this file: as in ``validation``.
+and ``ValidateStorageClass``. Follows the conventions of ``validation``.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def _class_name(name: str | None) -> Causes:
 
 
 def volume(obj: PersistentVolume) -> Causes:
-    """A PersistentVolume."""
+    """Validate a PersistentVolume."""
     spec = obj.spec
     yield from _access_modes(spec.rest)
     if not spec.capacity:
@@ -58,24 +58,24 @@ def volume(obj: PersistentVolume) -> Causes:
     for field in given[1:]:
         yield Cause(f"spec.{field}", FORBIDDEN, "may not specify more than 1 volume type")
     yield from _class_name(spec.storage_class_name)
-    near = spec.rest.get("nodeAffinity")
-    if near is None and "local" in given:
+    affinity = spec.rest.get("nodeAffinity")
+    if affinity is None and "local" in given:
         yield Cause("spec.nodeAffinity", REQUIRED, "a local volume says on which node it is")
-    elif near is not None and near.get("required") is None:
+    elif affinity is not None and affinity.get("required") is None:
         yield Cause("spec.nodeAffinity.required", REQUIRED, "the field is missing")
-    elif near is not None and not near["required"].get("nodeSelectorTerms"):
+    elif affinity is not None and not affinity["required"].get("nodeSelectorTerms"):
         yield Cause("spec.nodeAffinity.required.nodeSelectorTerms", REQUIRED, "expected a term")
 
 
 def _sources() -> Iterator[str]:
-    """The fields of a volume that say where its bytes are."""
+    """Yield the names of the volume source fields of a PersistentVolume's spec."""
     for name, field in openapi.struct("core/v1/PersistentVolumeSpec").items():
         if field.type.endswith("VolumeSource"):
             yield name
 
 
 def volume_change(old: PersistentVolume, new: PersistentVolume) -> Causes:
-    """A volume stays where its bytes are."""
+    """Validate a PersistentVolume update: source, volumeMode and a set nodeAffinity are fixed."""
     if any(old.spec.rest.get(field) != new.spec.rest.get(field) for field in _sources()):
         what = "spec.persistentvolumesource is immutable after creation"
         yield Cause("spec.persistentvolumesource", FORBIDDEN, what)
@@ -87,45 +87,47 @@ def volume_change(old: PersistentVolume, new: PersistentVolume) -> Causes:
 
 
 def claim_template(template: Rest, path: str) -> Causes:
-    """What claims are made from."""
+    """Validate a PersistentVolumeClaim template."""
     try:
-        made = decode(
+        decoded = decode(
             PersistentVolumeClaim, {"metadata": {}, "spec": thaw(within(template, "spec"))}
         )
     except Undecodable as error:
         yield Cause(f"{path}.{error.path}", error.reason, error.message)
         return
-    for cause in claim(made):
+    for cause in claim(decoded):
         yield evolve(cause, field=f"{path}.{cause.field}")
 
 
 def claim(obj: PersistentVolumeClaim) -> Causes:
-    """A PersistentVolumeClaim."""
+    """Validate a PersistentVolumeClaim."""
     yield from _access_modes(obj.spec.rest)
-    asked = obj.spec.resources.requests.get("storage")
-    if asked is None:
+    requested = obj.spec.resources.requests.get("storage")
+    if requested is None:
         yield Cause("spec.resources[storage]", REQUIRED, "the field is missing")
-    elif asked <= 0:
+    elif requested <= 0:
         yield Cause("spec.resources[storage]", INVALID, "must be greater than zero")
     yield from _class_name(obj.spec.storage_class_name)
     yield from carried_is_good(obj.spec.rest, "core/v1/PersistentVolumeClaimSpec", "spec")
 
 
 def claim_change(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Causes:
-    """A claim gets its volume once; one that has it may grow."""
-    was, now = old.spec, new.spec
-    before, after = (each.resources.requests.get("storage", 0) for each in (was, now))
-    if not was.rest.get("volumeName"):
-        volume = now.rest.get("volumeName")
-        was = evolve(was, rest=was.rest.set("volumeName", volume) if volume else was.rest)
-    if was.storage_class_name is None:  # it is given its default later
-        was = evolve(was, storage_class_name=now.storage_class_name)
+    """Validate a claim update: volumeName can be set once, and a bound claim may grow."""
+    allowed, new_spec = old.spec, new.spec
+    before, after = (each.resources.requests.get("storage", 0) for each in (allowed, new_spec))
+    if not allowed.rest.get("volumeName"):
+        volume = new_spec.rest.get("volumeName")
+        allowed = evolve(
+            allowed, rest=allowed.rest.set("volumeName", volume) if volume else allowed.rest
+        )
+    if allowed.storage_class_name is None:  # the default class may be assigned later
+        allowed = evolve(allowed, storage_class_name=new_spec.storage_class_name)
     if old.status.phase == "Bound":
-        was = evolve(was, resources=now.resources)
-    if was != now:
+        allowed = evolve(allowed, resources=new_spec.resources)
+    if allowed != new_spec:
         what = "spec is immutable after creation except resources.requests for bound claims"
         yield Cause("spec", FORBIDDEN, what)
-    if was.rest.get("volumeMode") != now.rest.get("volumeMode"):
+    if allowed.rest.get("volumeMode") != new_spec.rest.get("volumeMode"):
         yield Cause("volumeMode", INVALID, "field is immutable")
     if after < before:
         what = "field can not be less than status.capacity"
@@ -133,7 +135,7 @@ def claim_change(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Caus
 
 
 def storage_class(obj: StorageClass) -> Causes:
-    """A StorageClass."""
+    """Validate a StorageClass."""
     if not obj.provisioner:
         yield Cause("provisioner", REQUIRED, "the field is missing")
     elif (why := not_a_qualified_name(obj.provisioner.lower())) is not None:
@@ -142,7 +144,7 @@ def storage_class(obj: StorageClass) -> Causes:
 
 
 def storage_class_change(old: StorageClass, new: StorageClass) -> Causes:
-    """How volumes are made stays as it is."""
+    """Validate a StorageClass update: its provisioning settings are immutable."""
     if old.rest.get("parameters") != new.rest.get("parameters"):
         yield Cause("parameters", FORBIDDEN, "updates to parameters are forbidden")
     if old.provisioner != new.provisioner:

@@ -1,9 +1,9 @@
-"""What has to hold of the structs that objects carry unread, by their name in the schema.
+"""Validation of the structs in uninterpreted fields, dispatched by their schema name.
 
-Models the functions of ``pkg/apis/core/validation/validation.go`` that are about one struct
-wherever it stands. Rules of this file: the published schema says which struct stands where, so a
-rule is written once. What it says of all of them holds by itself: texts that have to be there are
-not empty, and words are of those that there are.
+Models the functions of ``pkg/apis/core/validation/validation.go`` that validate one struct wherever
+it occurs. The OpenAPI schema gives each field's struct type, so each rule is declared once. Two
+checks come from the schema and apply to all structs: required strings must not be empty, and enum
+fields must have a known value.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _TOLD_OTHERWISE = (
 
 
 def carried_is_good(carried: Rest, struct: str, path: str) -> Causes:
-    """The structs inside of what an object of this struct carries unread."""
+    """Validate the uninterpreted fields of a ``struct`` object, including nested structs."""
     fields = openapi.struct(struct)
     for key, value in carried.items():
         field = fields.get(key)
@@ -63,13 +63,13 @@ def _inside(value: Json, type: str, path: str) -> Causes:
 
 
 def struct_is_good(value: Rest, struct: str, path: str) -> Causes:
-    """One struct that is carried, with all that is in it."""
+    """Validate one uninterpreted struct, recursively."""
     if struct.endswith("SelectorRequirement"):
         requirement = Requirement(
             text_of(value, "key"), text_of(value, "operator"), value.get("values") or ()
         )
-        alone = requirements_are_good((requirement,), "", numbers=struct.startswith("core"))
-        for cause in alone:
+        causes = requirements_are_good((requirement,), "", numbers=struct.startswith("core"))
+        for cause in causes:
             yield Cause(cause.field.replace("[0]", path, 1), cause.reason, cause.message)
         return
     for key, field in openapi.struct(struct).items():
@@ -87,11 +87,11 @@ def struct_is_good(value: Rest, struct: str, path: str) -> Causes:
     yield from carried_is_good(value, struct, path)
 
 
-# -- rules that several structs have --------------------------------------------------------------
+# -- rules shared by several structs --------------------------------------------------------------
 
 
 def _named(key: str, wrong: Callable[[str], str | None], *, needed: bool = False) -> StructRule:
-    """A text of a certain form; ``needed``: it has to be there whatever the schema says."""
+    """Return a rule for a string field's format. With ``needed``, the field is always required."""
 
     def rule(value: Rest, path: str) -> Causes:
         text = text_of(value, key)
@@ -105,7 +105,7 @@ def _named(key: str, wrong: Callable[[str], str | None], *, needed: bool = False
 
 
 def _between(least: int, most: int, *keys: str) -> StructRule:
-    """Numbers within bounds, where they are given."""
+    """Return a rule that these integer fields, if set, are within inclusive bounds."""
 
     def rule(value: Rest, path: str) -> Causes:
         for key in keys:
@@ -126,7 +126,7 @@ def _all(*rules: StructRule) -> StructRule:
 
 
 def port_or_name(port: Any, path: str) -> Causes:
-    """A port by its number, or by the name that a container gives it."""
+    """Validate a port given as a number or as the name of a container port."""
     if isinstance(port, str):
         if (why := not_a_port_name(port)) is not None:
             yield Cause(path, INVALID, f"{port!r}: {why}")
@@ -139,11 +139,11 @@ def _with_port(value: Rest, path: str) -> Causes:
 
 
 HANDLERS = ("exec", "httpGet", "tcpSocket", "grpc", "sleep")
-"""The ways to ask a container how it is, or to tell it something."""
+"""The handler types of probes and lifecycle hooks."""
 
 
 def one_handler(value: Rest, path: str) -> Causes:
-    """A probe asks in one way, and a hook does one thing."""
+    """Validate that a probe or a lifecycle hook has exactly one handler."""
     given = [key for key in HANDLERS if value.get(key) is not None]
     if not given:
         yield Cause(path, REQUIRED, "must specify a handler type")
@@ -151,7 +151,7 @@ def one_handler(value: Rest, path: str) -> Causes:
         yield Cause(f"{path}.{handler}", FORBIDDEN, "may not specify more than 1 handler type")
 
 
-# -- rules of one struct each ---------------------------------------------------------------------
+# -- rules for individual structs -----------------------------------------------------------------
 
 
 def _command(value: Rest, path: str) -> Causes:
@@ -169,9 +169,9 @@ _IN_FILES = (*(f"metadata.{name}" for name in _BY_FIELD), "metadata.labels", "me
 _AMOUNTS = ("cpu", "memory", "ephemeral-storage")
 
 
-def _field_of_pod(said: Rest, known: tuple[str, ...], path: str) -> Causes:
-    """Which field of its pod a container is told; labels and annotations one by one, too."""
-    text = text_of(said, "fieldPath")
+def _field_of_pod(field_ref: Rest, known: tuple[str, ...], path: str) -> Causes:
+    """Validate a downward API fieldRef, which may also select one label or annotation by key."""
+    text = text_of(field_ref, "fieldPath")
     name, bracket, key = text.partition("[")
     if not text:
         return
@@ -187,8 +187,8 @@ def _field_of_pod(said: Rest, known: tuple[str, ...], path: str) -> Causes:
         yield Cause(f"{path}.fieldPath", NOT_SUPPORTED if supported else INVALID, what)
 
 
-def _amount(said: Rest, path: str) -> Causes:
-    resource = text_of(said, "resource")
+def _amount(selector: Rest, path: str) -> Causes:
+    resource = text_of(selector, "resource")
     kind, _, name = resource.partition(".")
     is_known = kind in ("limits", "requests") and (name in _AMOUNTS or name[:10] == "hugepages-")
     if resource and not is_known:
@@ -196,7 +196,7 @@ def _amount(said: Rest, path: str) -> Causes:
 
 
 def _variable(value: Rest, path: str) -> Causes:
-    """A container's environment variable says its value, or one source of it."""
+    """Validate an environment variable, which has either a value or exactly one value source."""
     name, source = text_of(value, "name"), value.get("valueFrom")
     if name and (why := not_a_variable(name)) is not None:
         yield Cause(f"{path}.name", INVALID, f"{name!r}: {why}")
@@ -215,13 +215,16 @@ def _variable(value: Rest, path: str) -> Causes:
 
 def _variables_from(value: Rest, path: str) -> Causes:
     sources = sum(value.get(key) is not None for key in ("configMapRef", "secretRef"))
-    if sources != 1:  # told of the list
+    if sources != 1:  # reported at the path of the list
         what = "expected one of: `configMapRef` or `secretRef`"
         yield Cause(path.rpartition("[")[0], INVALID, what)
 
 
 def _file_about_pod(value: Rest, path: str) -> Causes:
-    """Kubernetes tells such causes of all files together (``validateDownwardAPIVolumeFile``)."""
+    """Validate a downward API file (``validateDownwardAPIVolumeFile``).
+
+    Like Kubernetes, this reports causes at the path of the volume source, not of the file.
+    """
     path = path.rpartition(".items[")[0]
     yield from _inside_volume(value, path)
     if value.get("fieldRef") is None and value.get("resourceFieldRef") is None:
@@ -230,7 +233,7 @@ def _file_about_pod(value: Rest, path: str) -> Causes:
 
 
 def _inside_volume(value: Rest, path: str) -> Causes:
-    """A file within a volume, and who may do what with it."""
+    """Validate the path and the mode of a file in a volume."""
     yield from _named("path", not_a_path_inside)(value, path)
     yield from _between(0, 0o777, "mode")(value, path)
 
@@ -254,13 +257,13 @@ def _nfs(value: Rest, path: str) -> Causes:
 
 
 def _seccomp(value: Rest, path: str) -> Causes:
-    type, own = text_of(value, "type"), value.get("localhostProfile")
+    type, profile = text_of(value, "type"), value.get("localhostProfile")
     known = ("Localhost", "RuntimeDefault", "Unconfined")
     if type and type not in known:
         yield Cause(f"{path}.type", NOT_SUPPORTED, f"expected one of {', '.join(known)}: {type!r}")
-    if type == "Localhost" and own is None:
+    if type == "Localhost" and profile is None:
         yield Cause(f"{path}.localhostProfile", REQUIRED, "must be set when type is Localhost")
-    elif type != "Localhost" and own is not None:
+    elif type != "Localhost" and profile is not None:
         yield Cause(f"{path}.localhostProfile", INVALID, "can only be set when type is Localhost")
 
 
@@ -284,7 +287,7 @@ def _dns(value: Rest, path: str) -> Causes:
 
 
 def _allowed(value: Rest, path: str) -> Causes:
-    """What a container may do on its node."""
+    """Validate a container's security context."""
     yield from _IDS(value, path)
     if value.get("privileged") is True and value.get("allowPrivilegeEscalation") is False:
         what = "cannot set `allowPrivilegeEscalation` to false and `privileged` to true"
@@ -315,7 +318,7 @@ def _groups(value: Rest, path: str) -> Causes:
 
 
 def _key_of(value: Rest, path: str) -> Causes:
-    """A key of a ConfigMap or a Secret, which has a name."""
+    """Validate a reference to a key of a named ConfigMap or Secret."""
     name = text_of(value, "name")
     if (why := not_a_subdomain(name)) is not None:
         yield Cause(f"{path}.name", INVALID, f"{name!r}: {why}")
@@ -329,17 +332,17 @@ def _volume(value: Rest, path: str) -> Causes:
 
 
 def _mount(value: Rest, path: str) -> Causes:
-    whole, parts = path.rpartition("[")[0], ("subPath", "subPathExpr")
+    list_path, parts = path.rpartition("[")[0], ("subPath", "subPathExpr")
     given = [key for key in parts if text_of(value, key)]
     if len(given) > 1:
         what = "subPathExpr and subPath are mutually exclusive"
         yield Cause(f"{path}.subPathExpr", INVALID, what)
     for key in given:
-        yield from _named(key, not_a_path_inside)(value, whole)
+        yield from _named(key, not_a_path_inside)(value, list_path)
 
 
 def _startup(value: Rest, path: str) -> Causes:
-    """A probe that nobody reads."""
+    """Validate a probe that the model stores uninterpreted, such as a startup probe."""
     yield from one_handler(value, path)
     yield from _between(0, _OWNERS, *_TIMES)(value, path)
     if value.get("successThreshold", 1) != 1:
@@ -392,4 +395,4 @@ RULES: Mapping[str, StructRule] = {
     "core/v1/PodResourceClaim": _named("name", not_a_label),
     "core/v1/ClientIPConfig": _between(1, 86400, "timeoutSeconds"),
 }
-"""By struct: what has to hold beside what the schema says."""
+"""Validation rules by struct name, applied in addition to the schema's checks."""

@@ -1,7 +1,7 @@
-"""Times as the API writes them (RFC 3339) and as the model counts them: seconds since 1970.
+"""Conversion between RFC 3339 timestamps and the model's integer seconds since 1970.
 
-Models ``metav1.Time`` and ``MicroTime``. Rules of this file: integers; a fraction of a second is
-rounded down (the text is kept beside it by the codec, so nothing is lost).
+Models ``metav1.Time`` and ``MicroTime``. Fractions of a second are rounded down. The codec keeps
+the original text as well, so nothing is lost.
 """
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ _FORM = re.compile(
     r"(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:[.,]\d+)?(?:[Zz]|([+-])(\d\d):(\d\d))\Z"
 )
 _RECORDED = "<time>"
-"""What recordings write in place of a time that differs each time; read as 0."""
+"""The placeholder in recordings for a timestamp that varies between runs. It parses as 0."""
 
 
 def parse_time(text: str) -> int | None:
-    """Seconds since 1970-01-01T00:00:00Z; None when the text is no time."""
+    """Parse a timestamp into seconds since 1970-01-01T00:00:00Z, or return None if malformed."""
     if text == _RECORDED:
         return 0
     found = _FORM.match(text)
@@ -33,7 +33,7 @@ def parse_time(text: str) -> int | None:
 
 
 def format_time(seconds: int, *, micro: bool = False) -> str:
-    """``2026-11-28T13:00:00Z``, or with ``micro`` ``2026-11-28T13:00:00.000000Z``."""
+    """Format as ``2026-11-28T13:00:00Z``, or with ``micro`` as ``2026-11-28T13:00:00.000000Z``."""
     days, left = divmod(seconds, 86400)
     year, month, day = _date(days)
     clock = f"{left // 3600:02}:{left % 3600 // 60:02}:{left % 60:02}"
@@ -41,7 +41,7 @@ def format_time(seconds: int, *, micro: bool = False) -> str:
 
 
 def _days(year: int, month: int, day: int) -> int:
-    """Days from 1970-01-01 to a date of the Gregorian calendar; years begin in March here."""
+    """Return the days from 1970-01-01 to a Gregorian date. The formula starts years in March."""
     year -= month <= 2
     month = (month + 9) % 12
     return (
@@ -50,11 +50,13 @@ def _days(year: int, month: int, day: int) -> int:
 
 
 def _date(days: int) -> tuple[int, int, int]:
-    """The date so many days after 1970-01-01."""
+    """Return (year, month, day) for a number of days since 1970-01-01."""
     days += 719468
-    era, of_era = divmod(days, 146097)
-    of = (of_era - of_era // 1460 + of_era // 36524 - of_era // 146096) // 365
-    of_year = of_era - (365 * of + of // 4 - of // 100)
-    month = (5 * of_year + 2) // 153
-    day = of_year - (153 * month + 2) // 5 + 1
-    return of + era * 400 + (month >= 10), (month + 2) % 12 + 1, day
+    era, day_of_era = divmod(days, 146097)
+    year_of_era = (
+        day_of_era - day_of_era // 1460 + day_of_era // 36524 - day_of_era // 146096
+    ) // 365
+    day_of_year = day_of_era - (365 * year_of_era + year_of_era // 4 - year_of_era // 100)
+    month = (5 * day_of_year + 2) // 153
+    day = day_of_year - (153 * month + 2) // 5 + 1
+    return year_of_era + era * 400 + (month >= 10), (month + 2) % 12 + 1, day

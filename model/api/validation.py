@@ -1,8 +1,9 @@
-"""What has to hold of an object, as the API server sees to it.
+"""API server validation of object metadata and of several core kinds.
 
-Models ``pkg/apis/*/validation`` and ``ValidateObjectMeta``. Rules of this file: an object has its
-defaults by now; its shape is known to be right. Each function yields causes with the field, the
-reason and what would be right. ``Rule`` functions of kinds stand in the kinds' rows.
+Models ``pkg/apis/*/validation`` and ``ValidateObjectMeta``. By convention, validation runs after
+defaulting and after the object's types have been checked. Each function yields causes, which give
+the field, the reason and the expected value. The kind table names the ``Rule`` functions of each
+kind.
 """
 
 from __future__ import annotations
@@ -60,11 +61,11 @@ NameRule = Callable[[str], str | None]
 ChangeRule = Callable[[Any, Any], Causes]
 
 ANNOTATIONS_MOST = 256 * 1024
-"""Characters of all annotations of an object together."""
+"""The maximum total size of an object's annotations, in characters."""
 
 
 def metadata_is_good(obj: KubeObject, not_a_name: NameRule) -> Causes:
-    """Name, labels, annotations, finalizers, owners."""
+    """Validate an object's name, namespace, labels, annotations, owners and finalizers."""
     metadata = obj.metadata
     if not metadata.name and not metadata.generate_name:
         yield Cause("metadata.name", REQUIRED, "name or generateName is required")
@@ -94,24 +95,24 @@ _TAKE_ANY_FINALIZER = (
 )
 
 STANDARD_FINALIZERS = ("kubernetes", "orphan", "foregroundDeletion")
-"""Finalizers without a domain."""
+"""The finalizer names that need no domain prefix."""
 
 
 def not_a_finalizer(name: str) -> str | None:
-    """Why this is no name of a finalizer of a built-in kind, None if it is one."""
+    """Check a finalizer name on a built-in kind. Return an error message, or None if valid."""
     if "/" not in name and name not in STANDARD_FINALIZERS:
         return not_a_qualified_name(name) or "is neither a standard finalizer nor fully qualified"
     return not_a_qualified_name(name)
 
 
 def is_built_in(obj: KubeObject) -> bool:
-    """Whether Kubernetes itself knows the kind."""
+    """Return whether the object is of a built-in kind rather than a custom resource."""
     return not isinstance(obj, CustomResource)
 
 
 def _owners(owners: tuple[OwnerReference, ...]) -> Causes:
-    """Each owner is named in full, and one at most is in charge."""
-    in_charge = False
+    """Validate that each owner reference is complete and at most one is a controller."""
+    has_controller = False
     for number, owner in enumerate(owners):
         at = f"metadata.ownerReferences[{number}]"
         if owner.rest.get("apiVersion") is ABSENT:
@@ -121,10 +122,10 @@ def _owners(owners: tuple[OwnerReference, ...]) -> Causes:
                 yield Cause(f"{at}.{field}", REQUIRED, "must not be empty")
         if (owner.api_version, owner.kind) == ("v1", "Event"):
             yield Cause(at, INVALID, "an Event is disallowed from being an owner")
-        if owner.controller and in_charge:
+        if owner.controller and has_controller:
             what = "Only one reference can have Controller set to true"
             yield Cause("metadata.ownerReferences", INVALID, what)
-        in_charge = in_charge or owner.controller
+        has_controller = has_controller or owner.controller
 
 
 def _name(metadata: ObjectMeta, not_a_name: NameRule) -> Causes:
@@ -143,19 +144,19 @@ service_name: NameRule = not_a_1035_label
 
 
 def path_segment_name(text: str) -> str | None:
-    """All that is asked of the names of some kinds: that they can be part of an address."""
+    """Check that a name is a valid URL path segment, the only requirement for some kinds."""
     if text in (".", "..") or "/" in text or "%" in text:
         return "must be a part of an address: not '.' or '..', and without '/' and '%'"
     return None
 
 
 def address_name(text: str) -> str | None:
-    """The name of an IPAddress is the address."""
+    """Check the name of an IPAddress, which must be the IP address itself."""
     return not_an_address(text)
 
 
 def cron_job_name(text: str) -> str | None:
-    """A CronJob's name leaves room for the time in the names of its Jobs."""
+    """Check a CronJob's name, which must be short enough for its Jobs' time suffix."""
     return not_a_subdomain(text, most=52)
 
 
@@ -163,7 +164,7 @@ def cron_job_name(text: str) -> str | None:
 
 
 def pod(obj: Pod) -> Causes:
-    """A Pod."""
+    """Validate a Pod."""
     yield from pod_spec_is_good(obj.spec, "spec")
     if obj.spec.rest.get(EPHEMERAL):
         yield from ephemeral_containers_are_good(obj.spec, f"spec.{EPHEMERAL}")
@@ -177,7 +178,7 @@ def pod(obj: Pod) -> Causes:
 
 
 def new_pod(obj: Pod) -> Causes:
-    """A Pod that is created: what others do to it has not been done yet."""
+    """Validate a Pod on create: no ephemeral containers, and no nodeName while it has gates."""
     if obj.spec.rest.get(EPHEMERAL):
         yield Cause(f"spec.{EPHEMERAL}", FORBIDDEN, "cannot be set on create")
     if obj.spec.node_name and obj.spec.rest.get("schedulingGates"):
@@ -186,7 +187,7 @@ def new_pod(obj: Pod) -> Causes:
 
 
 def node(obj: Node) -> Causes:
-    """A Node."""
+    """Validate a Node."""
     taints = obj.spec.taints
     for number, taint in enumerate(taints):
         yield from key_is_good(taint.key, f"spec.taints[{number}].key")
@@ -213,7 +214,7 @@ def node(obj: Node) -> Causes:
 
 
 def disruption_budget(obj: PodDisruptionBudget) -> Causes:
-    """A PodDisruptionBudget."""
+    """Validate a PodDisruptionBudget."""
     spec = obj.spec
     if spec.min_available is not None and spec.max_unavailable is not None:
         what = "minAvailable and maxUnavailable are both given; keep one of them"
@@ -226,30 +227,33 @@ def disruption_budget(obj: PodDisruptionBudget) -> Causes:
 
 
 def disruption_budget_status(old: PodDisruptionBudget, new: PodDisruptionBudget) -> Causes:
-    """What the disruption controller has counted is not negative."""
+    """Validate a PodDisruptionBudget's status: no count may be negative."""
     status = new.status
     for field in ("disruptions_allowed", "current_healthy", "desired_healthy", "expected_pods"):
         yield from not_negative(getattr(status, field), f"status.{camel(field)}")
 
 
 def config(obj: ConfigMap | Secret) -> Causes:
-    """A ConfigMap or a Secret."""
+    """Validate the keys and the data size of a ConfigMap or a Secret."""
     for key in obj.data:
         if (why := not_a_config_key(key)) is not None:
             yield Cause(f"data[{key}]", INVALID, f"{key!r}: {why}")
-    others = within(obj.rest, "binaryData")
-    for key in others:
+    binary_data = within(obj.rest, "binaryData")
+    for key in binary_data:
         if (why := not_a_config_key(key)) is not None:
             yield Cause(f"binaryData[{key}]", INVALID, f"{key!r}: {why}")
         if key in obj.data:
             yield Cause(f"data[{key}]", INVALID, "duplicate of key present in binaryData")
-    if sum(len(str(each)) for part in (obj.data, others) for each in part.values()) > DATA_MOST:
+    if (
+        sum(len(str(each)) for part in (obj.data, binary_data) for each in part.values())
+        > DATA_MOST
+    ):
         at = "data" if isinstance(obj, Secret) else ""
         yield Cause(at, "FieldValueTooLong", f"must have at most {DATA_MOST} bytes")
 
 
 DATA_MOST = 1024 * 1024
-"""Characters of a ConfigMap's or a Secret's data together."""
+"""The maximum total size of a ConfigMap's or a Secret's data, in characters."""
 
 
 KEYS_OF_TYPE = {
@@ -258,11 +262,11 @@ KEYS_OF_TYPE = {
     "kubernetes.io/dockercfg": (".dockercfg",),
     "kubernetes.io/ssh-auth": ("ssh-privatekey",),
 }
-"""What Secrets of some types have to hold."""
+"""The required data keys, by Secret type."""
 
 
 def secret(obj: Secret) -> Causes:
-    """A Secret."""
+    """Validate a Secret."""
     yield from config(obj)
     for key in KEYS_OF_TYPE.get(obj.type, ()):
         if key not in obj.data:
@@ -279,7 +283,7 @@ def secret(obj: Secret) -> Causes:
 
 
 def _is_json_object(encoded: str) -> bool:
-    """Whether data in base64 is an object in JSON."""
+    """Return whether base64 data decodes to a JSON object."""
     try:
         return isinstance(json_value(b64decode(encoded).decode()), dict)
     except ValueError:
@@ -287,14 +291,14 @@ def _is_json_object(encoded: str) -> bool:
 
 
 def namespace(obj: Namespace) -> Causes:
-    """A Namespace."""
+    """Validate a Namespace."""
     for name in obj.spec.finalizers:
         if (why := not_a_finalizer(name)) is not None:
             yield Cause("spec.finalizers", INVALID, f"{name!r}: {why}")
 
 
 def lease(obj: Lease) -> Causes:
-    """A Lease."""
+    """Validate a Lease."""
     seconds = obj.spec.lease_duration_seconds
     if seconds is not None and seconds <= 0:
         yield Cause(
@@ -304,23 +308,23 @@ def lease(obj: Lease) -> Causes:
 
 
 def nothing(obj: Any) -> Causes:
-    """Kinds of which only the metadata is looked at."""
+    """Accept any object. Used for kinds of which only the metadata is validated."""
     return iter(())
 
 
 def unchanged(old: Any, new: Any, paths: tuple[str, ...]) -> Causes:
-    """What never changes has not: attributes by their path (``spec.node_name``)."""
+    """Validate that the attributes at these paths (``spec.node_name``) have not changed."""
     for path in paths:
-        was, now = old, new
+        before, after = old, new
         for name in path.split("."):
-            was, now = getattr(was, name), getattr(now, name)
-        if was != now:
+            before, after = getattr(before, name), getattr(after, name)
+        if before != after:
             field = ".".join(camel(name) for name in path.split("."))
             yield Cause(field, INVALID, "field is immutable")
 
 
 def config_change(old: ConfigMap | Secret, new: ConfigMap | Secret) -> Causes:
-    """What is said to be immutable stays as it is."""
+    """Validate that an update does not change a ConfigMap or Secret that is marked immutable."""
     if not old.immutable:
         return
     if not new.immutable:
@@ -332,5 +336,5 @@ def config_change(old: ConfigMap | Secret, new: ConfigMap | Secret) -> Causes:
 
 
 def no_change(old: Any, new: Any) -> Causes:
-    """Kinds of which nothing is said of changes but what is immutable."""
+    """Accept any update. Used for kinds that have no update rules beyond immutable fields."""
     return iter(())

@@ -1,8 +1,8 @@
-"""Which webhooks have a say in what is written: the configurations of a cluster.
+"""Admission webhook configuration types and their validation.
 
 Models ``MutatingWebhookConfiguration`` and ``ValidatingWebhookConfiguration``
-(admissionregistration.k8s.io/v1) with ``pkg/apis/admissionregistration/validation``. Rules of this
-file: a webhook is frozen JSON, its defaults filled in; who calls it is the API server's admission.
+(admissionregistration.k8s.io/v1) and ``pkg/apis/admissionregistration/validation``. Each webhook is
+stored as defaulted, frozen JSON. API server admission calls the webhooks.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from wavetank.model.api.wire import NOTHING, Rest
 
 @frozen
 class MutatingWebhookConfiguration:
-    """Webhooks that may change what is written: ``metadata``; they are in ``rest``."""
+    """Webhooks that may modify a write request. Has ``metadata``; the webhooks are in ``rest``."""
 
     kind: ClassVar[str] = "MutatingWebhookConfiguration"
 
@@ -32,7 +32,7 @@ class MutatingWebhookConfiguration:
 
 @frozen
 class ValidatingWebhookConfiguration:
-    """Webhooks that may refuse what is written: ``metadata``; they are in ``rest``."""
+    """Webhooks that may reject a write request. Has ``metadata``; the webhooks are in ``rest``."""
 
     kind: ClassVar[str] = "ValidatingWebhookConfiguration"
 
@@ -51,7 +51,7 @@ _WORDS = {
 
 
 def webhooks(obj: WebhookConfiguration) -> Iterator[Cause]:
-    """What has to hold of a configuration."""
+    """Validate a webhook configuration."""
     seen: set[str] = set()
     for number, hook in items_of(obj.rest, "webhooks"):
         at, name = f"webhooks[{number}]", text_of(hook, "name")
@@ -65,12 +65,12 @@ def webhooks(obj: WebhookConfiguration) -> Iterator[Cause]:
             yield Cause(
                 f"{at}.admissionReviewVersions", REQUIRED, "must specify one of v1, v1beta1"
             )
-        for field, words in _WORDS.items():
-            said = hook.get(field)
-            if field == "sideEffects" and said is None:
-                yield Cause(f"{at}.{field}", REQUIRED, f"must specify one of {', '.join(words)}")
-            elif said is not None and said not in words:
-                yield Cause(f"{at}.{field}", NOT_SUPPORTED, f"expected one of {', '.join(words)}")
+        for field, allowed in _WORDS.items():
+            value = hook.get(field)
+            if field == "sideEffects" and value is None:
+                yield Cause(f"{at}.{field}", REQUIRED, f"must specify one of {', '.join(allowed)}")
+            elif value is not None and value not in allowed:
+                yield Cause(f"{at}.{field}", NOT_SUPPORTED, f"expected one of {', '.join(allowed)}")
         seconds = hook.get("timeoutSeconds", 10)
         if not isinstance(seconds, int) or not 1 <= seconds <= 30:
             what = "the timeout value must be between 1 and 30 seconds"
@@ -88,9 +88,10 @@ def webhooks(obj: WebhookConfiguration) -> Iterator[Cause]:
 
 
 def _service(service: Rest, path: str) -> Iterator[Cause]:
-    for key, told in (("name", "namespace"), ("namespace", "name")):  # the server mixes them up
+    # Kubernetes swaps the two paths
+    for key, reported in (("name", "namespace"), ("namespace", "name")):
         if not text_of(service, key):
-            yield Cause(f"{path}.{told}", REQUIRED, f"the service's {key} is missing")
+            yield Cause(f"{path}.{reported}", REQUIRED, f"the service's {key} is missing")
     yield from port_is_good(service.get("port", 443), f"{path}.port")
     if text_of(service, "path")[:1] not in ("", "/"):
         yield Cause(f"{path}.path", INVALID, "expected one that begins with /")
@@ -105,7 +106,7 @@ def _reviews(versions: tuple[str, ...], path: str) -> Iterator[Cause]:
 
 
 def _rule(rule: Rest, path: str) -> Iterator[Cause]:
-    """About which requests a webhook is asked."""
+    """Validate a rule that selects the requests sent to a webhook."""
     for key in ("operations", "apiGroups", "apiVersions", "resources"):
         if not rule.get(key):
             yield Cause(f"{path}.{key}", REQUIRED, "the field is missing")

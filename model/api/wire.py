@@ -1,10 +1,10 @@
-"""How a field of an API object travels as JSON: its key, what its absence means, its format.
+"""Declarations of how API fields map to JSON: key, meaning of absence, and format.
 
-Rules of this file: a class of the model types what the model reads, and keeps in ``rest`` what
-else its JSON said, unread: fields without an attribute of their own, and whatever the JSON says
-otherwise than the object would be written (a default left out, an empty list spelled out, ``1000m``
-for ``1``). So nothing is lost, and an object made in the model, whose ``rest`` is empty, stands for
-the JSON in which every default is written. ``codec.py`` reads and writes by these declarations.
+A model class has typed attributes for the fields that the model reads. Its ``rest`` holds the
+remaining JSON uninterpreted: fields without an attribute, and any spelling that differs from what
+encoding would produce (an omitted default, an explicit empty list, ``1000m`` for ``1``). Nothing is
+lost, and an object created in the model, whose ``rest`` is empty, encodes with every default
+written out. ``codec.py`` decodes and encodes according to these declarations.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 class Mark(Enum):
-    """Two values that no JSON has.
+    """Two sentinels that cannot occur in JSON.
 
-    ``ABSENT``, in ``rest``: the JSON says nothing of a field that is written by default.
-    ``DEFAULT``, in a declaration: the attribute's own default.
+    ``ABSENT``, in ``rest``: the JSON omitted a field that is encoded by default. ``DEFAULT``, in a
+    declaration: use the attribute's own default.
     """
 
     ABSENT = "absent"
@@ -35,29 +35,29 @@ ABSENT = Mark.ABSENT
 
 @frozen
 class Fractional:
-    """A JSON number that is no integer, by its shortest text (floats do not hash alike to ints).
+    """A non-integer JSON number, stored as text so that it never hashes or compares like an int.
 
-    ``text``: as Python prints the float.
+    ``text``: the shortest representation, as Python prints the float.
     """
 
     text: str
 
 
 Json = Any
-"""A JSON value, frozen: None, bool, int, str, Fractional, tuple of these, FrozenMap of these."""
+"""A frozen JSON value: None, bool, int, str, Fractional, or a tuple or FrozenMap of these."""
 
 Rest = FrozenMap[str, Any]
-"""JSON by field name: what an object carries without reading it, and :data:`ABSENT` marks."""
+"""An object's uninterpreted JSON by field name, plus :data:`ABSENT` markers."""
 
 NOTHING: Rest = FrozenMap()
 
 
 def freeze(value: Any) -> Json:
-    """JSON data (dicts, lists) as a frozen value."""
+    """Convert JSON data (dicts and lists) to a frozen value."""
     if type(value) is str:
         return value
     if isinstance(value, dict):
-        if not value:  # as most of managed fields are
+        if not value:  # the common case in managedFields
             return NOTHING
         return FrozenMap.in_order(
             {k: each if type(each) is str else freeze(each) for k, each in sorted(value.items())}
@@ -70,8 +70,8 @@ def freeze(value: Any) -> Json:
 
 
 def thaw(value: Json) -> Any:
-    """The JSON data that :func:`freeze` was given."""
-    if type(value) is str:  # most are, and asking whether one is a map is slow
+    """Convert a frozen value back to JSON data; the inverse of :func:`freeze`."""
+    if type(value) is str:  # the common case, and the FrozenMap check is slow
         return value
     if isinstance(value, FrozenMap):
         return {key: item if type(item) is str else thaw(item) for key, item in value.items()}
@@ -84,13 +84,14 @@ def thaw(value: Json) -> Any:
 
 @frozen
 class Wire:
-    """How one field travels.
+    """The JSON mapping of one field.
 
-    ``key``: its JSON name, "" for the attribute's in camelCase. ``absent``: what its absence
-    means, ``Mark.DEFAULT`` for the attribute's default. ``written``: whether it is written
-    although it has that value; None: when that value is not empty. ``filled``: whether the API
-    server writes it into an object that leaves it out. ``format``: "" or one of time, micro_time,
-    times, quantities.
+    - ``key``: the JSON name, or "" for the attribute's name in camelCase.
+    - ``absent``: the value of an omitted field; ``Mark.DEFAULT`` for the attribute's default.
+    - ``written``: whether the field is encoded even when it equals ``absent``; if None, it is
+      unless that value is empty.
+    - ``filled``: whether the API server adds the field to an object that omits it.
+    - ``format``: "" or one of time, micro_time, times, quantities.
     """
 
     key: str = ""
@@ -112,27 +113,27 @@ def wire(
     filled: bool = True,
     format: str = "",
 ) -> Any:
-    """An attrs field with something to say of how it travels (:class:`Wire`)."""
+    """Declare an attrs field with a custom JSON mapping (:class:`Wire`)."""
     how = Wire(key, absent, written, filled, format)
     return attrs.field(default=default, metadata={"wire": how})
 
 
 def wire_of(attribute: attrs.Attribute[Any]) -> Wire:
-    """What the field says of how it travels."""
+    """Return the field's JSON mapping."""
     found: Wire = attribute.metadata.get("wire", _PLAIN)
     return found
 
 
 def camel(name: str) -> str:
-    """``max_surge`` -> ``maxSurge``: the JSON name of an attribute."""
+    """Return an attribute's JSON name: ``max_surge`` becomes ``maxSurge``."""
     first, *others = name.split("_")
     return first + "".join(word.capitalize() for word in others)
 
 
 def implied_by(value: Any) -> Mapping[str, Json]:
-    """What the API server would write beside the attributes, by key: the class's ``IMPLIED``.
+    """Return the class's ``IMPLIED``: API server defaults for fields without an attribute.
 
-    A callable ``IMPLIED`` is asked with the object (the pull policy depends on the image's tag).
+    A callable ``IMPLIED`` is called with the object (the pull policy depends on the image's tag).
     """
     implied = getattr(type(value), "IMPLIED", NOTHING)
     found: Mapping[str, Json] = implied(value) if callable(implied) else implied

@@ -1,6 +1,6 @@
-"""What has to hold of Deployments, ReplicaSets, StatefulSets and DaemonSets.
+"""Validation of Deployments, ReplicaSets, StatefulSets, DaemonSets and related kinds.
 
-Models ``pkg/apis/apps/validation/validation.go``. Rules of this file: as in ``validation``.
+Models ``pkg/apis/apps/validation/validation.go``. Follows the conventions of ``validation``.
 """
 
 from __future__ import annotations
@@ -38,9 +38,9 @@ def _selects_its_template(obj: Workload) -> Causes:
             yield Cause(at, REQUIRED, "the field is missing")
         yield Cause("spec.template.metadata.labels", INVALID, MISMATCH)
         return
-    wrong = tuple(selector_is_good(spec.selector, at))
-    yield from wrong
-    if wrong:
+    causes = tuple(selector_is_good(spec.selector, at))
+    yield from causes
+    if causes:
         if not isinstance(obj, DaemonSet):
             yield Cause(at, INVALID, "is no selector, so nobody knows what it selects")
     elif not spec.selector.match_labels and not spec.selector.match_expressions:
@@ -50,12 +50,12 @@ def _selects_its_template(obj: Workload) -> Causes:
 
 
 def _apart(selector: LabelSelector, template: PodTemplate) -> str:
-    """How far the two are from each other, in words."""
+    """Return the error message for a selector that does not match the template's labels."""
     wanted = ", ".join(f"{key}={value}" for key, value in selector.match_labels.items())
-    has = ", ".join(f"{key}={value}" for key, value in template.labels.items())
+    actual = ", ".join(f"{key}={value}" for key, value in template.labels.items())
     return (
         f"the selector selects {wanted or 'by expressions'}, but the template's labels are "
-        f"{has or 'none'}; they must match"
+        f"{actual or 'none'}; they must match"
     )
 
 
@@ -66,7 +66,7 @@ def _workload(obj: Workload) -> Causes:
 
 def _runs_for_ever(obj: Workload | ReplicationController) -> Causes:
     template = obj.spec.template
-    claims = isinstance(obj, StatefulSet)  # its pods get a volume for each of its claims
+    claims = isinstance(obj, StatefulSet)  # its pods get one more volume per claim template
     yield from template_is_good(template, "spec.template", whole=not claims)
     policy = template.spec.restart_policy
     if policy != "Always":
@@ -78,14 +78,14 @@ def _runs_for_ever(obj: Workload | ReplicationController) -> Causes:
 
 
 def replica_set(obj: ReplicaSet) -> Causes:
-    """A ReplicaSet."""
+    """Validate a ReplicaSet."""
     yield from not_negative(obj.spec.replicas, "spec.replicas")
     yield from not_negative(obj.spec.min_ready_seconds, "spec.minReadySeconds")
     yield from _workload(obj)
 
 
 def replication_controller(obj: ReplicationController) -> Causes:
-    """A ReplicationController."""
+    """Validate a ReplicationController."""
     spec = obj.spec
     yield from not_negative(spec.replicas, "spec.replicas")
     yield from not_negative(spec.min_ready_seconds, "spec.minReadySeconds")
@@ -100,7 +100,7 @@ def replication_controller(obj: ReplicationController) -> Causes:
 
 
 def deployment(obj: Deployment) -> Causes:
-    """A Deployment."""
+    """Validate a Deployment."""
     spec = obj.spec
     yield from not_negative(spec.replicas, "spec.replicas")
     yield from _workload(obj)
@@ -132,11 +132,11 @@ def _strategy(obj: Deployment) -> Causes:
         yield Cause(f"{path}.maxUnavailable", INVALID, what)
 
 
-# -- pods that are told apart ---------------------------------------------------------------------
+# -- StatefulSets ---------------------------------------------------------------------------------
 
 
 def stateful_set(obj: StatefulSet) -> Causes:
-    """A StatefulSet."""
+    """Validate a StatefulSet."""
     spec = obj.spec
     if spec.pod_management_policy not in ("OrderedReady", "Parallel"):
         what = f"must be 'OrderedReady' or 'Parallel', found {spec.pod_management_policy!r}"
@@ -150,7 +150,7 @@ def stateful_set(obj: StatefulSet) -> Causes:
     yield from not_negative(spec.replicas, "spec.replicas")
     yield from not_negative(spec.min_ready_seconds, "spec.minReadySeconds")
     yield from not_negative(spec.start, "spec.ordinals.start")
-    for number, each in enumerate(spec.volume_claim_templates):  # as the volumes that they become
+    for number, each in enumerate(spec.volume_claim_templates):  # validated as pod volumes
         at, name = (
             f"spec.template.spec.volumes[{number}]",
             text_of(within(each, "metadata"), "name"),
@@ -161,7 +161,7 @@ def stateful_set(obj: StatefulSet) -> Causes:
 
 
 def new_stateful_set(obj: StatefulSet) -> Causes:
-    """What is asked of new StatefulSets only, since older ones were not asked."""
+    """Apply the checks for new StatefulSets only; existing objects may predate them."""
     if "." in obj.metadata.name:
         yield Cause("metadata.name", INVALID, "expected one without dots")
     yield from named(obj.spec.service_name or None, not_a_label, "spec.serviceName")
@@ -170,7 +170,7 @@ def new_stateful_set(obj: StatefulSet) -> Causes:
 
 
 def controller_revision(obj: ControllerRevision) -> Causes:
-    """A ControllerRevision."""
+    """Validate a ControllerRevision."""
     yield from not_negative(obj.revision, "revision")
     if obj.data is None:
         yield Cause("data", REQUIRED, "the field is missing")
@@ -195,7 +195,7 @@ def _replaced_in_order(strategy: StatefulSetUpdateStrategy, path: str) -> Causes
 
 
 def _fixed(spec: StatefulSetSpec) -> StatefulSetSpec:
-    """What of a StatefulSet's spec never changes."""
+    """Return only the immutable fields of a StatefulSet's spec."""
     return StatefulSetSpec(
         selector=spec.selector,
         service_name=spec.service_name,
@@ -206,9 +206,9 @@ def _fixed(spec: StatefulSetSpec) -> StatefulSetSpec:
 
 
 def stateful_set_change(old: StatefulSet, new: StatefulSet) -> Causes:
-    """Of a StatefulSet's spec only a few fields change."""
-    was, now = _fixed(old.spec), _fixed(new.spec)
-    if was != now:
+    """Validate a StatefulSet update: only a few spec fields are mutable."""
+    before, after = _fixed(old.spec), _fixed(new.spec)
+    if before != after:
         what = (
             "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', "
             "'updateStrategy', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are "
@@ -217,11 +217,11 @@ def stateful_set_change(old: StatefulSet, new: StatefulSet) -> Causes:
         yield Cause("spec", FORBIDDEN, what)
 
 
-# -- pods on every node ---------------------------------------------------------------------------
+# -- DaemonSets -----------------------------------------------------------------------------------
 
 
 def daemon_set(obj: DaemonSet) -> Causes:
-    """A DaemonSet."""
+    """Validate a DaemonSet."""
     yield from _workload(obj)
     spec, at = obj.spec, "spec.updateStrategy"
     yield from not_negative(spec.min_ready_seconds, "spec.minReadySeconds")
@@ -245,11 +245,11 @@ def _node_by_node(rolling: NodeByNode, at: str) -> Causes:
         yield Cause(f"{at}.maxSurge", INVALID, "may not be set when maxUnavailable is non-zero")
 
 
-# -- what controllers say of them -----------------------------------------------------------------
+# -- status updates -------------------------------------------------------------------------------
 
 
 def replica_set_status(old: ReplicaSet, new: ReplicaSet) -> Causes:
-    """Nobody counts more pods that are well than pods."""
+    """Validate a ReplicaSet's status: no count is negative or exceeds ``replicas``."""
     status = new.status
     yield from _counts(
         status.replicas,
@@ -260,7 +260,7 @@ def replica_set_status(old: ReplicaSet, new: ReplicaSet) -> Causes:
 
 
 def deployment_status(old: Deployment, new: Deployment) -> Causes:
-    """The same of a Deployment."""
+    """Validate a Deployment's status: the counts are consistent and collisionCount never falls."""
     status = new.status
     yield from not_negative(status.unavailable_replicas, "status.unavailableReplicas")
     yield from _counts(

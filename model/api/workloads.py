@@ -1,7 +1,7 @@
-"""Deployments and ReplicaSets: pods of one template, any of which is as good as another.
+"""Deployment, ReplicaSet and ReplicationController types: sets of interchangeable pods.
 
-Models apps/v1 ``types.go``. Rules of this file: ``max_surge`` and ``max_unavailable`` are integers
-or percentages such as ``"25%"``.
+Models apps/v1 ``types.go``. ``max_surge`` and ``max_unavailable`` are integers or percentages such
+as ``"25%"``.
 """
 
 from __future__ import annotations
@@ -20,9 +20,10 @@ from wavetank.model.sorts import Generation, Steady
 
 @frozen
 class ReplicaSetSpec:
-    """``replicas`` pods of ``template``, found by ``selector``.
+    """The desired state of a ReplicaSet.
 
-    ``min_ready_seconds``: for how long a pod has to be ready to be available.
+    - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
+    - ``min_ready_seconds``: how long a pod must be ready before it counts as available.
     """
 
     replicas: int = 1
@@ -34,11 +35,12 @@ class ReplicaSetSpec:
 
 @frozen
 class ReplicaSetStatus:
-    """What the ReplicaSet controller counted, in its own cache.
+    """The state of a ReplicaSet, as its controller observed it in its informer cache.
 
-    ``replicas``: pods; ``ready_replicas``, ``available_replicas``: so many of them are.
-    ``observed_generation``: of the spec that was counted by. For clients only:
-    ``fully_labeled_replicas``, pods with all labels of the template, and ``conditions``.
+    - ``replicas``, ``ready_replicas``, ``available_replicas``: total, ready and available pods.
+    - ``observed_generation``: the generation of the spec that the counts refer to.
+    - ``fully_labeled_replicas``: pods that have all the template's labels; only clients read it.
+    - ``conditions``: only clients read them.
     """
 
     replicas: int = wire(0, written=True)
@@ -64,8 +66,11 @@ class ReplicaSet:
 
 @frozen
 class ReplicationControllerSpec:
-    """``replicas``, ``template`` and ``min_ready_seconds`` as of a ReplicaSet; ``labels``: those by
-    which it selects."""
+    """The desired state of a ReplicationController.
+
+    ``replicas``, ``template``, ``min_ready_seconds``: as for a ReplicaSet. ``labels``: the
+    selector.
+    """
 
     replicas: int = 1
     labels: FrozenMap[str, str] = wire(FrozenMap(), key="selector")
@@ -75,13 +80,13 @@ class ReplicationControllerSpec:
 
     @property
     def selector(self) -> LabelSelector:
-        """As a ReplicaSet would say it."""
+        """The selector as a ``LabelSelector``, the form that a ReplicaSet uses."""
         return LabelSelector(self.labels)
 
 
 @frozen
 class ReplicationController:
-    """What there was before ReplicaSets: ``metadata``, ``spec`` and ``status``."""
+    """A ReplicationController, the legacy ReplicaSet: ``metadata``, ``spec`` and ``status``."""
 
     kind: ClassVar[str] = "ReplicationController"
 
@@ -93,7 +98,10 @@ class ReplicationController:
 
 @frozen
 class RollingUpdate:
-    """How fast pods are replaced: ``max_surge`` above the replicas, ``max_unavailable`` below."""
+    """The limits of a rolling update, relative to the desired replica count.
+
+    ``max_surge``: additional pods allowed. ``max_unavailable``: unavailable pods allowed.
+    """
 
     max_surge: int | str = "25%"
     max_unavailable: int | str = "25%"
@@ -102,7 +110,10 @@ class RollingUpdate:
 
 @frozen
 class DeploymentStrategy:
-    """``type``: RollingUpdate, as ``rolling_update`` says (None: by default), or Recreate."""
+    """The update strategy of a Deployment.
+
+    ``type``: RollingUpdate or Recreate. ``rolling_update``: its limits, or None for the defaults.
+    """
 
     type: str = "RollingUpdate"
     rolling_update: RollingUpdate | None = None
@@ -110,22 +121,25 @@ class DeploymentStrategy:
 
     @property
     def max_surge(self) -> int | str:
-        """How many pods there may be above the replicas."""
+        """The maximum number or percentage of pods above the desired replica count."""
         return (self.rolling_update or RollingUpdate()).max_surge
 
     @property
     def max_unavailable(self) -> int | str:
-        """How many pods may be missing."""
+        """The maximum number or percentage of unavailable pods."""
         return (self.rolling_update or RollingUpdate()).max_unavailable
 
 
 @frozen
 class DeploymentSpec:
-    """``replicas`` pods of ``template``, replaced as ``strategy`` says when it changes.
+    """The desired state of a Deployment.
 
-    ``selector``: finds the pods. ``paused``: nothing is rolled out. ``min_ready_seconds``: for
-    how long a pod has to be ready to be available. ``revision_history_limit``: old ReplicaSets
-    that are kept. ``progress_deadline_seconds``: without progress for so long it has failed.
+    - ``replicas``, ``selector``, ``template``: the number, selector and template of the pods.
+    - ``strategy``: how pods are replaced when the template changes.
+    - ``paused``: if true, nothing is rolled out.
+    - ``min_ready_seconds``: how long a pod must be ready before it counts as available.
+    - ``revision_history_limit``: the number of old ReplicaSets to retain.
+    - ``progress_deadline_seconds``: the time without progress after which a rollout has failed.
     """
 
     replicas: int = 1
@@ -141,12 +155,13 @@ class DeploymentSpec:
 
 @frozen
 class DeploymentStatus:
-    """What the Deployment controller summed up from its ReplicaSets' statuses.
+    """The observed state of a Deployment, aggregated from the statuses of its ReplicaSets.
 
-    ``replicas``: pods; ``updated_replicas``: of the current template; ``ready_replicas``,
-    ``available_replicas``, ``unavailable_replicas``: so many of them are.
-    ``observed_generation``: of the spec that was counted by. ``collision_count``: how often the
-    name of a ReplicaSet was taken. ``conditions``: Progressing and Available among them.
+    - ``replicas``, ``updated_replicas``: all pods, and those with the current template.
+    - ``ready_replicas``, ``available_replicas``, ``unavailable_replicas``: pod counts by state.
+    - ``observed_generation``: the generation of the spec that the counts refer to.
+    - ``collision_count``: the number of ReplicaSet name collisions.
+    - ``conditions``: including Progressing and Available.
     """
 
     replicas: int = 0
@@ -161,7 +176,7 @@ class DeploymentStatus:
 
     @property
     def progressing(self) -> str:
-        """ "True" (also when nothing is told), or "False" once the deadline has passed."""
+        """The Progressing condition's status: "True" (also if unset), "False" past the deadline."""
         found = condition(self.conditions, "Progressing")
         return "True" if found is None else found.status
 

@@ -1,1 +1,1 @@
-"""What really runs on a node, whether or not a kubelet is there."""
+"""Node machines: the containers that actually run on a node, independent of its kubelet."""

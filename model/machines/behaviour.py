@@ -1,8 +1,8 @@
-"""What the containers of an image do by themselves, where a world says so.
+"""Scripted container behaviour, which a configuration can declare for an image.
 
-Rules of this file: a behaviour counts in seconds from the start of a container, so that all that it
-will do is known when it starts (``life.py``), and nobody has to look at it in between. Containers
-of images without one do what the drivers choose.
+Times are seconds from the start of the container, so its whole timeline is known when it starts
+(``life.py``) and needs no polling. For an image without a declared behaviour, the drivers choose
+what its containers do.
 """
 
 from __future__ import annotations
@@ -19,15 +19,17 @@ def _is_no_time(config: Any, attribute: Any, seconds: int | None) -> None:
 
 @frozen
 class Behaviour:
-    """What a container of an image does by itself; times in seconds from its start.
+    """The scripted behaviour of an image's containers. Times are seconds from container start.
 
-    ``opens_after``: when it opens its ports and begins to answer; ``ports``: those that it opens,
-    empty for all that it is asked on. ``hangs_after``: when it ceases to answer, None: never.
-    ``answers_in``: how long an answer takes. ``ends_after``: when it ends by itself, with
-    ``exit_code``; None: it runs on. ``stops_in``: how long it takes to stop when it is told to;
-    None: it does not heed SIGTERM. ``hook_takes``: how long the command or request of its preStop
-    hook takes. ``memory``: bytes that it uses at first; ``leaks``: bytes that it uses more after
-    each second; ``disk``, ``writes``: the same of the node's disk.
+    - ``opens_after``: when it opens its ports and starts to respond.
+    - ``ports``: the ports that it opens; empty means any port.
+    - ``hangs_after``: when it stops responding; None if never.
+    - ``answers_in``: how long a response takes.
+    - ``ends_after``, ``exit_code``: when it exits by itself (None if never), and with which code.
+    - ``stops_in``: how long it takes to exit after SIGTERM; None if it ignores SIGTERM.
+    - ``hook_takes``: the duration of its preStop hook's command or request.
+    - ``memory``, ``leaks``: its initial memory use in bytes, and the growth per second.
+    - ``disk``, ``writes``: its initial use of the node's disk in bytes, and the growth per second.
     """
 
     opens_after: int = field(default=0, validator=_is_no_time)

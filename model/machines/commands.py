@@ -1,7 +1,7 @@
-"""What a kubelet can have its machine do, and what the machine makes of it.
+"""Commands that the kubelet and kube-proxy send to their machine, and their effects.
 
-Models the container runtime's side of the kubelet (CRI). Rules of this file: a command names a
-pod by its uid, is done at once, and what has started or ended to run can be seen.
+Models the container runtime side of the kubelet (CRI). A command identifies a pod by UID and takes
+effect immediately. Pod starts and stops are reported as observations.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ from wavetank.model.world import Observation
 
 @frozen
 class Inspect:
-    """What runs on the machine? Answered with the :class:`Machine`."""
+    """Command that reads the machine's state. The response is the :class:`Machine`."""
 
 
 @frozen
 class StartPod:
-    """Start a pod's containers. ``sandbox``: how they are when they run."""
+    """Command that starts a pod's containers. ``sandbox``: their state once they run."""
 
     sandbox: Sandbox
 
 
 @frozen
 class StartContainers:
-    """Start some of a pod's containers, for the first time or again.
+    """Command that starts or restarts some of a pod's containers.
 
-    ``sandbox``: the pod's containers once these run.
+    ``sandbox``: the pod's state once these containers run.
     """
 
     sandbox: Sandbox
@@ -43,14 +43,14 @@ class StartContainers:
 
 @frozen
 class StopPod:
-    """Tell a pod's containers to stop, which takes them a while. ``uid``: the pod's."""
+    """Command that begins a graceful stop of a pod's containers. ``uid``: the pod's UID."""
 
     uid: Uid
 
 
 @frozen
 class KillPod:
-    """End a pod's containers at once and clear them away. ``uid``: the pod's; ``why``: in words."""
+    """Command that kills and removes a pod's containers. ``uid``: its UID; ``why``: the reason."""
 
     uid: Uid
     why: str = "stopped"
@@ -58,9 +58,9 @@ class KillPod:
 
 @frozen
 class Forward:
-    """Send connections to a Service where these rules say.
+    """Command that replaces the forwarding rules of one Service.
 
-    ``service``: its key. ``chains``: (destination, rule), all that there are for it from now on.
+    ``service``: the Service's key. ``chains``: all its new rules, as (destination, rule).
     """
 
     service: ObjectKey
@@ -69,11 +69,12 @@ class Forward:
 
 @frozen
 class StopContainer:
-    """Run a container's preStop hook, then tell it to stop, in the end kill it.
+    """Command that stops one container: preStop hook, then SIGTERM, then SIGKILL.
 
-    ``uid``: the pod's; ``name``: the container's. ``hook``: seconds that its hook takes; ``grace``:
-    seconds until it is killed, from ``now`` on (on the node's clock). ``why``: the probe that it
-    has failed, "" where its pod stops.
+    - ``uid``, ``name``: the pod's UID and the container's name.
+    - ``hook``: the duration of the hook, in seconds.
+    - ``grace``: the seconds from ``now`` (on the node's clock) until the container is killed.
+    - ``why``: the probe that failed, or "" if the whole pod is stopping.
     """
 
     uid: Uid
@@ -86,9 +87,11 @@ class StopContainer:
 
 @frozen
 class EvictPod:
-    """Kill all containers of a pod, which takes a second. ``uid``: the pod's.
+    """Command that kills all containers of a pod, which takes one second.
 
-    ``now``: on the node's clock; ``why``: in words, for its status.
+    - ``uid``: the pod's UID.
+    - ``now``: the current time on the node's clock.
+    - ``why``: the reason, for the pod's status.
     """
 
     uid: Uid
@@ -98,9 +101,9 @@ class EvictPod:
 
 @frozen
 class Note:
-    """The kubelet has found out who is ready, or has written its volumes anew.
+    """Command that records new readiness results or refreshed volume contents for a pod.
 
-    ``sandbox``: the pod as it is known now.
+    ``sandbox``: the pod's updated state.
     """
 
     sandbox: Sandbox
@@ -122,7 +125,7 @@ Done = tuple[Machine, tuple[Observation, ...]]
 
 
 def perform(machine: Machine, command: MachineCommand) -> Done:
-    """The machine after the command, and what could be seen; what is not there cannot stop."""
+    """Return the new machine and the observations. Stopping an unknown pod has no effect."""
     node = machine.node.metadata.name
     match command:
         case StartPod(sandbox):
@@ -131,44 +134,48 @@ def perform(machine: Machine, command: MachineCommand) -> Done:
         case StartContainers(sandbox) | Note(sandbox):
             return machine.with_pod(sandbox), ()
         case StopPod(uid):
-            there: Sandbox | None = machine.pods.get(uid)
-            if there is None or there.state != "running":
+            existing: Sandbox | None = machine.pods.get(uid)
+            if existing is None or existing.state != "running":
                 return machine, ()
-            nothing_runs = there.is_known and all(r.state != "running" for r in there.containers)
+            nothing_runs = existing.is_known and all(
+                r.state != "running" for r in existing.containers
+            )
             state = "stopped" if nothing_runs else "stopping"
-            return machine.with_pod(evolve(there, state=state)), ()
+            return machine.with_pod(evolve(existing, state=state)), ()
         case KillPod(uid, why):
-            there = machine.pods.get(uid)
-            if there is None:
+            existing = machine.pods.get(uid)
+            if existing is None:
                 return machine, ()
-            seen = () if there.state == "stopped" else (PodStopped(node, there.key, uid, why),)
-            return machine.without_pod(uid), seen
+            observed = (
+                () if existing.state == "stopped" else (PodStopped(node, existing.key, uid, why),)
+            )
+            return machine.without_pod(uid), observed
         case Forward(service, chains):
             rules = with_service(machine.forwarding, service, dict(chains))
             if rules is machine.forwarding:
                 return machine, ()
             return evolve(machine, forwarding=rules), (RulesWritten(node, service, chains),)
         case EvictPod(uid, now, why):
-            there = machine.pods.get(uid)
-            if there is None:
+            existing = machine.pods.get(uid)
+            if existing is None:
                 return machine, ()
             runs = tuple(
                 evolve(run, ends_at=now + 1, ends_with=KILLED, ends_for="")
                 if run.state == "running"
                 else run
-                for run in there.containers
+                for run in existing.containers
             )
-            return machine.with_pod(evolve(there, containers=runs, evicted=why)), ()
+            return machine.with_pod(evolve(existing, containers=runs, evicted=why)), ()
         case StopContainer(uid, name, hook, grace, now, why):
-            there = machine.pods.get(uid)
-            if there is None:
+            existing = machine.pods.get(uid)
+            if existing is None:
                 return machine, ()
             runs = tuple(
                 evolve(told_to_stop(run, hook, grace, now), stopped_for=why)
                 if run.name == name and run.state == "running"
                 else run
-                for run in there.containers
+                for run in existing.containers
             )
-            return lived_until(machine.with_pod(evolve(there, containers=runs)), now)[0], ()
+            return lived_until(machine.with_pod(evolve(existing, containers=runs)), now)[0], ()
         case Inspect():
             return machine, ()

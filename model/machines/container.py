@@ -1,8 +1,8 @@
-"""One container on its machine: whether it runs, and how it has ended.
+"""The runtime state of one container: whether it is running, and how it exited.
 
-Rules of this file: what a container does by itself is its own affair, not the kubelet's. One that
-runs to its end does so with the exit code that its pod declares in the annotation
-:data:`EXIT_CODES`, 0 unless it says otherwise, and 1 when its image is a bad one.
+A container's own behaviour is independent of the kubelet. A container that runs to completion exits
+with the code that its pod declares in the annotation :data:`EXIT_CODES`, which defaults to 0, or
+with 1 if its image is bad.
 """
 
 from __future__ import annotations
@@ -16,8 +16,11 @@ from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.sorts import Count, Mark, Moment, Revision
 
 EXIT_CODES = "wavetank.dev/exit-codes"
-"""An annotation of pods: ``1 1 0`` for containers that fail twice and then end well. The last code
-stands for all later runs. :data:`HANGS` for one that never comes to its end."""
+"""The pod annotation that lists the exit codes of successive runs.
+
+``1 1 0`` fails twice and then succeeds. The last code applies to all later runs. The value
+:data:`HANGS` declares a container that never exits.
+"""
 
 HANGS = "never"
 
@@ -26,23 +29,28 @@ IN_ITS_HOOK, UNPROBED = "postStart", "startupProbe"
 
 @frozen
 class ContainerRun:
-    """A container of a pod, as it is on its machine.
+    """The state of one of a pod's containers on its machine.
 
-    ``name``: which. ``stage``: init (it runs to its end before the main ones), sidecar or main.
-    ``state``: waiting, running or ended. ``ready``: it runs, and its readiness
-    probe succeeds. ``restarts``: how often it was started again. ``started_at``: when it began to
-    run, in seconds on the node's clock, None before that. ``exit_code``, ``finished_at``: how and
-    when it has ended, this time or the last, None while it never has. ``ends_with``: the exit code
-    with which this run ends by itself, None for one that runs until it is told to stop.
+    - ``name``: the container's name.
+    - ``stage``: init (runs to completion before the main containers), sidecar or main.
+    - ``state``: waiting, running or ended.
+    - ``ready``: it is running and its readiness probe succeeds.
+    - ``restarts``: the restart count.
+    - ``started_at``: the start time in seconds on the node's clock; None before the first start.
+    - ``exit_code``, ``finished_at``: the code and time of the latest exit; None if it never exited.
+    - ``ends_with``: the code with which this run will exit; None if it runs until it is stopped.
 
-    Of one whose image has a ``behaviour`` more is known. ``answers``: when this run begins to
-    answer, ceases to, begins again and so on. ``ends_at``: when it ends, None where the drivers
-    choose; ``ends_for``: why then, OOMKilled say. ``stopped_for``: the probe for whose sake the
-    kubelet stops it, "" for none. ``held_up_by``: why it is not started, as its status tells it.
-    ``given``: the versions of the objects whose values are in its environment, by kind and key.
-    ``starting``: what it runs for and does not count as started yet, :data:`IN_ITS_HOOK` or
-    :data:`UNPROBED`, "" for neither. ``ended_for``: why it has ended last, where more is known than
-    the code.
+    The remaining fields add detail for a container whose image has a scripted ``behaviour``.
+
+    - ``answers``: the times at which this run alternately starts and stops responding.
+    - ``ends_at``: when it will exit; None if the drivers choose.
+    - ``ends_for``, ``ended_for``: the reason for the coming and the last exit, such as OOMKilled,
+      or "" if only the code is known.
+    - ``stopped_for``: the failed probe for which the kubelet is stopping it, or "".
+    - ``held_up_by``: the reason why it is not started, as shown in its status.
+    - ``given``: the revisions of the objects that its environment comes from, by kind and key.
+    - ``starting``: why a running container does not count as started yet: :data:`IN_ITS_HOOK`,
+      :data:`UNPROBED`, or "" for neither.
     """
 
     name: str
@@ -66,25 +74,25 @@ class ContainerRun:
 
 
 def stage_of(container: Container, *, is_init: bool) -> str:
-    """``init``, ``sidecar`` (an init container that goes on running) or ``main``."""
+    """Return ``init``, ``sidecar`` (an init container that keeps running) or ``main``."""
     if not is_init:
         return "main"
     return "sidecar" if container.restart_policy == "Always" else "init"
 
 
 def declared_exit_code(pod: Pod, run: int) -> int:
-    """With which code the run of this number, from 0, of the pod's containers ends."""
-    said = pod.metadata.annotations.get(EXIT_CODES, "").replace(",", " ").split()
-    codes = [int(each) for each in said if each.isdecimal() and len(each) <= 3]
+    """Return the exit code that the pod declares for this run, counted from 0."""
+    tokens = pod.metadata.annotations.get(EXIT_CODES, "").replace(",", " ").split()
+    codes = [int(each) for each in tokens if each.isdecimal() and len(each) <= 3]
     return codes[min(run, len(codes) - 1)] if codes else 0
 
 
 def started(
     run: ContainerRun, pod: Pod, now: int, *, healthy: bool = True, probed: bool = False
 ) -> ContainerRun:
-    """The container as it begins to run, the first time or again.
+    """Return the container's state after a start or a restart.
 
-    ``healthy``: its image works; ``probed``: it is ready only once its readiness probe says so.
+    ``healthy``: its image works. ``probed``: it becomes ready only when its readiness probe passes.
     """
     ends = run.stage == "init" or (run.stage == "main" and pod.spec.restart_policy != "Always")
     restarts = run.restarts + (run.exit_code is not None)
@@ -100,6 +108,6 @@ def started(
 
 
 def ended(run: ContainerRun, code: int, now: int, why: str = "") -> ContainerRun:
-    """The container after it has ended with this exit code; ``why``: OOMKilled, say."""
+    """Return the container's state after an exit. ``why`` is the reason, such as OOMKilled."""
     over = evolve(run, state="ended", ready=False, exit_code=code, finished_at=now, ends_with=None)
     return evolve(over, answers=(), ends_at=None, starting="", ended_for=why)

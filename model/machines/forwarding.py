@@ -1,8 +1,8 @@
-"""What a node does with connections to Services: the rules that its kernel has.
+"""A node's kernel forwarding rules for Services, with session affinity and open connections.
 
-Models the chains that kube-proxy writes (KUBE-SERVICES, KUBE-SVC-*, KUBE-SEP-*; pkg/proxy). Rules
-of this file: plain values. The rules outlive the process that wrote them, not the power of the
-machine; they know addresses, and nothing of what runs there.
+Models the chains that kube-proxy writes (KUBE-SERVICES, KUBE-SVC-*, KUBE-SEP-*; pkg/proxy) as plain
+values. The rules survive the proxy process, but not a power failure. They contain only addresses,
+whatever is or is not running there.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Address, Count, Moment, ObjectKey, Uid
 
 AT_NODES = "node"
-"""Stands for the node's own address in a destination: ``node:30080``."""
+"""The placeholder for the node's own address in a destination, as in ``node:30080``."""
 
 
 @frozen
 class Backend:
-    """Where a connection may end: the ``address`` of a pod, and one ``port`` there."""
+    """A connection target: a pod's IP ``address`` and a ``port``."""
 
     address: Address
     port: int
@@ -29,13 +29,14 @@ class Backend:
 
 @frozen
 class Chain:
-    """What is done with connections to one destination.
+    """The forwarding rule for one destination.
 
-    ``service``: the key of the Service that it is of. ``backends``: of which one is chosen, by
-    address. ``is_dropped``: with no backend a connection is not refused but lost without a word, as
-    where pods of other nodes could answer and must not be asked. ``is_near``: pods of this node are
-    among the endpoints, which load balancers ask the node before they choose it.
-    ``sticky_seconds``: for how long a client keeps the backend that it had, 0 for not at all.
+    - ``service``: the key of the Service that the rule belongs to.
+    - ``backends``: the backends to choose from, sorted by address.
+    - ``is_dropped``: without backends, connections are silently dropped instead of refused. This
+      applies when only other nodes have endpoints and they must not be used.
+    - ``is_near``: the node has local endpoints. Load balancers check this before choosing the node.
+    - ``sticky_seconds``: the session affinity timeout; 0 disables session affinity.
     """
 
     service: ObjectKey
@@ -47,7 +48,7 @@ class Chain:
 
 @frozen
 class Affinity:
-    """Which ``backend`` a client had last, and ``since`` when it has asked for nothing more."""
+    """A client's session affinity: its last ``backend``, and the time it is idle ``since``."""
 
     backend: Backend
     since: Moment
@@ -55,10 +56,11 @@ class Affinity:
 
 @frozen
 class Connection:
-    """A connection that a client of the node holds open.
+    """A connection that a client on the node keeps open.
 
-    ``backend``: where it ends; ``uid``: the pod's that took it, and ``restarts``: how often that
-    pod's containers had been started again then.
+    - ``backend``: the connection's target.
+    - ``uid``: the UID of the pod that accepted it.
+    - ``restarts``: the restart count of that pod's containers at the time.
     """
 
     backend: Backend
@@ -68,11 +70,12 @@ class Connection:
 
 @frozen
 class Forwarding:
-    """All rules of a node, and what it remembers of connections.
+    """A node's forwarding rules and connection tracking state.
 
-    ``chains``: by destination, ``10.96.0.10:80`` say. ``affinities``: by client and destination,
-    for Services that keep their clients. ``connections``: by what the client asked for,
-    ``web.default:80``; rules that change later do not concern them.
+    - ``chains``: the rules by destination, such as ``10.96.0.10:80``.
+    - ``affinities``: session affinity entries, by client and destination.
+    - ``connections``: open connections by the target that the client requested, such as
+      ``web.default:80``. Later rule changes do not affect them.
     """
 
     chains: FrozenMap[str, Chain] = FrozenMap()
@@ -84,12 +87,12 @@ NO_RULES = Forwarding()
 
 
 def destination(address: str, port: int, protocol: str = "TCP") -> str:
-    """How a place to connect to is written: ``10.96.0.10:53/UDP``, TCP unless it is said."""
+    """Format a destination, such as ``10.96.0.10:53/UDP``. The protocol is omitted for TCP."""
     return f"{address}:{port}" + ("" if protocol == "TCP" else f"/{protocol}")
 
 
 def with_service(rules: Forwarding, service: str, chains: Mapping[str, Chain]) -> Forwarding:
-    """The rules with those of one Service replaced; clients of backends that are gone are free."""
+    """Replace one Service's rules, and drop session affinity to backends that were removed."""
     others = {at: chain for at, chain in rules.chains.items() if chain.service != service}
     changed = FrozenMap({**others, **chains})
     if changed == rules.chains:
@@ -100,14 +103,14 @@ def with_service(rules: Forwarding, service: str, chains: Mapping[str, Chain]) -
 def still_kept(
     affinities: FrozenMap[str, Affinity], chains: FrozenMap[str, Chain]
 ) -> FrozenMap[str, Affinity]:
-    """Those whose backend can still be chosen."""
+    """Return the session affinity entries whose backend is still in its chain."""
     if not affinities:
         return affinities
     return FrozenMap(
         {
-            who: each
-            for who, each in affinities.items()
-            if each.backend in chains.get(who.rpartition(" ")[2], _NOBODY).backends
+            key: each
+            for key, each in affinities.items()
+            if each.backend in chains.get(key.rpartition(" ")[2], _NOBODY).backends
         }
     )
 
@@ -118,9 +121,9 @@ _NOBODY = Chain("")
 def chosen(
     rules: Forwarding, client: str, at: str, nth: int, now: Moment
 ) -> tuple[Forwarding, Backend | None]:
-    """Where a connection of this client ends, None for nowhere, and the rules after it.
+    """Choose the backend for a client's connection. Return (updated rules, backend or None).
 
-    ``nth``: which of the backends chance would have it be, from 0 and round again.
+    ``nth`` stands in for the random choice: an index into the backends, modulo their number.
     """
     chain = rules.chains[at]
     if not chain.backends:
@@ -128,9 +131,9 @@ def chosen(
     backend = chain.backends[nth % len(chain.backends)]
     if not chain.sticky_seconds:
         return rules, backend
-    who = f"{client} {at}"
-    had = rules.affinities.get(who)
-    if had is not None and now - had.since < chain.sticky_seconds:
-        backend = had.backend
-    kept = rules.affinities.set(who, Affinity(backend, now))
-    return evolve(rules, affinities=kept), backend
+    key = f"{client} {at}"
+    previous = rules.affinities.get(key)
+    if previous is not None and now - previous.since < chain.sticky_seconds:
+        backend = previous.backend
+    affinities = rules.affinities.set(key, Affinity(backend, now))
+    return evolve(rules, affinities=affinities), backend

@@ -1,7 +1,7 @@
-"""How a container whose behaviour is known lives: what it will do, and when it ends.
+"""The timeline of a container with scripted behaviour: resource use, shutdown and exit.
 
-Rules of this file: what it does by itself is known when it starts, so time passes at once over all
-in which nothing happens (:func:`next_end`, :func:`lived_until`).
+The timeline is known when the container starts, so the simulation can skip periods in which nothing
+happens (:func:`next_end`, :func:`lived_until`).
 """
 
 from __future__ import annotations
@@ -15,36 +15,38 @@ KILLED = 137
 """The exit code after SIGKILL."""
 
 STOPPED = 143
-"""The exit code after SIGTERM of a container that does nothing about it."""
+"""The exit code of a container that does not handle SIGTERM."""
 
 OOM_KILLED = "OOMKilled"
-"""Why a container has ended that came to its memory limit."""
+"""The termination reason of a container that reached its memory limit."""
 
 LEFT_AFTER_HOOK = 2
-"""Seconds that a container has at least between the end of its hook and SIGKILL
-(``minimumGracePeriodInSeconds``, kuberuntime_container.go)."""
+"""The minimum seconds between the end of a container's preStop hook and SIGKILL.
+
+Models ``minimumGracePeriodInSeconds`` (kuberuntime_container.go).
+"""
 
 
 def living(run: ContainerRun, behaviour: Behaviour, limit: int | None, now: int) -> ContainerRun:
-    """The container that has just been started, with all that it will do by itself.
+    """Return a newly started container with its scripted timeline filled in.
 
-    ``limit``: of its memory, in bytes, None for none.
+    ``limit`` is its memory limit in bytes, or None for no limit.
     """
     answers = [now + behaviour.opens_after]
     if behaviour.hangs_after is not None:
         answers.append(now + max(behaviour.hangs_after, behaviour.opens_after))
     run = evolve(run, behaviour=behaviour, answers=tuple(answers), ends_at=None, ends_for="")
     after, code, reason = behaviour.ends_after, behaviour.exit_code, ""
-    full = _seconds_to_limit(behaviour, limit)
-    if full is not None and (after is None or full <= after):
-        after, code, reason = full, KILLED, OOM_KILLED
+    oom_after = _seconds_to_limit(behaviour, limit)
+    if oom_after is not None and (after is None or oom_after <= after):
+        after, code, reason = oom_after, KILLED, OOM_KILLED
     if after is None:
         return run
     return evolve(run, ends_at=now + max(after, 1), ends_with=code, ends_for=reason)
 
 
 def _seconds_to_limit(behaviour: Behaviour, limit: int | None) -> int | None:
-    """After how many seconds it uses more memory than it may, None: never."""
+    """Return the seconds until the container exceeds its memory limit, or None if never."""
     if limit is None:
         return None
     if behaviour.memory > limit:
@@ -53,7 +55,7 @@ def _seconds_to_limit(behaviour: Behaviour, limit: int | None) -> int | None:
 
 
 def memory_of(run: ContainerRun, now: int) -> int:
-    """Bytes that the container uses, 0 where nothing is known of it."""
+    """Return the container's memory use in bytes, or 0 if it is unknown or not running."""
     behaviour = run.behaviour
     if behaviour is None or run.state != "running" or run.started_at is None:
         return 0
@@ -61,7 +63,7 @@ def memory_of(run: ContainerRun, now: int) -> int:
 
 
 def disk_of(run: ContainerRun, now: int) -> int:
-    """Bytes of the node's disk that the container uses, 0 where nothing is known of it."""
+    """Return the container's use of the node's disk in bytes, or 0 if it is unknown."""
     behaviour = run.behaviour
     if behaviour is None or run.started_at is None:
         return 0
@@ -70,23 +72,25 @@ def disk_of(run: ContainerRun, now: int) -> int:
 
 
 def told_to_stop(run: ContainerRun, hook: int, grace: int, now: int) -> ContainerRun:
-    """The container whose preStop hook begins now and takes so many seconds, then comes SIGTERM.
+    """Schedule the container's exit: a preStop hook of ``hook`` seconds starts now, then SIGTERM.
 
-    ``grace``: seconds after which it is killed; what is left for SIGTERM is at least two.
+    The container is killed after ``grace`` seconds, but gets at least two seconds after a hook.
     """
     behaviour = run.behaviour
     stops_in = 0 if behaviour is None else behaviour.stops_in
     hook = min(hook, grace)
-    most = max(grace, hook + LEFT_AFTER_HOOK) if hook else grace
-    by_itself = None if stops_in is None else hook + stops_in
-    after, code = (most, KILLED) if by_itself is None or by_itself > most else (by_itself, 0)
+    kill_after = max(grace, hook + LEFT_AFTER_HOOK) if hook else grace
+    exit_after = None if stops_in is None else hook + stops_in
+    after, code = (
+        (kill_after, KILLED) if exit_after is None or exit_after > kill_after else (exit_after, 0)
+    )
     if run.ends_at is not None and run.ends_at <= now + after:
         return run
     return evolve(run, ends_at=now + after, ends_with=code, ends_for="")
 
 
 def next_end(machine: Machine) -> int | None:
-    """When a container on the machine ends next, as far as it is known; None: nothing is."""
+    """Return the time of the next scheduled container exit on the machine, or None."""
     ends = [
         run.ends_at
         for sandbox in machine.pods.values()
@@ -97,18 +101,18 @@ def next_end(machine: Machine) -> int | None:
 
 
 def lived_until(machine: Machine, now: int) -> tuple[Machine, tuple[Sandbox, ...]]:
-    """The machine after all containers have ended whose time has come, and their pods."""
-    concerned = []
+    """End the containers that are due by ``now``. Return the new machine and the affected pods."""
+    affected = []
     for sandbox in machine.pods.values():
-        over = tuple(_ended_by(run, now) for run in sandbox.containers)
-        if over == sandbox.containers:
+        containers = tuple(_ended_by(run, now) for run in sandbox.containers)
+        if containers == sandbox.containers:
             continue
-        sandbox = with_containers(sandbox, over, now)
-        if sandbox.state == "stopping" and not any(run.state == "running" for run in over):
+        sandbox = with_containers(sandbox, containers, now)
+        if sandbox.state == "stopping" and not any(run.state == "running" for run in containers):
             sandbox = evolve(sandbox, state="stopped")
         machine = machine.with_pod(sandbox)
-        concerned.append(sandbox)
-    return machine, tuple(concerned)
+        affected.append(sandbox)
+    return machine, tuple(affected)
 
 
 def _ended_by(run: ContainerRun, now: int) -> ContainerRun:

@@ -1,7 +1,7 @@
-"""Whether a pod answers somebody who connects to it.
+"""Whether a pod accepts connections on a port.
 
-Rules of this file: that is up to its containers, whatever a kubelet or the API thinks of them.
-Where it is not known what they do, those that are ready answer.
+This depends only on the pod's containers, not on the state that the kubelet or the API reports. A
+pod without scripted behaviour accepts connections when it is ready.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from wavetank.model.sorts import Moment
 
 
 def is_answered(sandbox: Sandbox, port: int, now: Moment) -> bool:
-    """Whether a connection to this port of the pod is taken; ``now``: on the node's clock."""
+    """Return whether the pod accepts a connection on this port. ``now`` is on the node's clock."""
     if sandbox.state == "stopped":
         return False
     if not sandbox.is_known:
@@ -21,8 +21,8 @@ def is_answered(sandbox: Sandbox, port: int, now: Moment) -> bool:
 
 
 def listens(run: ContainerRun, port: int, now: Moment) -> bool:
-    """Whether a container whose behaviour is known answers at this port."""
+    """Return whether a container with scripted behaviour is responding on this port."""
     if run.behaviour is None or run.state != "running":
         return False
-    has_turned = sum(when <= now for when in run.answers)
-    return has_turned % 2 == 1 and (not run.behaviour.ports or port in run.behaviour.ports)
+    transitions = sum(when <= now for when in run.answers)
+    return transitions % 2 == 1 and (not run.behaviour.ports or port in run.behaviour.ports)

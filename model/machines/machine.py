@@ -1,7 +1,7 @@
-"""A machine: the containers that really run on a node, whatever the API says.
+"""A node's machine and the containers that actually run on it, regardless of API state.
 
-Rules of this file: a machine outlives its kubelet process (containers go on running while the
-kubelet is down) but not its own power failure. ``Sandbox`` is one pod's containers.
+Containers keep running while the kubelet process is down, but do not survive a power failure. A
+``Sandbox`` holds the containers of one pod.
 """
 
 from __future__ import annotations
@@ -24,17 +24,22 @@ PODS = "pods"
 
 @frozen
 class Sandbox:
-    """The containers of one pod.
+    """The containers of one pod on a machine.
 
-    ``state``: running, stopping (told to stop) or stopped. ``healthy``: the images work.
-    ``ready``: all that are to run are ready; ``ready_since``: seconds on the node's clock since
-    when that is so or not. ``key``, ``uid``: of the pod. ``requests``: amounts by resource, cpu in
-    thousandths. ``start_time``: seconds on the node's clock when it was started. ``containers``:
-    those that initialise it first. ``mounted``: the versions of the objects whose values are in
-    its volumes, by kind and key; ``volumes``: those of its claims, by name. ``evicted``:
-    why it has to go, as its status will tell it, "" while it need not. ``stops_since``: when its
-    kubelet began to stop it of its own accord; ``overdue``: for its ``activeDeadlineSeconds``.
-    ``gated``: one of its readiness gates is shut.
+    - ``key``, ``uid``: the pod's key and UID.
+    - ``requests``: the pod's requests by resource, with cpu in millicores.
+    - ``state``: running, stopping (signalled to stop) or stopped.
+    - ``healthy``: whether its images work.
+    - ``ready``: whether all containers that should keep running are ready.
+    - ``ready_since``: when ``ready`` last changed, in seconds on the node's clock.
+    - ``start_time``: when the pod was started, in seconds on the node's clock.
+    - ``containers``: its containers, init containers first.
+    - ``mounted``: the revisions of the objects that its volumes come from, by kind and key.
+    - ``volumes``: the names of the volumes that its claims are bound to.
+    - ``evicted``: the eviction reason for the pod's status, or "" if it is not being evicted.
+    - ``stops_since``: when the kubelet began to stop the pod on its own initiative.
+    - ``overdue``: whether it is being stopped for exceeding ``activeDeadlineSeconds``.
+    - ``gated``: whether one of its readiness gates is not satisfied.
     """
 
     key: ObjectKey
@@ -55,12 +60,12 @@ class Sandbox:
 
     @property
     def is_known(self) -> bool:
-        """Whether it is known what its containers do, be it that something holds them up."""
+        """Whether any of its containers has a scripted behaviour or is blocked from starting."""
         return any(run.behaviour is not None or run.held_up_by for run in self.containers)
 
 
 def with_containers(sandbox: Sandbox, containers: tuple[ContainerRun, ...], now: int) -> Sandbox:
-    """The pod with its containers changed at this time, and ready if all that are to run are."""
+    """Return the sandbox with these containers, and its readiness updated as of ``now``."""
     ready = all(each.ready for each in containers if each.stage != "init")
     since = sandbox.ready_since if ready == sandbox.ready or sandbox.overdue else now
     return evolve(sandbox, containers=containers, ready=ready, ready_since=since)
@@ -68,17 +73,21 @@ def with_containers(sandbox: Sandbox, containers: tuple[ContainerRun, ...], now:
 
 @frozen
 class Machine:
-    """A node's hardware and what runs on it.
+    """A node's machine and the pods that run on it.
 
-    ``node``: the Node object that its kubelet registers. ``bad_images``: images whose containers
-    never become ready. ``pods``: by uid. ``behaviours``: what containers do, by image, where that
-    is known; ``missing_images``: those that cannot be pulled.
-    ``granted``: objects that pods find although the API has none, ``ConfigMap default/web``;
-    and readiness gates that count as open, ``ReadinessGate example.com/a``.
-    ``static``: the pods that its own files say. ``attaches``: the volumes of claims have to be
-    attached to it before a pod starts. ``forwarding``: where connections to Services end, as its
-    proxy has written it. ``gone``: it was taken away, and never comes back. ``restarts``: by pod
-    and container, what its disk still tells of them after a power failure.
+    - ``node``: the Node object that its kubelet registers.
+    - ``pods``: the sandboxes, by pod UID.
+    - ``static``: the static pods, which files on the machine define.
+    - ``bad_images``: images whose containers never become ready.
+    - ``missing_images``: images that cannot be pulled.
+    - ``behaviours``: scripted container behaviour, by image.
+    - ``granted``: objects that are assumed to exist although the API has none
+      (``ConfigMap default/web``), and readiness gates that are assumed to be satisfied
+      (``ReadinessGate example.com/a``).
+    - ``attaches``: whether a pod's persistent volumes must be attached before it starts.
+    - ``forwarding``: the Service forwarding rules that its kube-proxy has written.
+    - ``gone``: whether the machine has been removed permanently.
+    - ``restarts``: restart counts by pod and container, which survive a power failure on disk.
     """
 
     node: Node
@@ -95,24 +104,24 @@ class Machine:
 
     @property
     def name(self) -> str:
-        """Of its node."""
+        """The name of the machine's node."""
         return self.node.metadata.name
 
     def slot(self, position: int) -> Sandbox | None:
-        """The pod at this position, in the order of the uids; None when there are fewer."""
+        """Return the pod at this position in UID order, or None if there are too few pods."""
         pods = tuple(self.pods.values())
         return pods[position] if position < len(pods) else None
 
     def with_pod(self, sandbox: Sandbox) -> Machine:
-        """The machine with this pod running in the state given."""
+        """Return the machine with this sandbox added or replaced."""
         return evolve(self, pods=self.pods.set(sandbox.uid, sandbox))
 
     def without_pod(self, uid: str) -> Machine:
-        """The machine without this pod."""
+        """Return the machine with this pod's sandbox removed."""
         return evolve(self, pods=self.pods.discard(uid))
 
     def powered_off(self) -> Machine:
-        """The machine after a power failure: nothing runs, and its kernel knows no Services."""
+        """Return the machine after a power failure, with no pods and no forwarding rules."""
         kept = self.restarts
         for sandbox in self.pods.values():
             if counts := {run.name: run.restarts for run in sandbox.containers if run.restarts}:
@@ -120,7 +129,7 @@ class Machine:
         return evolve(self, pods=FrozenMap(), forwarding=NO_RULES, restarts=kept)
 
     def in_use(self) -> dict[str, int]:
-        """What its pods were promised, those that are still stopping included."""
+        """Return the total requests of its pods by resource, including pods that are stopping."""
         used = {PODS: 0}
         for sandbox in self.pods.values():
             if sandbox.state == "stopped":
@@ -132,7 +141,7 @@ class Machine:
 
 
 def lacking(machine: Machine, wanted: Mapping[str, int]) -> str | None:
-    """The first resource that does not suffice for one more pod, None when all do."""
+    """Return the first resource that is insufficient for one more pod, or None if the pod fits."""
     used = machine.in_use()
     allocatable = machine.node.status.allocatable
     for resource, amount in sorted({**wanted, PODS: 1}.items()):

@@ -1,4 +1,4 @@
-"""What can be seen on a node, whether or not the API has heard of it."""
+"""Observations of events on a node, whether or not they have been reported to the API."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from wavetank.model.world import Observation
 
 @frozen
 class PodStarted(Observation):
-    """A pod's containers run on the node from now on.
+    """Observation: a pod's containers started on a node.
 
-    ``node``: its name. ``pod``, ``uid``: the pod's key and uid.
+    ``node``: the node's name. ``pod``, ``uid``: the pod's key and UID.
     """
 
     node: NodeName
@@ -26,9 +26,9 @@ class PodStarted(Observation):
 
 @frozen
 class PodStopped(Observation):
-    """A pod's containers run on the node no longer.
+    """Observation: a pod's containers stopped running on a node.
 
-    ``node``: its name. ``pod``, ``uid``: the pod's key and uid. ``why``: in words.
+    ``node``: the node's name. ``pod``, ``uid``: the pod's key and UID. ``why``: the reason.
     """
 
     node: NodeName
@@ -42,10 +42,11 @@ class PodStopped(Observation):
 
 @frozen
 class PodRejected(Observation):
-    """The kubelet refuses a pod that was bound to its node.
+    """Observation: the kubelet rejected a pod that was bound to its node.
 
-    ``node``: its name. ``pod``, ``uid``: the pod's key and uid. ``reason``: as in the pod's status,
-    ``OutOfcpu`` say.
+    - ``node``: the node's name.
+    - ``pod``, ``uid``: the pod's key and UID.
+    - ``reason``: the reason in the pod's status, such as ``OutOfcpu``.
     """
 
     node: NodeName
@@ -59,10 +60,10 @@ class PodRejected(Observation):
 
 @frozen
 class RulesWritten(Observation):
-    """A node sends connections to a Service elsewhere from now on.
+    """Observation: a node's forwarding rules for a Service changed.
 
-    ``node``: its name. ``service``: the Service's key. ``chains``: (destination, rule) of each of
-    its ports, none for a Service that the node forgets.
+    - ``node``, ``service``: the node's name and the Service's key.
+    - ``chains``: (destination, rule) for each port; empty if the Service's rules were removed.
     """
 
     node: NodeName

@@ -1,1 +1,1 @@
-"""The message network between the members and components of the model."""
+"""The simulated message network between the model's members and components."""

@@ -1,9 +1,9 @@
-"""The message network: one queue a directed link, any of which can be cut, one way or both.
+"""Message network with one bounded queue per directed link; each link can be cut.
 
-A message that was sent stays on its link until it is delivered or dropped. Delivering from a
-position other than 0 is reordering; a cut link keeps what is on it (it arrives late, after the
-link heals). A full link loses what is sent next, as a peer connection with a bounded buffer does
-(etcd server/etcdserver/api/rafthttp/peer.go).
+A sent message stays on its link until it is delivered or dropped. Delivery from a position other
+than 0 models reordering. A cut link keeps its messages, which arrive late, after the link heals. A
+full link drops new messages, like a peer connection with a bounded buffer (etcd
+server/etcdserver/api/rafthttp/peer.go).
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ Link = tuple[A, A]
 
 @frozen
 class Network(Generic[A, M]):
-    """Messages in flight between addresses.
+    """The messages in flight between addresses.
 
-    ``queues``: link (source, target) -> messages, oldest first; absent when empty.
-    ``cut``: links over which nothing is delivered now, ascending.
-    ``capacity``: messages a link holds at most.
+    - ``queues``: messages by link (source, target), oldest first; empty links are omitted.
+    - ``cut``: the links that currently deliver nothing, sorted.
+    - ``capacity``: the maximum number of messages on a link.
     """
 
     queues: FrozenMap[Link[A], tuple[M, ...]] = FrozenMap()
@@ -36,55 +36,55 @@ class Network(Generic[A, M]):
     capacity: int = 16
 
     def send(self, source: A, target: A, message: M) -> Network[A, M]:
-        """The message is on its way; lost when the link is full."""
+        """Append the message to the link's queue, or drop it if the link is full."""
         queue = self.queues.get((source, target), ())
         if len(queue) >= self.capacity:
             return self
         return self._with_queue((source, target), (*queue, message))
 
     def waiting(self, source: A, target: A) -> tuple[M, ...]:
-        """What is in flight from ``source`` to ``target``, oldest first."""
+        """Return the messages in flight from ``source`` to ``target``, oldest first."""
         queue: tuple[M, ...] = self.queues.get((source, target), ())
         return queue
 
     def has_got(
         self, before: Network[A, M], source: A, target: A, such: Callable[[M], bool]
     ) -> bool:
-        """Whether one step of ``source`` has put ``such`` a message on its link to ``target``."""
+        """Return whether ``source``'s step since ``before`` sent ``target`` a matching message."""
         return any(map(such, self.waiting(source, target)[len(before.waiting(source, target)) :]))
 
     def take(self, source: A, target: A, position: int) -> tuple[M, Network[A, M]]:
-        """The message at ``position`` (0: the oldest), and the network without it."""
+        """Return the message at ``position`` (0 is the oldest) and the network without it."""
         queue = self.queues[(source, target)]
         left = queue[:position] + queue[position + 1 :]
         return queue[position], self._with_queue((source, target), left)
 
     def duplicate(self, source: A, target: A, position: int) -> Network[A, M]:
-        """A second copy of the message at ``position`` follows at the end of its link."""
+        """Append a copy of the message at ``position`` to the end of its link."""
         queue = self.queues[(source, target)]
         return self._with_queue((source, target), (*queue, queue[position]))
 
     def is_cut(self, source: A, target: A) -> bool:
-        """True when nothing is delivered from ``source`` to ``target`` now."""
+        """Return whether the link from ``source`` to ``target`` is cut."""
         return (source, target) in self.cut
 
     def with_cut(self, *links: Link[A]) -> Network[A, M]:
-        """These links carry nothing until they are healed."""
+        """Cut these links, so that they deliver nothing until they are healed."""
         return evolve(self, cut=tuple(sorted({*self.cut, *links})))
 
     def healed(self) -> Network[A, M]:
-        """Every link carries again."""
+        """Return the network with all links restored."""
         return evolve(self, cut=()) if self.cut else self
 
     def without(self, address: A) -> Network[A, M]:
-        """All that is in flight to ``address`` is lost (its process is gone)."""
+        """Drop all messages in flight to ``address``, whose process has died."""
         gone = [link for link in self.queues if link[1] == address]
         return evolve(
             self, queues=FrozenMap({k: v for k, v in self.queues.items() if k not in gone})
         )
 
     def in_flight(self) -> Iterator[tuple[Link[A], int, M]]:
-        """Every message with its link and position, in the order of the links."""
+        """Yield (link, position, message) for every message, in link order."""
         for link, queue in self.queues.items():
             for position, message in enumerate(queue):
                 yield link, position, message

@@ -1,1 +1,1 @@
-"""How requests find their pods: the rules of each node, cluster DNS, Ingresses."""
+"""Service networking: kube-proxy, cluster DNS and Ingress routing."""

@@ -1,9 +1,10 @@
-"""Cluster DNS: which addresses a name stands for.
+"""Cluster DNS: resolves Service and pod names to addresses.
 
-Models CoreDNS with its ``kubernetes`` plugin, and the DNS specification of Kubernetes 1.1. Rules of
-this file: it answers from its own informers, so an answer may be behind. Names end in
-``svc.cluster.local``; clients look for short ones beginning with their own namespace. Nobody keeps
-answers; records by a pod's address (``10-244-0-7.default.pod``) are left out.
+Models CoreDNS with its ``kubernetes`` plugin, and version 1.1 of the Kubernetes DNS specification.
+The server responds from its own informer caches, so a response may be stale. Names end in
+``svc.cluster.local``, and a short name is resolved in the client's namespace.
+
+Not modelled: caching of responses, and records by pod IP (``10-244-0-7.default.pod``).
 """
 
 from __future__ import annotations
@@ -21,12 +22,12 @@ from wavetank.model.services.proxy import address_of, service_of
 from wavetank.model.sorts import Address, Namespace, ProcessName
 
 ZONE = ".svc.cluster.local"
-"""What all names of Services end in."""
+"""The DNS suffix of all Service names."""
 
 
 @frozen
 class Place:
-    """An SRV record: the ``port`` at which somebody listens, and the ``name`` of who does."""
+    """An SRV record: the ``port`` and the ``name`` of the target host."""
 
     port: int
     name: str
@@ -34,10 +35,12 @@ class Place:
 
 @frozen
 class Records:
-    """What is known of a name.
+    """The DNS records of one name.
 
-    ``addresses``: A records, each once; ``are_pods``: of pods, not of the Service. ``alias``: the
-    name that it stands for, "" for none (CNAME). ``places``: SRV records.
+    - ``addresses``: the A records, without duplicates.
+    - ``are_pods``: whether these are pod IPs rather than the Service's cluster IP.
+    - ``alias``: the CNAME target, or "" for none.
+    - ``places``: the SRV records.
     """
 
     addresses: tuple[Address, ...] = ()
@@ -48,7 +51,7 @@ class Records:
 
 @program
 def _nothing_to_do(view: View, key: str) -> Reconciling:
-    """It answers when it is asked, and does nothing by itself."""
+    """Do nothing: the DNS server only responds to queries."""
     yield from ()
     return Reconciled()
 
@@ -62,9 +65,9 @@ CLUSTER_DNS = Controller(
 
 
 def looked_up(view: View, name: str, namespace: Namespace = "default") -> Records | None:
-    """What a pod of this namespace is told of a name; None for one that does not exist (NXDOMAIN).
+    """Resolve a name for a pod in this namespace. Return None if it does not exist (NXDOMAIN).
 
-    ``web`` is looked for in the namespace, ``web.other`` in another.
+    ``web`` resolves in the pod's namespace, and ``web.other`` in the namespace ``other``.
     """
     short = name.rstrip(".").removesuffix(ZONE)
     for each in (short, f"{short}.{namespace}"):
@@ -75,7 +78,7 @@ def looked_up(view: View, name: str, namespace: Namespace = "default") -> Record
 
 
 def _records(view: View, labels: list[str]) -> Records | None:
-    """What there is under ``<hostname>.<service>.<namespace>``, or ``_<port>._<protocol>...``."""
+    """Return the records of ``<hostname>.<service>.<namespace>`` or ``_<port>._<protocol>...``."""
     *first, name, namespace = labels
     key = f"{namespace}/{name}"
     service = view.get(Service, key)
@@ -98,41 +101,43 @@ def _records(view: View, labels: list[str]) -> Records | None:
 
 
 def _answering(view: View, service: Service, key: str) -> Iterator[tuple[EndpointSlice, Endpoint]]:
-    """The endpoints of a Service that its name stands for: those that are ready."""
+    """Yield the ready endpoints that a Service's name resolves to, each with its slice."""
     for each in view.list(EndpointSlice, service.metadata.namespace):
         if service_of(each) == key:
-            yield from ((each, one) for one in each.endpoints if is_told(service, one))
+            yield from (
+                (each, endpoint) for endpoint in each.endpoints if is_told(service, endpoint)
+            )
 
 
 def is_told(service: Service, endpoint: Endpoint) -> bool:
-    """Whether an endpoint of a headless Service is among the addresses of its name."""
+    """Return whether DNS publishes this endpoint of a headless Service."""
     ready = endpoint.conditions.ready or service.spec.publish_not_ready_addresses
     return ready and bool(endpoint.addresses)
 
 
 def host_of(endpoint: Endpoint) -> str:
-    """How an endpoint is called within its Service: its own name, else its address with dashes."""
-    said = endpoint.rest.get("hostname")
-    return str(said) if said else endpoint.addresses[0].replace(".", "-").replace(":", "-")
+    """Return an endpoint's DNS label: its hostname, or else its IP address with dashes."""
+    hostname = endpoint.rest.get("hostname")
+    return str(hostname) if hostname else endpoint.addresses[0].replace(".", "-").replace(":", "-")
 
 
 def _places(
     view: View, service: Service, key: str, port_name: str, protocol: str
 ) -> Records | None:
-    """Where a named port is reached: of a headless Service, on each of its pods."""
-    whole = f"{service.metadata.name}.{service.metadata.namespace}{ZONE}"
+    """Return the SRV records of a named port: for a headless Service, one per pod."""
+    fqdn = f"{service.metadata.name}.{service.metadata.namespace}{ZONE}"
 
-    def is_meant(name: str, spoken: str) -> bool:
-        return f"_{name}" == port_name and f"_{spoken.lower()}" == protocol
+    def is_meant(name: str, port_protocol: str) -> bool:
+        return f"_{name}" == port_name and f"_{port_protocol.lower()}" == protocol
 
     if service.spec.cluster_ip != "None":
         ports: Iterator[ServicePort] = (
             port for port in service.spec.ports if is_meant(port.name, port.protocol)
         )
-        places = tuple(Place(port.port, whole) for port in ports)
+        places = tuple(Place(port.port, fqdn) for port in ports)
     else:
         places = tuple(
-            Place(port.port, f"{host_of(endpoint)}.{whole}")
+            Place(port.port, f"{host_of(endpoint)}.{fqdn}")
             for each, endpoint in _answering(view, service, key)
             for port in each.ports
             if port.port and is_meant(port.name, port.protocol)

@@ -1,7 +1,7 @@
-"""To which endpoints of a Service a node sends connections.
+"""Endpoint selection: the endpoints of a Service to which a node routes connections.
 
-Models ``CategorizeEndpoints`` (pkg/proxy/topology.go) and the endpoint cache beside it. Rules of
-this file: endpoints in, endpoints out. Hints about zones and nodes are in ``nearness.py``.
+Models ``CategorizeEndpoints`` (pkg/proxy/topology.go) and kube-proxy's endpoint cache, as pure
+functions over endpoints. Zone and node hints are handled in ``nearness.py``.
 """
 
 from __future__ import annotations
@@ -13,25 +13,27 @@ from wavetank.model.machines.forwarding import Backend
 from wavetank.model.sorts import NodeName
 
 Port = tuple[str, str]
-"""The name of a Service's port, and its protocol."""
+"""The name and the protocol of a Service port."""
 
 Endpoints = Mapping[Backend, Endpoint]
-"""The endpoints of one port of a Service, by where they are reached."""
+"""The endpoints of one Service port, keyed by address and port."""
 
 
 def by_port(slices: Iterable[EndpointSlice]) -> dict[Port, Endpoints]:
-    """The endpoints of one Service by port, each once whatever number of slices has it."""
+    """Group a Service's endpoints by port, dropping duplicates across slices."""
     found: dict[Port, dict[Backend, Endpoint]] = {}
     for each in slices:
         for port in each.ports:
             if not port.port:
                 continue
-            there = found.setdefault((port.name, port.protocol), {})
+            endpoints = found.setdefault((port.name, port.protocol), {})
             for endpoint in each.endpoints:
                 if endpoint.addresses:
                     backend = Backend(endpoint.addresses[0], port.port)
-                    there[backend] = one_of(there.get(backend), endpoint)
-    return {port: dict(sorted(there.items(), key=_address)) for port, there in found.items()}
+                    endpoints[backend] = one_of(endpoints.get(backend), endpoint)
+    return {
+        port: dict(sorted(endpoints.items(), key=_address)) for port, endpoints in found.items()
+    }
 
 
 def _address(item: tuple[Backend, Endpoint]) -> tuple[str, int]:
@@ -39,18 +41,21 @@ def _address(item: tuple[Backend, Endpoint]) -> tuple[str, int]:
 
 
 def one_of(known: Endpoint | None, other: Endpoint) -> Endpoint:
-    """Which of two entries counts that slices have of one endpoint: the first."""
+    """Choose between duplicate entries for one endpoint: the first wins."""
     return other if known is None else known
 
 
 def usable(endpoints: Endpoints) -> tuple[Backend, ...]:
-    """Those that are sent new connections: who is ready, else who still serves on the way out."""
+    """Return the backends for new connections.
+
+    These are the ready endpoints or, if there are none, the terminating ones that still serve.
+    """
     ready = _those(endpoints, lambda each: each.conditions.ready)
     return ready or _those(endpoints, may_serve_on_its_way_out)
 
 
 def may_serve_on_its_way_out(endpoint: Endpoint) -> bool:
-    """Whether it is better than nobody (KEP-1669, since Kubernetes 1.26)."""
+    """Return whether the endpoint is a fallback: serving and terminating (KEP-1669, since 1.26)."""
     return endpoint.conditions.serving and endpoint.conditions.terminating
 
 
@@ -59,5 +64,5 @@ def _those(endpoints: Endpoints, wanted: Callable[[Endpoint], bool]) -> tuple[Ba
 
 
 def local(endpoints: Endpoints, node: NodeName) -> Endpoints:
-    """Those on this node."""
+    """Return the endpoints on this node."""
     return {backend: each for backend, each in endpoints.items() if each.node_name == node}

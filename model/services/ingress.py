@@ -1,10 +1,12 @@
-"""Ingresses: which Service a request from outside is for, and which of its pods gets it.
+"""Ingress controller: routes an external request to a Service and to one of its pods.
 
-Models the rules of ``networking/v1`` and how ``ingress-nginx`` keeps them. Rules of this file: the
-most exact host wins, then an exact path, then the longest prefix, then who is first by name. The
-controller sends to pods, past the rules of nodes, as its own informers show them. A path that is
-ImplementationSpecific is a prefix. One controller serves all classes; it tries one pod, not the
-next.
+Models the routing rules of ``networking/v1`` as ``ingress-nginx`` implements them. The most
+specific host wins, then an exact path, then the longest prefix, then the first Ingress by name. The
+controller sends requests directly to the pods in its own informer caches, bypassing the nodes'
+proxy rules.
+
+An ImplementationSpecific path is treated as a prefix. One controller serves all Ingress classes,
+and it does not retry a request on another pod.
 """
 
 from __future__ import annotations
@@ -30,10 +32,12 @@ from wavetank.model.sorts import ObjectKey, ProcessName
 
 @frozen
 class Way:
-    """One rule: requests for this ``host`` ("" for any, ``*.example.com``) and ``path`` go there.
+    """One Ingress route.
 
-    ``path_type``: Exact or Prefix; "" for what is left over, the default backend. ``service``: the
-    key of the Service. ``port``: of it, a number or a name. ``of``: the Ingress, by key.
+    - ``host``: a host name, a wildcard such as ``*.example.com``, or "" for any host.
+    - ``path``, ``path_type``: the path, and Exact or Prefix; "" is the type of the default backend.
+    - ``service``, ``port``: the key of the backend Service, and its port number or name.
+    - ``of``: the key of the Ingress.
     """
 
     host: str
@@ -45,22 +49,22 @@ class Way:
 
 
 def ways_of(ingress: Ingress) -> Iterator[Way]:
-    """All rules of an Ingress, its default backend last."""
-    spec, of = ingress.spec.rest, key_of(ingress)
+    """Yield the routes of an Ingress, with its default backend last."""
+    spec, ingress_key = ingress.spec.rest, key_of(ingress)
     for _, rule in items_of(spec, "rules"):
         for _, each in items_of(within(rule, "http"), "paths"):
             kind = "Exact" if text_of(each, "pathType") == "Exact" else "Prefix"
             service, port = _backend(ingress, within(each, "backend"))
             if service:
                 path = text_of(each, "path") or "/"
-                yield Way(text_of(rule, "host"), path, kind, service, port, of)
+                yield Way(text_of(rule, "host"), path, kind, service, port, ingress_key)
     service, port = _backend(ingress, within(spec, "defaultBackend"))
     if service:
-        yield Way("", "/", "", service, port, of)
+        yield Way("", "/", "", service, port, ingress_key)
 
 
 def _backend(ingress: Ingress, backend: Rest) -> tuple[ObjectKey, int | str]:
-    """The Service behind a rule and its port, "" for a backend that is no Service."""
+    """Return a backend's Service key and port. The key is "" if the backend is not a Service."""
     service = within(backend, "service")
     name, port = text_of(service, "name"), within(service, "port")
     number = port.get("number")
@@ -69,32 +73,32 @@ def _backend(ingress: Ingress, backend: Rest) -> tuple[ObjectKey, int | str]:
 
 
 def way_for(ingresses: Iterable[Ingress], host: str, path: str) -> Way | None:
-    """The rule that a request follows, None where there is none (404).
+    """Return the route for a request, or None if there is none (404).
 
-    Whose host is meant is decided first: its other paths are not looked for under ``*``.
+    The host is matched first: a path that the matched host lacks does not fall back to a wildcard.
     """
     ways = [way for ingress in ingresses for way in ways_of(ingress)]
-    ruled = [way for way in ways if way.path_type and is_for_host(way.host, host)]
-    exactest = min(map(inexactness, ruled), default=0)
-    fitting = [w for w in ruled if inexactness(w) == exactest and is_for_path(w, path)]
-    left_over = (way for way in ways if not way.path_type)
-    return min(fitting, key=rank, default=None) or min(left_over, key=rank, default=None)
+    for_host = [way for way in ways if way.path_type and is_for_host(way.host, host)]
+    best = min(map(inexactness, for_host), default=0)
+    matching = [w for w in for_host if inexactness(w) == best and is_for_path(w, path)]
+    defaults = (way for way in ways if not way.path_type)
+    return min(matching, key=rank, default=None) or min(defaults, key=rank, default=None)
 
 
 def inexactness(way: Way) -> int:
-    """0 for a rule of one host, 1 for one of all hosts of a domain, 2 for one of any host."""
+    """Rank a route's host: 0 for an exact name, 1 for a wildcard domain, 2 for any host."""
     return 2 if not way.host else int(way.host.startswith("*."))
 
 
 def is_for_host(wanted: str, host: str) -> bool:
-    """Whether the host of a rule is this one; ``*`` stands for exactly one label."""
+    """Return whether a route's host matches this host. ``*`` matches exactly one DNS label."""
     if wanted.startswith("*."):
         return host.partition(".")[2] == wanted.removeprefix("*.") != ""
     return wanted in ("", host)
 
 
 def is_for_path(way: Way, path: str) -> bool:
-    """Whether the path of a rule leads there; prefixes end where an element of the path does."""
+    """Return whether a route matches the path. A prefix must end at a path element boundary."""
     if way.path_type == "Exact":
         return path == way.path
     prefix = way.path.rstrip("/")
@@ -102,13 +106,13 @@ def is_for_path(way: Way, path: str) -> bool:
 
 
 def rank(way: Way) -> tuple[bool, int, ObjectKey]:
-    """The lower one of two rules of one host that both fit is followed."""
+    """Return the sort key for matching routes of one host. The lowest wins."""
     return way.path_type != "Exact", -len(way.path), way.of
 
 
 @program
 def _nothing_to_do(view: View, key: str) -> Reconciling:
-    """Its routes are what its informers show when a request comes."""
+    """Do nothing: routes are computed from the informer caches for each request."""
     yield from ()
     return Reconciled()
 
@@ -123,17 +127,17 @@ INGRESS_CONTROLLER = Controller(
 
 
 def backends_of(view: View, way: Way) -> tuple[Backend, ...]:
-    """The pods that a request may be sent to, as the controller knows them."""
+    """Return the pods that may receive a route's requests, according to the controller's caches."""
     service = view.get(Service, way.service)
     port = None if service is None else port_of(service, way.port)
     if service is None or port is None:
         return ()
     slices = view.list(EndpointSlice, service.metadata.namespace)
-    there = by_port(each for each in slices if service_of(each) == way.service)
-    return usable(there.get((port.name, port.protocol), {}))
+    endpoints = by_port(each for each in slices if service_of(each) == way.service)
+    return usable(endpoints.get((port.name, port.protocol), {}))
 
 
 def port_of(service: Service, wanted: int | str) -> ServicePort | None:
-    """The port of a Service that an Ingress names, by its number or by its name."""
+    """Return the Service port that an Ingress refers to by number or by name, or None."""
     ports = (port for port in service.spec.ports if wanted in (port.port, port.name))
     return next(ports, None)

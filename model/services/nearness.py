@@ -1,8 +1,8 @@
-"""Which endpoints are near enough to a node, by the hints in their slices.
+"""Topology-aware routing: filters endpoints by the zone and node hints in their slices.
 
-Models ``topologyModeFromHints`` (pkg/proxy/topology.go). Rules of this file: hints are followed
-where every ready endpoint has one and one of them is for this node or its zone; else everybody is
-asked as if there were none, so that nobody is cut off.
+Models ``topologyModeFromHints`` (pkg/proxy/topology.go). Hints apply only if every ready endpoint
+has one and at least one names this node or its zone. Otherwise they are ignored, so that no client
+is left without endpoints.
 """
 
 from __future__ import annotations
@@ -17,22 +17,22 @@ ZONE = "topology.kubernetes.io/zone"
 
 
 def hinted(endpoint: Endpoint, of: str) -> tuple[str, ...]:
-    """For whom the endpoint is meant. ``of``: ``forZones`` or ``forNodes``."""
+    """Return the names in the endpoint's hints. ``of`` is ``forZones`` or ``forNodes``."""
     hints: Any = endpoint.rest.get("hints") if endpoint.rest else None
     return tuple(each["name"] for each in (hints or {}).get(of) or ())
 
 
 def near(endpoints: Endpoints, node: Node) -> Endpoints:
-    """Those that the node sends connections to, where hints keep it from the others."""
+    """Return the endpoints hinted for the node or its zone, or all of them if no hints apply."""
     ready = [each for each in endpoints.values() if each.conditions.ready]
     own_zone = node.metadata.labels.get(ZONE, "")
-    for of, here in (("forNodes", node.metadata.name), ("forZones", own_zone)):
-        said = [hinted(each, of) for each in ready]
-        if here and is_followed(said, here):
-            return {at: each for at, each in endpoints.items() if here in hinted(each, of)}
+    for hint_field, here in (("forNodes", node.metadata.name), ("forZones", own_zone)):
+        hints = [hinted(each, hint_field) for each in ready]
+        if here and is_followed(hints, here):
+            return {at: each for at, each in endpoints.items() if here in hinted(each, hint_field)}
     return endpoints
 
 
 def is_followed(hints: list[tuple[str, ...]], here: str) -> bool:
-    """Whether all have a hint, and one of them is for here."""
+    """Return whether every endpoint has a hint and at least one hint names ``here``."""
     return bool(hints) and all(hints) and any(here in each for each in hints)

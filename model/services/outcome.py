@@ -1,7 +1,7 @@
-"""What becomes of a request: who answers it, or why nobody does.
+"""Outcomes of client requests, and the observations that record them.
 
-Rules of this file: words and values. A client sees three things apart: an answer, a refusal, and
-nothing at all until it gives up.
+This module holds only values and their descriptions. A client can distinguish three outcomes: a
+response, a refused connection, and silence until it times out.
 """
 
 from __future__ import annotations
@@ -16,11 +16,13 @@ ANSWERED, REFUSED, LOST = "answered", "refused", "lost"
 
 @frozen
 class Outcome:
-    """What became of one request.
+    """The outcome of one request.
 
-    ``fate``: answered, refused or lost. ``why``: in words, "" for an answer. ``pod``, ``uid``: of
-    the pod that it came to, "" where it came to none. ``node``: where that runs. ``address``: of a
-    pod, to which it was sent; "" where nobody was known.
+    - ``fate``: answered, refused or lost.
+    - ``why``: the reason for a failure, or "" on success.
+    - ``pod``, ``uid``: the key and UID of the pod that the request reached, or "" if none.
+    - ``node``: that pod's node.
+    - ``address``: the pod IP that the request was sent to, or "" if no backend was known.
     """
 
     fate: str
@@ -38,12 +40,13 @@ class Outcome:
 
 @frozen
 class Requested(Observation):
-    """A client has sent a request.
+    """Observation: a client sent a request.
 
-    ``client``: the node that it runs on, "" for one outside of the cluster. ``to``: what it asked
-    for: ``web.default:80``, or a URL. ``service``: the key of the Service behind that, "" for none.
-    ``entry``: the node whose rules were followed, "" where none were. ``outcome``: what became of
-    it.
+    - ``client``: the client's node, or "" for a client outside the cluster.
+    - ``to``: the target, such as ``web.default:80`` or a URL.
+    - ``service``: the key of the Service behind the target, or "" if there is none.
+    - ``entry``: the node whose proxy rules were applied, or "" if none were.
+    - ``outcome``: the result of the request.
     """
 
     client: NodeName
@@ -58,11 +61,12 @@ class Requested(Observation):
 
 @frozen
 class Continued(Observation):
-    """A client has sent something over a connection that it holds open.
+    """Observation: a client sent data over a connection that it keeps open.
 
-    ``client``: the node that it runs on. ``to``: what it had asked for. ``service``: the key of the
-    Service behind that. ``uid``: of the pod that had taken the connection. ``outcome``: what became
-    of it.
+    - ``client``: the client's node.
+    - ``to``, ``service``: the connection's target, and the key of the Service behind it.
+    - ``uid``: the UID of the pod that accepted the connection.
+    - ``outcome``: the result of sending.
     """
 
     client: NodeName
@@ -77,10 +81,11 @@ class Continued(Observation):
 
 @frozen
 class Resolved(Observation):
-    """Cluster DNS has told a client what a name stands for.
+    """Observation: cluster DNS resolved a name for a client.
 
-    ``client``: the node that it runs on. ``name``: without its zone, ``db-0.db.default``.
-    ``addresses``: none for a name that is not known.
+    - ``client``: the client's node.
+    - ``name``: the name without the zone suffix, such as ``db-0.db.default``.
+    - ``addresses``: the result; empty for an unknown name.
     """
 
     client: NodeName
@@ -88,10 +93,10 @@ class Resolved(Observation):
     addresses: tuple[Address, ...]
 
     def sentence(self) -> str:
-        told = ", ".join(self.addresses) or "nobody"
-        return f"{who(self.client)} is told that {self.name} is {told}"
+        addresses = ", ".join(self.addresses) or "nobody"
+        return f"{who(self.client)} is told that {self.name} is {addresses}"
 
 
 def who(client: NodeName) -> str:
-    """``a pod on n1``, or somebody outside."""
+    """Describe a client for a trace: ``a client on n1`` or ``a client outside``."""
     return f"a client on {client}" if client else "a client outside"

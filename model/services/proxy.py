@@ -1,9 +1,10 @@
-"""kube-proxy: writes into the kernel of its node where connections to Services end.
+"""kube-proxy: programs a node's kernel with the forwarding rules for Services.
 
-Models ``pkg/proxy`` (iptables). Rules of this file: it knows Services and EndpointSlices from its
-own informers, which lag as any others, and a node does what its proxy has last written, also while
-that is down. The rules of one Service are written at once, those of two one after the other. Load
-balancers and ``externalIPs`` lead to the nodes' own ports; one address family.
+Models ``pkg/proxy`` (iptables mode). The proxy reads Services and EndpointSlices from its own
+informer caches, which can be stale. A node applies the rules last written, even while its proxy is
+down. The rules of one Service are written atomically, and different Services one after another.
+
+Load balancers and ``externalIPs`` forward to node ports. There is only one IP family.
 """
 
 from __future__ import annotations
@@ -25,14 +26,14 @@ from wavetank.model.services.nearness import near
 from wavetank.model.sorts import NodeName, ProcessName
 
 KUBE_PROXY = "kube-proxy-"
-"""What the name of a proxy begins with; the rest is its node."""
+"""The prefix of a proxy's process name. The node name follows."""
 
 ALL = "all"
-"""The key in its queue when it starts: rules of Services that are gone have to go."""
+"""The work queue key at startup, which removes the rules of deleted Services."""
 
 
 def kube_proxy(node: NodeName) -> Controller:
-    """The proxy of this node."""
+    """Return the kube-proxy controller for this node."""
     return Controller(
         name=ProcessName(KUBE_PROXY + node),
         watches=("Service", "EndpointSlice"),
@@ -51,14 +52,14 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
 
 
 def service_of(each: EndpointSlice) -> str:
-    """The key of the Service that a slice is of, "" for none."""
+    """Return the key of the Service that a slice belongs to, or "" if there is none."""
     name = each.metadata.labels.get(SERVICE_NAME_LABEL, "")
     return f"{each.metadata.namespace}/{name}" if name else ""
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
-    """Write the rules of one Service as the caches show it."""
+    """Write one Service's forwarding rules from the informer caches."""
     machine: Machine = yield Inspect()
     if key == ALL:
         for service in forgotten(view, machine.forwarding):
@@ -70,44 +71,46 @@ def reconcile(view: View, key: str) -> Reconciling:
 
 
 def forgotten(view: View, rules: Forwarding) -> tuple[str, ...]:
-    """The Services whose rules a proxy takes away when it starts: those that are gone."""
+    """Return the deleted Services that still have rules, which a starting proxy removes."""
     known = {chain.service for chain in rules.chains.values()}
     return tuple(sorted(each for each in known if view.get(Service, each) is None))
 
 
 def address_of(service: Service) -> str:
-    """The address under which the Service is reached; its key where the world gives none."""
+    """Return the Service's cluster IP, or its key if the configuration assigns none."""
     return service.spec.cluster_ip or key_of(service)
 
 
 def has_address(service: Service) -> bool:
-    """Whether there is anything for a proxy to do: not for names and headless Services."""
+    """Return whether the Service needs proxy rules: it is neither ExternalName nor headless."""
     return service.spec.type != "ExternalName" and service.spec.cluster_ip != "None"
 
 
 def chains_of(view: View, key: str, node: Node) -> dict[str, Chain]:
-    """The rules of this node for a Service, by destination; none for one without an address."""
+    """Return this node's rules for a Service, by destination; empty if it has no cluster IP."""
     service = view.get(Service, key)
     if service is None or not has_address(service):
         return {}
     slices = view.list(EndpointSlice, service.metadata.namespace)
-    there = by_port(each for each in slices if service_of(each) == key and not is_deleting(each))
-    said, found = service.spec.rest, {}
+    port_endpoints = by_port(
+        each for each in slices if service_of(each) == key and not is_deleting(each)
+    )
+    rest, chains = service.spec.rest, {}
     for port in service.spec.ports:
-        endpoints = there.get((port.name, port.protocol), {})
-        inside = said.get("internalTrafficPolicy") == "Local"
+        endpoints = port_endpoints.get((port.name, port.protocol), {})
+        internal_local = rest.get("internalTrafficPolicy") == "Local"
         at = destination(address_of(service), port.port, port.protocol)
-        found[at] = chain_of(service, endpoints, node, only_here=inside)
-        on_nodes: Any = port.rest.get("nodePort")
-        if on_nodes:
-            outside = said.get("externalTrafficPolicy") == "Local"
-            at = destination(AT_NODES, on_nodes, port.protocol)
-            found[at] = chain_of(service, endpoints, node, only_here=outside)
-    return found
+        chains[at] = chain_of(service, endpoints, node, only_here=internal_local)
+        node_port: Any = port.rest.get("nodePort")
+        if node_port:
+            external_local = rest.get("externalTrafficPolicy") == "Local"
+            at = destination(AT_NODES, node_port, port.protocol)
+            chains[at] = chain_of(service, endpoints, node, only_here=external_local)
+    return chains
 
 
 def chain_of(service: Service, endpoints: Endpoints, node: Node, *, only_here: bool) -> Chain:
-    """What the node does with connections to these endpoints; ``only_here``: to its own alone."""
+    """Build the node's rule for these endpoints. ``only_here`` allows only local endpoints."""
     here = local(endpoints, node.metadata.name)
     anywhere = usable(near(endpoints, node))
     backends: tuple[Backend, ...] = usable(here) if only_here else anywhere
@@ -121,8 +124,8 @@ def chain_of(service: Service, endpoints: Endpoints, node: Node, *, only_here: b
 
 
 def _sticky_seconds(service: Service) -> int:
-    said: Any = service.spec.rest
-    if said.get("sessionAffinity") != "ClientIP":
+    rest: Any = service.spec.rest
+    if rest.get("sessionAffinity") != "ClientIP":
         return 0
-    config = said.get("sessionAffinityConfig") or {}
+    config = rest.get("sessionAffinityConfig") or {}
     return int((config.get("clientIP") or {}).get("timeoutSeconds") or 10_800)

@@ -1,4 +1,4 @@
-"""The ``etcd`` layer: clients that read, write and watch, over servers replicated by Raft."""
+"""The ``etcd`` model: clients that read, write and watch on servers replicated by Raft."""
 
 from __future__ import annotations
 
@@ -39,10 +39,10 @@ def _lifted(row: Row[RaftGroup]) -> Row[EtcdWorld]:
 
 
 def lifted_raft_rules() -> tuple[Row[EtcdWorld], ...]:
-    """The group's own rules; what is asked of it comes from clients here.
+    """Return the Raft group's own rules. In this model, its requests come from etcd clients.
 
-    A compaction of the log, which a client's compaction of the history is not, has a name of its
-    own.
+    Raft log compaction gets a name prefix, to distinguish it from a client's compaction of the
+    key-value history.
     """
     return (
         *map(_lifted, (*CONSENSUS_RULES, *OF_THE_TRANSPORT)),
@@ -51,10 +51,10 @@ def lifted_raft_rules() -> tuple[Row[EtcdWorld], ...]:
 
 
 def calm_etcd(world: EtcdWorld) -> tuple[Action, ...]:
-    """One fair round: the group's, then backends commit, and every watch is filled and received.
+    """Return one fair round: a Raft round, backend commits, then delivery of all watch events.
 
-    A client whose watch has died with its server opens it again on the first server; one whose
-    answer cannot come any more gives up.
+    A client whose watch died with its server reopens it on the first server. A client whose request
+    can no longer get a response gives up.
     """
     actions: list[Action] = list(calm_raft(world.group))
     actions.extend(chores(world))
@@ -72,12 +72,12 @@ def calm_etcd(world: EtcdWorld) -> tuple[Action, ...]:
 
 
 def _may_be_answered(world: EtcdWorld, call: Call) -> bool:
-    """Whether an answer may still come: a server waits to give it, and Raft has not lost it."""
+    """Return whether a response is still possible: a server awaits it and Raft has not lost it."""
     group = world.group
     members = newest_configuration(group).members()
     servers = [server for server_id, server in world.servers() if server_id in members]
     waiting = [server.applied for server in servers if call.id in server.writes]
-    if waiting:  # a server that took a snapshot over does not apply what is in it
+    if waiting:  # a server does not apply the entries in a snapshot that it installs
         return any(
             entry.data == call and (not entry.index or entry.index > min(waiting))
             for entry in _entries(group)
@@ -92,13 +92,13 @@ def _may_be_answered(world: EtcdWorld, call: Call) -> bool:
 
 
 def _nodes(group: RaftGroup) -> list[Node]:
-    """Those of the members that run; what one holds that was removed leads to nothing."""
+    """Return the Raft nodes of the running members. The state of a removed member is irrelevant."""
     nodes = map(group.node, newest_configuration(group).members())
     return [node for node in nodes if node is not None]
 
 
 def _entries(group: RaftGroup) -> Iterator[Entry]:
-    """Those in logs and those in messages, proposals too."""
+    """Yield the entries in all logs and in-flight messages, including proposals."""
     for node in _nodes(group):
         yield from node.log.entries
     for _, _, message in group.network.in_flight():
@@ -111,7 +111,7 @@ def _is_asked(node: Node, context: str) -> bool:
 
 
 def etcd_shape(world: EtcdWorld) -> Hashable:
-    """What decides how fair rounds go on: the group with its servers, the clients."""
+    """Return the state that determines future fair rounds: the group, its servers, the clients."""
     return (form_of(world.group), world.clients)
 
 

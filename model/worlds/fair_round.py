@@ -1,4 +1,4 @@
-"""One round of the calm in which nobody looks at what happens: how worlds warm up."""
+"""Runs one unobserved round of the fault-free fair schedule, to warm up an initial state."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ W = TypeVar("W")
 
 
 def fair_round(layer: Layer[W], world: W) -> W:
-    """The world after one round of the layer's fair schedule."""
+    """Return the state after one round of the model's fair schedule."""
     for action in layer.calm(world):
         if layer.why_not(world, action) is None:
             world = layer.step(world, action).world

@@ -1,9 +1,9 @@
-"""The ``full`` layer: the control plane over Raft-backed etcd.
+"""The ``full`` model: the control plane on top of Raft-replicated etcd.
 
-The same control-plane code as in ``kube`` with the store swapped, over the same servers as in
-``etcd``. A write is sent by the API server, proposed, replicated, applied and answered in separate
-steps, any of which can fail; the leader can change in between. Everything that can happen in the
-smaller layers can happen here.
+It runs the control plane code of ``kube`` with the store replaced by the servers of ``etcd``. A
+write is sent by the API server, proposed, replicated, applied and acknowledged in separate steps.
+Any step can fail, and the leader can change in between. Every behaviour of the smaller models is
+also possible here.
 """
 
 from __future__ import annotations
@@ -53,14 +53,14 @@ from wavetank.model.worlds.raft import calm_raft
 Moved = Transition[FullWorld]
 
 WRITES_MOST = 24
-"""Writes of one :class:`WorkOff` at most."""
+"""The maximum number of writes in one :class:`WorkOff`."""
 
 
 @frozen
 class ElectFirst(Action):
-    """The first leader of the group is elected, with nothing in between.
+    """Compound action: elect the group's first leader, with no other steps interleaved.
 
-    ``member``: its id.
+    ``member``: the ID of the member to elect.
     """
 
     member: MemberId
@@ -71,9 +71,9 @@ class ElectFirst(Action):
 
 @frozen
 class WorkOff(Action):
-    """A process catches up, and each of its writes goes through etcd, with nothing in between.
+    """Compound action: a process catches up and etcd commits each of its writes, uninterrupted.
 
-    ``process``: its name.
+    ``process``: the name of the process.
     """
 
     process: ProcessName
@@ -84,9 +84,9 @@ class WorkOff(Action):
 
 @frozen
 class TimeOutWrite(OfProgram):
-    """An API server stops waiting for etcd to answer what a program's request needs.
+    """Action: an API server times out waiting for etcd's response to a program's request.
 
-    What it does for a program that waits no longer is ``given up 1``, and so on.
+    Requests whose program no longer waits for them are named ``given up 1``, and so on.
     """
 
     def sentence(self) -> str:
@@ -95,9 +95,9 @@ class TimeOutWrite(OfProgram):
 
 @frozen
 class ConnectApiServer(Action):
-    """An API server connects to a member of etcd, and opens its watch there.
+    """Action: an API server connects to an etcd member and opens its watch there.
 
-    ``server``: its name. ``member``: the id of that member.
+    ``server``: the API server's name. ``member``: the member's ID.
     """
 
     server: str
@@ -109,9 +109,9 @@ class ConnectApiServer(Action):
 
 @frozen
 class Reboot(Action):
-    """A member of etcd crashes and is back at work, with nothing in between.
+    """Compound action: an etcd member crashes and recovers, with no other steps interleaved.
 
-    ``member``: its id. What it had not synced is lost; if it led, it stands for election again.
+    ``member``: its ID. Unsynced writes are lost. If it was the leader, it campaigns again.
     """
 
     member: MemberId
@@ -144,7 +144,7 @@ def _plane(world: FullWorld) -> ControlPlane:
 
 
 def etcd_rules() -> Iterator[Row[FullWorld]]:
-    """The rules of the group, of the servers on it, and of their watches."""
+    """Yield the rules of the Raft group, the etcd servers and their watches."""
     for rule in (*raft.CONSENSUS_RULES, COMPACT, REPORT_SNAPSHOT):
         weight = RAFT_WEIGHTS.get(rule.action, 1)
         if isinstance(rule, Schedule):
@@ -159,7 +159,7 @@ def etcd_rules() -> Iterator[Row[FullWorld]]:
 
 
 def _plane_moved(world: FullWorld, moved: Transition[ControlPlane]) -> Moved:
-    """What nobody works on any more, nobody waits for."""
+    """Apply a control plane step, and abandon etcd requests that are no longer being handled."""
     before, after = world.plane, moved.world
     if after.servers is before.servers and after.etcd is before.etcd:
         return with_plane(world, moved)
@@ -171,7 +171,7 @@ def _lifted(row: Row[ControlPlane]) -> Row[FullWorld]:
 
 
 def _worked_off(catch_up: Row[ControlPlane], world: FullWorld, action: WorkOff) -> Steps[FullWorld]:
-    """The process catches up as far as its next write; etcd does that write; and so on."""
+    """Alternate between running the process up to its next write and replicating that write."""
     name = action.process
     for _ in range(WRITES_MOST):
         if catch_up.why_not(world.plane, CatchUp(name)) is not None:
@@ -186,24 +186,24 @@ def _worked_off(catch_up: Row[ControlPlane], world: FullWorld, action: WorkOff) 
 
 
 def _elected_first(world: FullWorld, action: ElectFirst) -> Steps[FullWorld]:
-    """Its timer fires, and what follows from that happens."""
+    """Fire the member's election timer, then replicate until etcd is idle."""
     world = yield raft.TimeOut(action.member)
     if not is_quiet(world.etcd):
         yield Replicate()
 
 
 def _rebooted(world: FullWorld, action: Reboot) -> Steps[FullWorld]:
-    node, stands = world.etcd.group.node(action.member), raft.TimeOut(action.member)
+    node, campaign = world.etcd.group.node(action.member), raft.TimeOut(action.member)
     yield raft.Crash(action.member, "nothing")
     world = yield raft.Restart(action.member)
-    if node and node.leader == node.id and TIME_OUT.why_not(world.etcd.group, stands) is None:
-        world = yield stands
+    if node and node.leader == node.id and TIME_OUT.why_not(world.etcd.group, campaign) is None:
+        world = yield campaign
     if not is_quiet(world.etcd):
         yield Replicate()
 
 
 def waits_for_etcd(plane: ControlPlane, process: ProcessName, number: int) -> bool:
-    """Whether a program, or its API server for nobody, waits for what is not known yet."""
+    """Return whether a program's request, or one that it abandoned, still awaits its result."""
     running = plane.processes[process].running.get(number)
     if running is None:
         return (process, number) in plane.server_of(process).handling
@@ -211,7 +211,7 @@ def waits_for_etcd(plane: ControlPlane, process: ProcessName, number: int) -> bo
 
 
 def _abandoned(plane: ControlPlane, process: ProcessName) -> tuple[int, ...]:
-    """The numbers of what the process's API server does for it although it waits no longer."""
+    """Return the numbers of the process's abandoned requests that its API server still handles."""
     running = plane.processes[process].running
     handled = plane.server_of(process).handling
     return tuple(number for name, number in handled if name == process and number not in running)
@@ -227,11 +227,11 @@ OF_ETCD = Programs(
     "it waits for no write",
     lambda plane, process: (*plane.processes[process].running, *_abandoned(plane, process)),
 )
-"""The programs that wait for etcd, and what is done for those that wait no longer."""
+"""The programs that are waiting for etcd, and the requests that programs have abandoned."""
 
 
 def own_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullWorld], ...]:
-    """What only this layer has."""
+    """Return the rules that are specific to this model."""
 
     def processes(world: FullWorld) -> tuple[tuple[str, ...]]:
         return (world.plane.names,)
@@ -301,16 +301,19 @@ def own_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullWorld], ...]:
 
 
 def calm_full(world: FullWorld) -> tuple[Action, ...]:
-    """One fair round: etcd's, lost writes time out, then the control plane's, write by write."""
-    of_etcd: list[Action] = list(calm_raft(world.etcd.group))
-    of_etcd.extend(chores(world.etcd))
+    """Return one fair round: etcd's, timeouts of lost writes, then the control plane's.
+
+    The control plane's writes go through etcd one at a time.
+    """
+    etcd_actions: list[Action] = list(calm_raft(world.etcd.group))
+    etcd_actions.extend(chores(world.etcd))
     waiting = [
         TimeOutWrite(name, name_of(world.plane, name, number))
         for name in world.plane.processes
         for number in OF_ETCD.numbers(world.plane, name)
         if waits_for_etcd(world.plane, name, number)
     ]
-    of_plane = (
+    plane_actions = (
         WorkOff(action.process) if isinstance(action, CatchUp) else action
         for action in calm_round(world.plane)
     )
@@ -322,13 +325,13 @@ def calm_full(world: FullWorld) -> tuple[Action, ...]:
     restarting = [RestartServer(name) for name in world.plane.servers]
     return (
         ElectFirst(MemberId(1)),
-        *of_etcd,
+        *etcd_actions,
         Replicate(),
         *connecting,
         *restarting,
         Replicate(),
         *waiting,
-        *of_plane,
+        *plane_actions,
     )
 
 
@@ -339,10 +342,10 @@ def full_layer(
     more: Iterable[Row[ControlPlane]] = (),
     begins: Moment = 0,
 ) -> Layer[FullWorld]:
-    """The layer with the stock controllers and ``extra`` ones, a user's own say.
+    """Build the ``full`` model with the ``stock`` controllers and ``extra`` ones, such as a user's.
 
-    ``more``: further rules of its control plane; ``begins``: what its clocks say at the start.
-    Raises ``ValueError`` when two have one name.
+    ``more``: additional control plane rules. ``begins``: the initial clock time. Raises
+    ``ValueError`` if two controllers have the same name.
     """
     cast = cast_of(stock, extra)
     rules = (*plane_rules(cast), *more)

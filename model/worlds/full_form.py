@@ -1,7 +1,7 @@
-"""The form of a control plane over etcd: what of both decides how fair rounds go on.
+"""Canonical form of a ``full`` state: the parts that determine future fair rounds.
 
-What the API servers have seen of etcd and what its members have are told together: a revision or an
-index is before, after or the same as another wherever it stands.
+The API servers' view of etcd and the members' own state are normalized together, so that revisions
+and indexes keep their relative order wherever they occur.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ from wavetank.model.worlds.full_world import FullWorld
 
 @frozen
 class _Between:
-    """What the plane knows of its etcd.
+    """The control plane's view of its etcd.
 
-    ``applied``: up to which index of the log; ``sent``: what no server has applied yet.
+    ``applied``: the applied log index. ``sent``: the requests that no server has applied yet.
     """
 
     applied: Index
@@ -36,7 +36,7 @@ class _Between:
 
 
 def form_of(world: FullWorld) -> Form:
-    """What of the world decides how fair rounds go on."""
+    """Return the canonical form of the parts of the state that determine future fair rounds."""
     group, plane = world.etcd.group, world.plane
     turn = of_group.lowest_living_term(group) % len(group.ids)
     treatments = {
@@ -45,7 +45,7 @@ def form_of(world: FullWorld) -> Form:
         Revision: counted_from(lowest_living_revision(world)),
     }
     members = {i: _member(each) for i, each in of_group.without_the_past(group).members.items()}
-    told = (
+    parts = (
         turn,
         FrozenMap(members),
         group.network,
@@ -53,13 +53,13 @@ def form_of(world: FullWorld) -> Form:
         _Between(Index(plane.applied), plane.sent),
         of_plane.without_the_past(plane),
     )
-    return canonical(told, treatments)
+    return canonical(parts, treatments)
 
 
 def lowest_living_revision(world: FullWorld) -> int:
-    """The lowest revision that some store still counts up from, when it applies what others have.
+    """Return the lowest current revision of any store, from which that store will catch up.
 
-    Below that only the order of revisions is asked, as in a control plane alone.
+    Below this revision only the order of revisions matters, as in the control plane alone.
     """
     stores = [world.plane.store]
     for member in world.etcd.group.members.values():
@@ -70,7 +70,7 @@ def lowest_living_revision(world: FullWorld) -> int:
 
 
 def _member(member: Member) -> Any:
-    """The member, of its stores' history what a watch has still to be sent."""
+    """Return the member with its stores' history trimmed to the events that watches still need."""
     saved, memory = member.saved, member.memory
     assert isinstance(saved, Backend)
     saved = evolve(saved, store=_since(saved.store, saved.store.revision))

@@ -1,7 +1,7 @@
-"""The control plane over replicated etcd, as one world.
+"""Configuration, state and initial state of the ``full`` model.
 
-Rules of this file: the control plane's code and etcd's are those of the ``kube`` and ``etcd``
-layers, and what passes between them is in ``cluster/over_etcd.py``. Here is how it starts.
+The control plane and etcd code is that of the ``kube`` and ``etcd`` models, and
+``cluster/over_etcd.py`` connects the two.
 """
 
 from __future__ import annotations
@@ -26,16 +26,17 @@ Moved = Transition["FullWorld"]
 
 @frozen
 class FullConfig:
-    """A control plane, and the Raft group that keeps its store.
+    """The configuration of a control plane and of the Raft group that stores its data.
 
-    The bounds and fault budgets of both hold; the group's bounds on proposals and reads do not
-    count here, because those come from the control plane.
+    The bounds and fault limits of both apply, except the group's bounds on proposals and reads,
+    because those come from the control plane.
 
-    ``kube``: of the control plane. ``raft``: of the group. ``works_behind``: etcd's servers run
-    compactions and open snapshots in steps of their own. ``operator``: what he asks of etcd.
-    ``stream_capacity``: responses on their way from etcd to an API server at most.
-    ``slow_applies``: as in ``ServerConfig``. ``reboots``: a crash of a member is often followed
-    by its recovery at once.
+    - ``kube``, ``raft``: the configurations of the control plane and of the group.
+    - ``works_behind``: etcd servers run compactions and open snapshots in separate steps.
+    - ``operator``: the requests that an etcd operator may make.
+    - ``stream_capacity``: the maximum number of responses in flight from etcd to an API server.
+    - ``slow_applies``: as in ``ServerConfig``.
+    - ``reboots``: a member's crash is often followed immediately by its recovery.
     """
 
     kube: KubeConfig = KubeConfig()
@@ -54,9 +55,9 @@ class FullConfig:
 
 @frozen
 class FullWorld:
-    """The control plane, with the replicated etcd that it stands on.
+    """The state of the control plane and of the replicated etcd beneath it.
 
-    ``config``: how both were set up. ``plane``: the control plane, with its etcd within.
+    ``config``: the configuration of both. ``plane``: the control plane, which contains its etcd.
     """
 
     config: FullConfig
@@ -64,18 +65,18 @@ class FullWorld:
 
     @property
     def etcd(self) -> EtcdWorld:
-        """The etcd below."""
+        """The state of the underlying etcd."""
         return etcd_of(self.plane)
 
 
 def start_full(cast: Cast, config: FullConfig, begins: Moment = 0) -> FullWorld:
-    """Every member of etcd has the configured objects, none leads yet; all processes run.
+    """Return the initial state: all processes run, and etcd has the objects but no leader yet.
 
-    ``begins``: what the clocks say.
-    Raises ``ValueError`` for an object that the API server refuses.
+    Every member stores the configured objects. ``begins`` is the initial clock time. Raises
+    ``ValueError`` if the API server rejects an object.
     """
     plane = start_plane(cast, config.kube, begins)
-    of_etcd = EtcdConfig(
+    etcd_config = EtcdConfig(
         clients=0,
         requests=0,
         watches=0,
@@ -85,19 +86,19 @@ def start_full(cast: Cast, config: FullConfig, begins: Moment = 0) -> FullWorld:
         servers=ServerConfig(works_behind=config.works_behind, slow_applies=config.slow_applies),
         operator=config.operator,
     )
-    return FullWorld(config, connect_all(plane, start_etcd(of_etcd, plane.store)))
+    return FullWorld(config, connect_all(plane, start_etcd(etcd_config, plane.store)))
 
 
 def with_plane(world: FullWorld, moved: Transition[ControlPlane]) -> Moved:
-    """The world after a step of its control plane."""
+    """Apply a control plane transition to the full state."""
     return Transition(FullWorld(world.config, moved.world), moved.observed)
 
 
 def with_etcd(world: FullWorld, moved: Transition[EtcdWorld]) -> Moved:
-    """The world after a step of etcd: what has arrived reaches the API servers."""
+    """Apply an etcd transition to the full state, delivering its responses to the API servers."""
     return with_plane(world, etcd_moved(world.plane, moved))
 
 
 def with_group(world: FullWorld, moved: Transition[RaftGroup]) -> Moved:
-    """The world after a step of the Raft group below etcd."""
+    """Apply a transition of etcd's Raft group to the full state."""
     return with_etcd(world, react(world.etcd, moved))

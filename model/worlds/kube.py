@@ -1,8 +1,9 @@
-"""The ``kube`` layer: the control plane over an atomic store.
+"""The ``kube`` model: the Kubernetes control plane on top of an atomic store.
 
-Users ask, controllers and the scheduler reconcile from caches that lag, kubelets run pods, nodes
-are lost and come back, processes crash between any two writes. A write takes effect at once and
-for everybody (the atomic store is the specification of etcd); what anybody *knows* of it lags.
+Users make requests, controllers and the scheduler reconcile from stale caches, kubelets run pods,
+nodes fail and recover, and processes can crash between any two writes. A write takes effect
+atomically and globally (the atomic store is the specification of etcd), but each component
+*observes* it with a delay.
 """
 
 from __future__ import annotations
@@ -69,7 +70,7 @@ STOCK: tuple[Controller, ...] = (
     DAEMON_SET,
     NAMESPACES,
 )
-"""The controllers and the scheduler that every cluster has, as far as there is work for them."""
+"""The scheduler and the controllers of every cluster. Each runs if there is work for it."""
 
 ON_REQUEST: tuple[Controller, ...] = (
     READER,
@@ -84,27 +85,26 @@ ON_REQUEST: tuple[Controller, ...] = (
     RESOURCE_QUOTA,
     CORDON_TAINT,
 )
-"""Those that run only where a world's configuration names them, or has what they are for."""
+"""Optional controllers, which run only if the configuration names them or needs them."""
 
 
 PARTS = ("store", "servers.*", "processes.*", "informers.*.*", "machines.*")
-"""Those of the control plane, of which most steps look at few."""
+"""The parts of the control plane's state. Most steps read only a few of them."""
 
 
 def cast_of(
     stock: Iterable[Controller], extra: Iterable[Controller], on_nodes: OnNodes = NOTHING_ELSE
 ) -> Cast:
-    """Who plays: the ``stock`` and a user's own always, the others where a configuration says so.
+    """Return the processes: ``stock`` and ``extra`` always, optional ones if configured.
 
-    ``on_nodes``: what runs on each node beside its kubelet. A scheduler among ``extra`` is no
-    further process: all schedulers are built with its plugins.
-
-    Raises ``ValueError`` when two have one name.
+    ``on_nodes``: the processes that run on each node besides the kubelet. A scheduler in ``extra``
+    does not become a process; instead, all schedulers are built with its plugins. Raises
+    ``ValueError`` if two controllers have the same name.
     """
     extra = tuple(extra)
     plugins = tuple(p for c in extra if isinstance(c.start, Memory) for p in c.start.plugins)
     extra = tuple(each for each in extra if not isinstance(each.start, Memory))
-    further = [scheduler(number, plugins) for number in range(1, len(NAMES))]
+    extra_schedulers = [scheduler(number, plugins) for number in range(1, len(NAMES))]
     stock = (
         scheduler(0, plugins, tells=each.start.tells)
         if plugins and isinstance(each.start, Memory)
@@ -113,20 +113,20 @@ def cast_of(
     )
     always = (*_collecting(tuple(stock), extra), *extra)
     names = {each.name for each in always}
-    on_request = [each for each in (*ON_REQUEST, *further) if each.name not in names]
+    on_request = [each for each in (*ON_REQUEST, *extra_schedulers) if each.name not in names]
     return Cast(always, on_request, brought_by(extra), on_nodes)
 
 
 def _collecting(
     stock: tuple[Controller, ...], extra: tuple[Controller, ...]
 ) -> tuple[Controller, ...]:
-    """The stock, whose garbage collector also knows what a user's own controllers work with."""
-    own = {kind for each in extra for kind in each.kinds}
-    if own <= {*GARBAGE_COLLECTOR.watches} or GARBAGE_COLLECTOR not in stock:
+    """Return the stock controllers, with the garbage collector also watching ``extra``'s kinds."""
+    extra_kinds = {kind for each in extra for kind in each.kinds}
+    if extra_kinds <= {*GARBAGE_COLLECTOR.watches} or GARBAGE_COLLECTOR not in stock:
         return stock
     name = GARBAGE_COLLECTOR.name
-    of_all = collector(name, (*GARBAGE_COLLECTOR.watches, *sorted(own)))
-    return tuple(of_all if each is GARBAGE_COLLECTOR else each for each in stock)
+    extended = collector(name, (*GARBAGE_COLLECTOR.watches, *sorted(extra_kinds)))
+    return tuple(extended if each is GARBAGE_COLLECTOR else each for each in stock)
 
 
 def kube_layer(
@@ -136,10 +136,10 @@ def kube_layer(
     begins: Moment = 0,
     on_nodes: OnNodes = NOTHING_ELSE,
 ) -> Layer[ControlPlane]:
-    """The layer with the stock controllers and ``extra`` ones, a user's own say.
+    """Build the ``kube`` model with the ``stock`` controllers and ``extra`` ones, such as a user's.
 
-    ``begins``: what its clocks say at the start. ``on_nodes``: what runs on each node beside its
-    kubelet. Raises ``ValueError`` when two have one name.
+    ``begins``: the initial clock time. ``on_nodes``: the processes that run on each node besides
+    the kubelet. Raises ``ValueError`` if two controllers have the same name.
     """
     cast = cast_of(stock, extra, on_nodes)
 

@@ -1,8 +1,7 @@
-"""The ``network`` layer: ``kube`` with what carries requests, and clients that send some.
+"""The ``network`` model: ``kube`` plus Service networking and clients that send requests.
 
-On each node runs a kube-proxy with informers of its own, there is cluster DNS and, where there are
-Ingresses, a controller for them. Rules of this file: the rules of ``kube`` and those of the
-clients, nothing else.
+Each node runs a kube-proxy with its own informers. The cluster also has DNS and, if there are
+Ingresses, an Ingress controller. The only rules are those of ``kube`` and of the clients.
 """
 
 from __future__ import annotations
@@ -27,29 +26,29 @@ from wavetank.model.worlds.kube import STOCK, kube_layer
 
 @frozen
 class NetworkConfig(KubeConfig):
-    """That of ``kube``, but that pods run already when the run begins.
+    """The ``kube`` configuration, except that pods are already running when a run starts.
 
-    ``warm_up``: fair rounds that have passed before.
+    ``warm_up``: the number of fair rounds before the run.
     """
 
     warm_up: int = 4
 
 
 NETWORK_STOCK: tuple[Controller, ...] = (*STOCK, CLUSTER_DNS, INGRESS_CONTROLLER)
-"""The controllers of such a cluster, and who answers for names and URLs."""
+"""The stock controllers, plus cluster DNS and the Ingress controller."""
 
 
 def _calm(plane: ControlPlane) -> tuple[Action, ...]:
-    """A fair round, at the end of which everybody asks for everything."""
+    """Return one fair round, after which every client sends a request to every target."""
     return (*calm_round(plane), *everybody_asks(plane))
 
 
 def network_layer(
     extra: Iterable[Controller] = (), stock: Iterable[Controller] = NETWORK_STOCK
 ) -> Layer[ControlPlane]:
-    """The layer with the stock controllers and ``extra`` ones, a user's own say.
+    """Build the ``network`` model with ``stock`` controllers and ``extra`` ones, such as a user's.
 
-    Raises ``ValueError`` when two controllers have one name.
+    Raises ``ValueError`` if two controllers have the same name.
     """
     layer = kube_layer(extra, stock, on_nodes={KUBE_PROXY: kube_proxy})
     return evolve(

@@ -1,7 +1,8 @@
-"""The ``operations`` layer: a cluster at rest, in which somebody does one ordinary thing.
+"""The ``operations`` model: one routine operation on a converged cluster.
 
-What ``wavetank check`` tries out: a rollout, a drain. Rules of this file: the rules of ``kube``,
-with the controllers of a served cluster, for operators bring more than the default world has.
+``wavetank check`` uses it to simulate operations such as a rollout or a drain. It has the rules of
+``kube`` and the controllers of ``served``, because operator manifests contain more than the default
+configuration does.
 """
 
 from __future__ import annotations
@@ -30,19 +31,19 @@ def _calm_round(plane: ControlPlane) -> tuple[Action, ...]:
         for pod in plane.objects(Pod.kind)
         if pod.metadata.annotations.get(EXIT_CODES) == HANGS
     }
-    every = calm_round(plane)
-    return tuple(each for each in every if each not in hanging) if hanging else every
+    actions = calm_round(plane)
+    return tuple(each for each in actions if each not in hanging) if hanging else actions
 
 
 def operations_layer(extra: Iterable[Controller] = ()) -> Layer[ControlPlane]:
-    """The layer with the stock controllers and ``extra`` ones, a user's own say.
+    """Build the ``operations`` model with the stock controllers and ``extra`` ones.
 
-    It starts from where ``config.warm_up`` fair rounds lead, which is computed once for all that
-    is tried there. No state counts as seen before: what people wait for is a matter of minutes, and
-    to look for a repetition costs more than these. Raises ``ValueError`` when two controllers have
-    one name. Containers that hang do not come to their end.
+    The initial state is the result of ``config.warm_up`` fair rounds, computed once for all trials.
+    Repeated states are not detected: operations take minutes of simulated time, which is cheaper to
+    run than to check for cycles. Containers that are declared to hang never exit. Raises
+    ``ValueError`` if two controllers have the same name.
     """
-    # Quotas are counted first: they were in force before the manifests came.
+    # Run the quota controller first: quotas are in force before the manifests are applied.
     layer = kube_layer(extra, sorted(SERVED_STOCK, key=lambda each: each is not RESOURCE_QUOTA))
 
     @once

@@ -1,9 +1,9 @@
-"""The ``raft`` layer: consensus and nothing else.
+"""The ``raft`` model: the consensus protocol on its own.
 
-Members elect leaders, replicate proposals, commit and apply them, serve linearizable reads, save
-snapshots and compact their logs, change who is a member, learns or leads, while messages are
-lost, doubled and reordered, links are cut one way or both, clocks drift and members crash with
-whatever their disks have not yet synced.
+Members elect leaders, replicate, commit and apply proposals, serve linearizable reads, save
+snapshots, compact their logs, change voters and learners, and transfer leadership. Meanwhile
+messages are lost, duplicated and reordered, links are cut in one or both directions, clocks drift,
+and members crash with unsynced writes.
 """
 
 from __future__ import annotations
@@ -26,28 +26,28 @@ from wavetank.model.raft.group.symmetry import of_members
 from wavetank.model.world import Action, Component, Layer
 
 WRITES_A_ROUND = 4
-"""Writes that an asynchronous disk does in a fair round; it does them one by one."""
+"""The number of writes that an asynchronous disk completes, one at a time, in a fair round."""
 
 
 def calm_raft(group: RaftGroup) -> tuple[Action, ...]:
-    """One fair round: heal, restart, tick each clock once, then let all that is in flight arrive.
+    """Return one fair round: heal, restart, tick each clock once, then deliver all messages.
 
-    Members sync before and after the deliveries, so that a round carries a question and answer.
+    Members sync before and after the deliveries, so that a round covers a request and its response.
     """
     ids = tuple(group.members)
     links = tuple((source, target) for source in ids for target in ids if source != target)
     arrivals = [Deliver(*link) for _ in range(group.network.capacity) for link in links]
     asynchronous = group.config.async_storage_writes
     writes = WRITES_A_ROUND if asynchronous else 1
-    everyone = [step for i in ids for step in (*(Sync(i),) * writes, HearDisk(i))]
+    disk_steps = [step for i in ids for step in (*(Sync(i),) * writes, HearDisk(i))]
     return (
         Heal(),
         *(Restart(i) for i in ids if i not in group.gone()),
         *(ReportSnapshot(*link, lost=True) for link in links),
         *(Tick(i) for i in ids),
-        *everyone,
+        *disk_steps,
         *arrivals,
-        *everyone,
+        *disk_steps,
         *(Apply(i) for i in ids),
     )
 

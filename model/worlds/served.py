@@ -1,9 +1,9 @@
-"""The ``served`` layer: the control plane of ``kube`` with clients from outside of the model.
+"""The ``served`` model: the ``kube`` control plane with clients from outside the model.
 
-What ``wavetank serve`` runs, and what its sessions are replayed in. Rules of this file: the rules
-of ``kube`` and those of the clients, nothing else; only the clocks begin at a date, for clients
-print ages, and more controllers run, for clients bring kinds of their own, delete namespaces and
-make quotas.
+``wavetank serve`` runs this model, and its sessions are replayed in it. The only rules are those of
+``kube`` and of the clients. There are two other differences from ``kube``. The clocks start at a
+real date, because clients print object ages. More controllers run, because clients add custom
+kinds, delete namespaces and create quotas.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from wavetank.model.world import Component, Layer
 from wavetank.model.worlds.kube import STOCK, kube_layer
 
 BEGINS = 1_767_225_600
-"""What the clocks say when such a world begins: 2026-01-01T00:00:00Z."""
+"""The initial clock time of a served cluster: 2026-01-01T00:00:00Z."""
 
 
 _IN_FULL = {each.name: each for each in (DEPLOYMENT_IN_FULL, COLLECTOR_OF_ALL)}
@@ -44,8 +44,11 @@ SERVED_STOCK: tuple[Controller, ...] = (
     CLAIM_PROTECTION,
     VOLUME_PROTECTION,
 )
-"""The controllers of a served cluster: Deployments tell all that clients read, and the garbage
-collector knows all kinds and all ways to delete."""
+"""The controllers of a served cluster.
+
+The Deployment controller reports every field that clients read, and the garbage collector supports
+all kinds and all deletion propagation policies.
+"""
 
 
 _TELL_MORE = {each.name: each for each in (SCHEDULER_IN_FULL, REPLICA_SET_IN_FULL)}
@@ -56,7 +59,10 @@ FOR_CLIENTS = (
     REPLICATION,
     SERVICE_ACCOUNTS,
 )
-"""With what only clients from outside look at: old kinds, accounts, why a pod has no node."""
+"""The served controllers, plus features that only external clients use.
+
+These are legacy kinds, ServiceAccounts, and the reasons why a pod is unschedulable.
+"""
 
 
 def served_layer(
@@ -64,10 +70,10 @@ def served_layer(
     stock: Iterable[Controller] = FOR_CLIENTS,
     admission: Admission = ON_BY_DEFAULT,
 ) -> Layer[ControlPlane]:
-    """The layer with the stock controllers and ``extra`` ones, a user's own say.
+    """Build the ``served`` model with ``stock`` controllers and ``extra`` ones, such as a user's.
 
-    ``admission``: who has a say in what clients write. Raises ``ValueError`` when two controllers
-    have one name.
+    ``admission``: the admission control for client writes. Raises ``ValueError`` if two controllers
+    have the same name.
     """
     layer = kube_layer((*extra, OUTSIDE), stock, begins=BEGINS)
     return evolve(

@@ -1,7 +1,6 @@
-"""The ``served-full`` layer: what clients from outside ask goes through a replicated etcd.
+"""The ``served-full`` model: requests from external clients go through replicated etcd.
 
-The control plane of ``served`` over the etcd of ``full``. Rules of this file: as in ``served``,
-nothing but the rules of both.
+It combines the control plane of ``served`` with the etcd of ``full``, and adds no rules of its own.
 """
 
 from __future__ import annotations
@@ -24,10 +23,10 @@ def served_full_layer(
     stock: Iterable[Controller] = FOR_CLIENTS,
     admission: Admission = ON_BY_DEFAULT,
 ) -> Layer[FullWorld]:
-    """The layer with the stock controllers and ``extra`` ones, a user's own say.
+    """Build the ``served-full`` model with the ``stock`` controllers and ``extra`` ones.
 
-    ``admission``: who has a say in what clients write. Raises ``ValueError`` when two controllers
-    have one name.
+    ``admission``: the admission control for client writes. Raises ``ValueError`` if two controllers
+    have the same name.
     """
     layer = full_layer((*extra, OUTSIDE), stock, more=client_rules(admission), begins=BEGINS)
     return evolve(layer, name="served-full")

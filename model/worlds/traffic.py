@@ -1,8 +1,8 @@
-"""The ``traffic`` layer: clients ask all the time while one ordinary thing is done to a cluster.
+"""The ``traffic`` model: clients send requests continuously during one routine operation.
 
-What ``wavetank check`` tries out: whether a rollout costs requests. Rules of this file: nothing
-fails, and the control plane is quick; but it takes news of endpoints a moment to come to the nodes,
-and in that moment whoever is told to stop may have stopped, as in every real cluster.
+``wavetank check`` uses it to test whether a rollout drops requests. There are no faults and the
+control plane is fast. However, endpoint changes take a moment to reach the nodes, and as in any
+real cluster a terminating pod may exit during that delay.
 """
 
 from __future__ import annotations
@@ -26,15 +26,18 @@ from wavetank.model.worlds.kube import kube_layer
 from wavetank.model.worlds.served import SERVED_STOCK
 
 LATE = (KUBE_PROXY, CLUSTER_DNS.name)
-"""What the names of those begin with who hear of endpoints last."""
+"""The name prefixes of the processes that are the last to see endpoint changes."""
 
 
 PODS_ASKED = 4
-"""Requests for each name at a time: as many as there are pods behind it in such a small world."""
+"""Requests per target in each batch: enough to reach every pod in a cluster this small."""
 
 
 def _asks(plane: ControlPlane) -> tuple[Action, ...]:
-    """From two nodes, since each hears by itself; for Services, not for single pods by name."""
+    """Return requests to every Service (not to single pods), sent from two nodes.
+
+    Two nodes are used because each sees endpoint changes independently.
+    """
     return tuple(
         Ask(node, to, nth)
         for node in plane.nodes[:2]
@@ -45,21 +48,23 @@ def _asks(plane: ControlPlane) -> tuple[Action, ...]:
 
 
 def _calm(plane: ControlPlane) -> tuple[Action, ...]:
-    """Ten seconds: all that the control plane does at once, and requests before and after the nodes
-    hear of it."""
+    """Return a ten-second round that runs the control plane to completion.
+
+    Requests are sent both before and after the nodes see the resulting endpoint changes.
+    """
     quick = tuple(CatchUp(name) for name in plane.names if not name.startswith(LATE))
     late = tuple(CatchUp(name) for name in plane.names if name.startswith(LATE))
-    late = (CatchUp(ENDPOINTS.name), *late)  # who was told to stop just now is no endpoint either
-    asks, containers = _asks(plane), happenings(plane)
+    late = (CatchUp(ENDPOINTS.name), *late)  # also remove newly terminating endpoints
+    requests, containers = _asks(plane), happenings(plane)
     work = (*quick, *containers, *quick, *containers)
-    return (PassTime(10), *work, *asks, *late, *asks)
+    return (PassTime(10), *work, *requests, *late, *requests)
 
 
 def traffic_layer(extra: Iterable[Controller] = ()) -> Layer[ControlPlane]:
-    """The layer with the controllers of a served cluster and ``extra`` ones, a user's own say.
+    """Build the ``traffic`` model with the controllers of a served cluster and ``extra`` ones.
 
-    It starts from where ``config.warm_up`` fair rounds lead, which is computed once for all that is
-    tried there. Raises ``ValueError`` when two controllers have one name.
+    The initial state is the result of ``config.warm_up`` fair rounds, computed once for all trials.
+    Raises ``ValueError`` if two controllers have the same name.
     """
     layer = kube_layer(
         extra, (*SERVED_STOCK, CLUSTER_DNS, INGRESS_CONTROLLER), on_nodes={KUBE_PROXY: kube_proxy}

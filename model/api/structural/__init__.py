@@ -1,1 +1,1 @@
-"""What a CustomResourceDefinition's schema makes of its objects: pruned, completed, checked."""
+"""Structural schemas of CustomResourceDefinitions: pruning, defaulting and validation."""

@@ -1,9 +1,10 @@
-"""Whether a custom resource keeps to its schema, as causes with field and reason.
+"""Validation of a custom resource against its OpenAPI schema.
 
-Models ``ValidateCustomResource`` and ``schema/listtype``, ``schema/objectmeta`` of
-apiextensions-apiserver, over kube-openapi's validation. Rules of this file: what an update leaves
-as it was is not looked at again (ratcheting); a value of the wrong type is looked at no further.
-Left out: patterns that Python reads otherwise than Go.
+Models ``ValidateCustomResource``, ``schema/listtype`` and ``schema/objectmeta`` of
+apiextensions-apiserver, on top of kube-openapi's validation. Values that an update leaves unchanged
+are not validated again (ratcheting). A value of the wrong type gets no further checks.
+
+Not modelled: regular expressions that Python interprets differently from Go.
 """
 
 from __future__ import annotations
@@ -40,11 +41,11 @@ Causes = Iterator[Cause]
 TOO_LONG, TOO_MANY = "FieldValueTooLong", "FieldValueTooMany"
 
 BLOCKING = (REQUIRED, NOT_SUPPORTED, TOO_LONG, TOO_MANY, TYPE_INVALID)
-"""Reasons after which rules are not looked at any more."""
+"""Error reasons that prevent the CEL validation rules from being evaluated."""
 
 
 def check(value: Any, node: Node, path: str = "", old: Any = ABSENT) -> Causes:
-    """What is wrong with a value; ``old``: what it was before, where that is known."""
+    """Validate a value against a schema node. ``old`` is its previous value, if known."""
     if old is not ABSENT and same_json(old, value):
         return
     if value is None and node.get("nullable"):
@@ -90,7 +91,7 @@ def _is_of_type(value: Any, wanted: str) -> bool:
 
 
 def _check_value(value: Any, node: Node, path: str) -> Causes:
-    """What a schema says of a value without looking inside."""
+    """Apply the schema's constraints on the value itself, without descending into it."""
     values = node.get("enum")
     if values and not any(same_json(value, each) for each in values):
         supported = ", ".join(map(words, values))
@@ -125,7 +126,7 @@ def _compiled(pattern: str) -> re.Pattern[str] | None:
 
 
 def _matches(pattern: str, value: str) -> bool:
-    """Whether it matches somewhere; ``$`` is the very end, as in Go."""
+    """Return whether the pattern matches anywhere. As in Go, ``$`` matches only at the very end."""
     found = _compiled(re.sub(r"(?<!\\)\$\Z", r"\\Z", pattern))
     return found is None or found.search(value) is not None
 
@@ -151,7 +152,7 @@ def _check_number(value: int | float, node: Node, path: str) -> Causes:
 
 
 def _check_alternatives(value: Any, node: Node, path: str) -> Causes:
-    """What has to hold in all, any, one or none of several schemas."""
+    """Apply ``allOf``, ``anyOf``, ``oneOf`` and ``not``."""
 
     def holds(each: Node) -> bool:
         return next(check(value, each, path), None) is None
@@ -192,7 +193,7 @@ def _check_fields(value: dict[str, Any], node: Node, path: str, old: Any) -> Cau
 
 
 def _check_embedded(value: dict[str, Any], path: str) -> Causes:
-    """An object within the object says what it is."""
+    """Validate that an embedded resource has an apiVersion and a kind."""
     for name in ("apiVersion", "kind"):
         if not isinstance(value.get(name), str) or not value[name]:
             yield Cause(join(path, name), REQUIRED, "must not be empty")
@@ -220,7 +221,7 @@ def _check_items(value: list[Any], node: Node, path: str, old: Any) -> Causes:
 
 
 def _name_of(item: Any, node: Node) -> str:
-    """What tells the item apart in a map or a set, as text; 1 and true are two."""
+    """Return the item's identity in a list-map or a set, as text. 1 and true are distinct."""
     keys = node.get("x-kubernetes-list-map-keys") or ()
     if node.get("x-kubernetes-list-type") == "map" and isinstance(item, dict):
         return repr([(key, item.get(key)) for key in keys])

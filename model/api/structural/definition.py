@@ -1,10 +1,11 @@
-"""Whether the schema of a CustomResourceDefinition is one that the API server takes.
+"""Validation of a CustomResourceDefinition's schemas.
 
-Models ``schema/validation.go`` and ``apis/apiextensions/validation`` of apiextensions-apiserver.
-Rules of this file: a schema is *structural*: it says of every value what it is, and what it says in
-``allOf``, ``anyOf``, ``oneOf`` and ``not`` is about values alone. Where all versions have the same
-schema, the real server tells its faults as if it stood above them, and so does this.
-Left out: whether a pattern is one in Go.
+Models ``schema/validation.go`` and ``apis/apiextensions/validation`` of apiextensions-apiserver. A
+schema must be *structural*: it gives a type for every value, and ``allOf``, ``anyOf``, ``oneOf``
+and ``not`` contain only value validations. If all versions have the same schema, its errors are
+reported once under ``spec.validation``, as the real API server does.
+
+Not modelled: checking that a pattern is a valid Go regular expression.
 """
 
 from __future__ import annotations
@@ -25,22 +26,22 @@ from wavetank.model.api.wire import thaw
 Causes = Iterator[Cause]
 
 DEPTH_LIMIT = 100
-"""Schemas within each other; the real server has no such limit but that of its memory."""
+"""The maximum nesting depth of a schema. The real API server is limited only by its memory."""
 
 
 def definition(obj: CustomResourceDefinition) -> Causes:
-    """What is wrong with a CustomResourceDefinition."""
+    """Validate a CustomResourceDefinition."""
     yield from names_are_good(obj)
     if "validation" not in obj.spec.rest and obj.rest.get("apiVersion") != _OLD:
         yield from schemas(obj)
 
 
 _OLD = "apiextensions.k8s.io/v1beta1"
-"""The version in which schemas did not have to be structural, nor to be there."""
+"""The API version in which schemas are optional and need not be structural."""
 
 
 def schemas(definition: CustomResourceDefinition) -> Causes:
-    """What is wrong with the schemas of a definition."""
+    """Validate the schemas of a definition."""
     spec = definition.spec
     if spec.rest.get("preserveUnknownFields") is True:
         what = "must be false in order to use defaults in the schema"
@@ -68,15 +69,15 @@ def _root(node: Node, path: str) -> Causes:
 
 
 def _node(node: Any, path: str, depth: int) -> Causes:
-    """What is wrong with the schema of one value, and of what is inside of it."""
+    """Validate one schema node, recursively."""
     if not isinstance(node, Mapping) or depth > DEPTH_LIMIT:
         yield Cause(path, INVALID, f"expected a schema, at most {DEPTH_LIMIT} within each other")
         return
     if not isinstance(node.get("type") or "", str):
         yield Cause(f"{path}.type", INVALID, "must be a string")
         return
-    free = node.get(PRESERVES) or node.get(INT_OR_STRING)
-    if not node.get("type") and not free:
+    is_untyped = node.get(PRESERVES) or node.get(INT_OR_STRING)
+    if not node.get("type") and not is_untyped:
         where = "at the root" if not depth else "for specified object fields"
         yield Cause(f"{path}.type", REQUIRED, f"must not be empty {where}")
     if node.get(INT_OR_STRING) and node.get("type"):
@@ -94,20 +95,20 @@ def _node(node: Any, path: str, depth: int) -> Causes:
 
 
 def _inside(node: Node, path: str, depth: int) -> Causes:
-    fields, others, items = (
+    fields, additional, items = (
         node.get(key) for key in ("properties", "additionalProperties", "items")
     )
     for name, inside in (fields or {}).items():
         yield from _node(inside, f"{path}.properties[{name}]", depth + 1)
-    if others is False:
+    if additional is False:
         what = "must not be false"
         yield Cause(f"{path}.additionalProperties", FORBIDDEN, what)
-    elif others is not None:
+    elif additional is not None:
         if fields:
             what = "additionalProperties and properties are mutual exclusive"
             yield Cause(f"{path}.additionalProperties", FORBIDDEN, what)
-        if others is not True:
-            yield from _node(others, f"{path}.additionalProperties", depth + 1)
+        if additional is not True:
+            yield from _node(additional, f"{path}.additionalProperties", depth + 1)
     if isinstance(items, list):
         what = "items must be a schema object and not an array"
         yield Cause(f"{path}.items", FORBIDDEN, what)
@@ -126,34 +127,34 @@ def _inside(node: Node, path: str, depth: int) -> Causes:
 _NOT_OF_VALUES = ("type", "default", "additionalProperties", "nullable", "description", "title")
 
 
-def _of_values(node: Any, around: Node, path: str, depth: int) -> Causes:
-    """What stands in ``allOf`` and the like says nothing that only the schema around it may."""
+def _of_values(node: Any, parent: Node, path: str, depth: int) -> Causes:
+    """Validate that a schema under ``allOf`` or the like contains only value validations."""
     if not isinstance(node, Mapping) or depth > DEPTH_LIMIT:
         yield Cause(path, INVALID, f"expected a schema, at most {DEPTH_LIMIT} within each other")
         return
     for key in _NOT_OF_VALUES:
-        is_type = key == "type" and around.get(INT_OR_STRING)
+        is_type = key == "type" and parent.get(INT_OR_STRING)
         if node.get(key) and not is_type:
             yield Cause(f"{path}.{key}", FORBIDDEN, "must be empty to be structural")
     for name, inside in (node.get("properties") or {}).items():
         at = f"{path}.properties[{name}]"
-        known = (around.get("properties") or {}).get(name)
+        known = (parent.get("properties") or {}).get(name)
         if known is None:
             what = f"because it is defined in {path}.properties[{name}]"
             yield Cause(at, REQUIRED, what)
         yield from _of_values(inside, known or {}, at, depth + 1)
     items = node.get("items")
     if items is not None:
-        yield from _of_values(items, around.get("items") or {}, f"{path}.items", depth + 1)
+        yield from _of_values(items, parent.get("items") or {}, f"{path}.items", depth + 1)
     for key in ("allOf", "anyOf", "oneOf", "not"):
         given = node.get(key)
         for each in given if isinstance(given, list) else [given]:
             if each is not None:
-                yield from _of_values(each, around, f"{path}.{key}", depth + 1)
+                yield from _of_values(each, parent, f"{path}.{key}", depth + 1)
 
 
 def _list(node: Node, path: str) -> Causes:
-    """A list that is a map has keys, and its items have them."""
+    """Validate list types: a list-map must have keys, and its items must declare them."""
     of_keys, of_type = "x-kubernetes-list-map-keys", "x-kubernetes-list-type"
     keys, type, items = node.get(of_keys) or (), node.get(of_type), node.get("items")
     yield from among(type, ("atomic", "set", "map"), f"{path}.{of_type}")
@@ -182,7 +183,7 @@ def _list(node: Node, path: str) -> Causes:
 
 
 def _default(node: Node, path: str) -> Causes:
-    """A default is a value that the schema takes, all of it."""
+    """Validate a default: it must satisfy the schema and contain no unknown fields."""
     default = node["default"]
     if not same_json(pruned_as(default, node), default):
         yield Cause(f"{path}.default", INVALID, "must not have unknown fields")

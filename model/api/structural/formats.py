@@ -1,4 +1,4 @@
-"""Formats of texts in the schema of a custom resource (kube-openapi ``strfmt``)."""
+"""String formats in custom resource schemas (kube-openapi ``strfmt``)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _UUID = rf"{_HEX}{{8}}-?{_HEX}{{4}}-?%s{_HEX}{{3}}-?%s{_HEX}{{3}}-?{_HEX}{{12}}"
 
 
 def _like(pattern: str) -> Callable[[str], bool]:
-    """Compiled when it is first asked for, and remembered: most are in no schema at all."""
+    """Return a matcher for the pattern, compiled on first use because most are never needed."""
     return lambda text: re.fullmatch(pattern, text) is not None
 
 
@@ -60,6 +60,6 @@ _FORMATS: Mapping[str, Callable[[str], bool]] = {
 
 
 def is_of_format(text: str, format: str) -> bool:
-    """Whether the text is of the format; one that nobody knows asks for nothing."""
+    """Return whether the text has the format. An unknown format accepts any text."""
     known = _FORMATS.get(format)
     return known is None or known(text)

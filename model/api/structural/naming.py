@@ -1,7 +1,8 @@
-"""What has to hold of a CustomResourceDefinition beside its schemas: names, versions, paths.
+"""Validation of a CustomResourceDefinition's names, versions and JSON paths.
 
-Models ``apis/apiextensions/validation`` of apiextensions-apiserver. Rules of this file: what all
-versions say alike is told as if it stood above them, as in ``definition``.
+Models ``apis/apiextensions/validation`` of apiextensions-apiserver; schemas are validated in
+``definition``. As there, an error in a setting that all versions share is reported once, under
+``spec``.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ Causes = Iterator[Cause]
 
 
 def names_are_good(obj: CustomResourceDefinition) -> Causes:
-    """How the kind, its group and its versions are called."""
+    """Validate the definition's names, group, scope and versions."""
     spec, names = obj.spec, obj.spec.names
     wanted = f"{names.plural}.{spec.group}"
     if obj.metadata.name != wanted:
@@ -67,10 +68,12 @@ def _versions(versions: tuple[CustomResourceVersion, ...]) -> Causes:
 def _scale(version: CustomResourceVersion, path: str) -> Causes:
     for part in ("spec", "status") if "scale" in version.subresources else ():
         key = f"{part}ReplicasPath"
-        said = text_of(within(version.subresources, "scale"), key)
-        if not said.startswith(f".{part}."):
+        json_path = text_of(within(version.subresources, "scale"), key)
+        if not json_path.startswith(f".{part}."):
             what = f"expected a path like .{part}.replicas"
-            yield Cause(f"{path}.subresources.scale.{key}", INVALID if said else REQUIRED, what)
+            yield Cause(
+                f"{path}.subresources.scale.{key}", INVALID if json_path else REQUIRED, what
+            )
 
 
 _COLUMNS = "additionalPrinterColumns"
@@ -80,10 +83,12 @@ _TYPES = ("boolean", "date", "integer", "number", "string")
 def _columns(version: CustomResourceVersion, path: str) -> Causes:
     for number, column in items_of(version.rest, _COLUMNS):
         at = f"{path}.{_COLUMNS}[{number}]"
-        type, way = text_of(column, "type"), text_of(column, "jsonPath")
+        type, json_path = text_of(column, "type"), text_of(column, "jsonPath")
         yield from needed(text_of(column, "name"), f"{at}.name")
         if type not in _TYPES:
             what = f"expected one of {', '.join(_TYPES)}"
             yield Cause(f"{at}.type", INVALID if type else REQUIRED, what)
-        if not way.startswith("."):
-            yield Cause(f"{at}.JSONPath", INVALID if way else REQUIRED, "expected one like .spec.a")
+        if not json_path.startswith("."):
+            yield Cause(
+                f"{at}.JSONPath", INVALID if json_path else REQUIRED, "expected one like .spec.a"
+            )

@@ -1,8 +1,8 @@
-"""What is read of a custom resource: fields that its schema has, with their defaults.
+"""Pruning and defaulting of custom resources.
 
-Models ``schema/pruning`` and ``schema/defaulting`` of apiextensions-apiserver. Rules of this file:
-this happens to what a client sends and to what etcd has, so a default that a definition got later
-shows in old objects too. Data goes in and new data comes out.
+Models ``schema/pruning`` and ``schema/defaulting`` of apiextensions-apiserver. Both apply to
+request bodies and to objects read from etcd, so a default added to a definition also appears in
+existing objects. The functions return new data and leave their input unchanged.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from wavetank.model.api.structural.schema import (
 
 
 def read(data: dict[str, Any], schema: Schema) -> tuple[dict[str, Any], tuple[str, ...]]:
-    """The object as it counts, and the paths of what its schema does not have."""
+    """Return the pruned and defaulted object, and the paths of the pruned fields."""
     unknown: list[str] = []
     if not schema.keeps_all:
         data = _pruned(data, {**schema.root, EMBEDDED: True}, "", unknown)
@@ -31,7 +31,10 @@ def read(data: dict[str, Any], schema: Schema) -> tuple[dict[str, Any], tuple[st
 
 
 def as_told(data: dict[str, Any], schema: Schema) -> dict[str, Any]:
-    """A stored object: its defaults are those of the version in storage, its fields of this one."""
+    """Prepare a stored object for a response in the version that has this schema.
+
+    Defaults come from the storage version, and pruning follows the requested version.
+    """
     data, _ = read(data, schema.stored or schema)
     if schema.stored is not None and not schema.keeps_all:
         data = pruned_as(data, {**schema.root, EMBEDDED: True})
@@ -39,9 +42,9 @@ def as_told(data: dict[str, Any], schema: Schema) -> dict[str, Any]:
 
 
 def undeclared(value: Any, node: Node, path: str = "") -> Iterator[str]:
-    """The paths of fields that structs of the schema do not have.
+    """Yield the paths of fields that the schema does not declare.
 
-    An object of which no field is named is no struct: what is in it nobody has to declare.
+    An object whose schema lists no properties is free-form, so its fields need no declaration.
     """
     if isinstance(value, list):
         for number, item in enumerate(value):
@@ -57,17 +60,17 @@ def undeclared(value: Any, node: Node, path: str = "") -> Iterator[str]:
 
 
 def pruned_as(value: Any, node: Node) -> Any:
-    """A value with the fields that its schema has."""
+    """Return the value without the fields that its schema does not declare."""
     return _pruned(value, node, "", [])
 
 
 def completed_as(value: Any, node: Node, *, keeps_nulls: bool = False) -> Any:
-    """A value with the defaults of its schema. ``keeps_nulls``: also where null is no value."""
+    """Return the value with its schema's defaults. ``keeps_nulls`` keeps non-nullable nulls."""
     return _completed(value, node, keeps_nulls)
 
 
 def _pruned(value: Any, node: Node, path: str, unknown: list[str]) -> Any:
-    """Without the fields that the schema does not have."""
+    """Drop the undeclared fields, appending their paths to ``unknown``."""
     if isinstance(value, list):
         items = of_items(node)
         if node.get(PRESERVES):
@@ -90,7 +93,7 @@ def _pruned(value: Any, node: Node, path: str, unknown: list[str]) -> Any:
 
 
 def _completed(value: Any, node: Node, keeps_nulls: bool = False, *, is_root: bool = False) -> Any:
-    """With defaults where nothing is said, or null where that is no value."""
+    """Apply defaults to missing fields and to nulls in non-nullable fields."""
     if isinstance(value, list):
         return [
             _completed(_or_default(each, of_items(node)), of_items(node), keeps_nulls)

@@ -1,10 +1,10 @@
-"""Rules in CEL of a custom resource's schema (``x-kubernetes-validations``).
+"""CEL validation rules in custom resource schemas (``x-kubernetes-validations``).
 
-Models ``schema/cel/validation.go`` of apiextensions-apiserver. Rules of this file: whether a rule
-holds says whoever is handed in (:class:`Rules`); the model has no CEL of its own. A rule about the
-value before (``oldSelf``) counts only where there is one; one that nobody can evaluate counts
-nowhere, and :func:`unlooked` names it. What has not changed may stay wrong, but by no rule about
-the value before.
+Models ``schema/cel/validation.go`` of apiextensions-apiserver. The model has no CEL interpreter;
+the caller supplies one (:class:`Rules`). A transition rule (one that uses ``oldSelf``) applies only
+if there is an old value. A rule that the interpreter does not support is skipped, and
+:func:`unlooked` lists it. An unchanged value may remain invalid (ratcheting), except under a
+transition rule.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from wavetank.model.api.structural.schema import RULES, Node, of_field, of_items
 from wavetank.model.api.wire import ABSENT
 
 NOWHERE = "<nil>"
-"""How the API server calls the path of a whole object."""
+"""The field path that the API server reports for the root of an object."""
 
 
 NO_VALUE = "rule evaluation error"
@@ -31,18 +31,18 @@ package return true var void while"""
 
 
 class Rules(Protocol):
-    """Evaluates rules. A frozen value, so that it can stand in a world."""
+    """A CEL evaluator. It must be a frozen value, so that it can be part of a state."""
 
     def understands(self, rule: str) -> bool:
-        """Whether it can say anything of the rule at all."""
+        """Return whether the evaluator supports the rule."""
 
     def evaluate(self, rule: str, variables: Mapping[str, Any]) -> Any:
-        """The rule's value for these (JSON data), or a :class:`Failed`."""
+        """Evaluate the rule with these variables (JSON data). Return :class:`Failed` on error."""
 
 
 @frozen
 class Formatted:
-    """A ``text`` that is a time, a duration or bytes to a rule, by its ``format``."""
+    """A string (``text``) that CEL treats as a timestamp, duration or bytes, by its ``format``."""
 
     text: str
     format: str
@@ -50,25 +50,25 @@ class Formatted:
 
 @frozen
 class Maybe:
-    """An optional ``value`` of CEL; None for none."""
+    """A CEL optional. ``value`` is None if the optional is empty."""
 
     value: Any
 
 
 class Failed(str):
-    """Why a rule has no value."""
+    """The error message of a rule that could not be evaluated."""
 
 
 def broken(
     value: Any, node: Node, rules: Rules, path: str = "", old: Any = ABSENT
 ) -> Iterator[Cause]:
-    """The rules that do not hold of a value; ``old``: what it was before, where that is known."""
+    """Yield a cause for each rule that the value violates. ``old`` is the old value, if known."""
     if value is None:
         return
     is_same = old is not ABSENT and same_json(old, value)
-    for said in node.get(RULES) or ():
-        if not is_same or re.search(_BEFORE, said.get("rule", "")):
-            yield from _broken(said, value, node, rules, path, old)
+    for entry in node.get(RULES) or ():
+        if not is_same or re.search(_BEFORE, entry.get("rule", "")):
+            yield from _broken(entry, value, node, rules, path, old)
     if isinstance(value, dict):
         before = old if isinstance(old, dict) else {}
         for name, item in value.items():
@@ -78,12 +78,12 @@ def broken(
                 yield from broken(item, inside, rules, at, before.get(name, ABSENT))
     elif isinstance(value, list) and of_items(node):
         for number, item in enumerate(value):
-            was = item if is_same else _item_before(item, old, node)
-            yield from broken(item, of_items(node), rules, f"{path}[{number}]", was)
+            old_item = item if is_same else _item_before(item, old, node)
+            yield from broken(item, of_items(node), rules, f"{path}[{number}]", old_item)
 
 
 def _item_before(item: Any, old: Any, node: Node) -> Any:
-    """What an item was: known in a list that is a map, by its keys."""
+    """Return the old item with the same list-map keys, or ``ABSENT`` if there is none."""
     keys = node.get("x-kubernetes-list-map-keys") or ()
     for each in old if keys and isinstance(old, list) and isinstance(item, dict) else ():
         if isinstance(each, dict) and all(each.get(key) == item.get(key) for key in keys):
@@ -92,34 +92,34 @@ def _item_before(item: Any, old: Any, node: Node) -> Any:
 
 
 def _broken(
-    said: Mapping[str, Any], value: Any, node: Node, rules: Rules, path: str, old: Any
+    entry: Mapping[str, Any], value: Any, node: Node, rules: Rules, path: str, old: Any
 ) -> Iterator[Cause]:
-    rule = said.get("rule", "")
+    rule = entry.get("rule", "")
     variables = {"self": _typed(value, node)}
     if re.search(_BEFORE, rule):
-        was = None if old is ABSENT else _typed(_in_order_of(value, old, node), node)
-        if was is None and not said.get("optionalOldSelf"):
+        old_self = None if old is ABSENT else _typed(_in_order_of(value, old, node), node)
+        if old_self is None and not entry.get("optionalOldSelf"):
             return
-        variables["oldSelf"] = Maybe(was) if said.get("optionalOldSelf") else was
+        variables["oldSelf"] = Maybe(old_self) if entry.get("optionalOldSelf") else old_self
     if not rules.understands(rule):
         return
-    found = rules.evaluate(rule, variables)
-    if found is True:
+    result = rules.evaluate(rule, variables)
+    if result is True:
         return
-    at = (path + said.get("fieldPath", "")).lstrip(".") or NOWHERE
-    if isinstance(found, Failed):
-        yield Cause(path or NOWHERE, INVALID, f"{NO_VALUE}: {found}")
+    at = (path + entry.get("fieldPath", "")).lstrip(".") or NOWHERE
+    if isinstance(result, Failed):
+        yield Cause(path or NOWHERE, INVALID, f"{NO_VALUE}: {result}")
         return
-    message = said.get("message") or f"failed rule: {rule}"
-    worded = said.get("messageExpression")
-    if worded and rules.understands(worded):
-        text = rules.evaluate(worded, variables)
+    message = entry.get("message") or f"failed rule: {rule}"
+    expression = entry.get("messageExpression")
+    if expression and rules.understands(expression):
+        text = rules.evaluate(expression, variables)
         message = text if isinstance(text, str) and not isinstance(text, Failed) else message
-    yield Cause(at, said.get("reason") or INVALID, message)
+    yield Cause(at, entry.get("reason") or INVALID, message)
 
 
 def _in_order_of(value: Any, old: Any, node: Node) -> Any:
-    """The value before; sets and maps that differ from the new one in order alone are equal."""
+    """Return the old value, reordering sets and list-maps that differ only in order to match."""
     if isinstance(value, dict) and isinstance(old, dict):
         return {
             name: _in_order_of(value.get(name), item, of_field(node, name) or {})
@@ -132,7 +132,7 @@ def _in_order_of(value: Any, old: Any, node: Node) -> Any:
 
 
 def _spellings(name: str) -> tuple[str, ...]:
-    """How a rule can call a field."""
+    """Return the escaped names by which a rule can refer to a field."""
     if name in _RESERVED.split():
         return name, f"__{name}__"
     for sign, word in (("__", "underscores"), (".", "dot"), ("-", "dash"), ("/", "slash")):
@@ -141,7 +141,7 @@ def _spellings(name: str) -> tuple[str, ...]:
 
 
 def _typed(value: Any, node: Node) -> Any:
-    """The value as CEL has it: of the type that its schema says, a field that is null left out."""
+    """Convert a value for CEL: apply the schema's types and drop null fields."""
     if isinstance(value, str) and node.get("format") in ("byte", "date", "date-time", "duration"):
         return Formatted(value, node["format"])
     if isinstance(value, dict):
@@ -157,10 +157,10 @@ def _typed(value: Any, node: Node) -> Any:
 
 
 def unlooked(node: Any, rules: Rules | None) -> Iterator[str]:
-    """The rules of a schema that nobody can evaluate."""
+    """Yield the rules in a schema that the evaluator does not support."""
     if isinstance(node, Mapping):
-        for said in node.get(RULES) or ():
-            rule = said.get("rule", "") if isinstance(said, Mapping) else ""
+        for entry in node.get(RULES) or ():
+            rule = entry.get("rule", "") if isinstance(entry, Mapping) else ""
             if rules is None or not rules.understands(rule):
                 yield rule
         for key, item in node.items():

@@ -1,8 +1,7 @@
-"""The schema of one version of a custom kind, as one value.
+"""The structural schema of one version of a custom kind.
 
-Models ``apiextensions-apiserver/pkg/apiserver/schema``. Rules of this file: a schema is the JSON
-data of ``openAPIV3Schema``, as a CustomResourceDefinition has it; it is made once a definition, and
-compared by identity.
+Models ``apiextensions-apiserver/pkg/apiserver/schema``. A schema wraps the ``openAPIV3Schema`` JSON
+of a CustomResourceDefinition. It is built once per definition and compared by identity.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from wavetank.model.api.custom import CustomResourceDefinition, CustomResourceVe
 from wavetank.model.api.wire import thaw
 
 Node = Mapping[str, Any]
-"""The schema of a value, ``{}`` where nothing is said of it."""
+"""The schema of one value; ``{}`` imposes no constraints."""
 
 NOTHING_SAID: Node = {}
 
@@ -26,18 +25,19 @@ EMBEDDED = "x-kubernetes-embedded-resource"
 RULES = "x-kubernetes-validations"
 
 HEAD = ("apiVersion", "kind", "metadata")
-"""What every object has, whatever its schema says."""
+"""The fields that every object has, regardless of its schema."""
 
 
 @frozen(eq=False)
 class Schema:
-    """What is said of the objects of a version.
+    """The schema and related settings of one version of a custom kind.
 
-    ``root``: of the whole object. ``keeps_all``: unknown fields stay
-    (``spec.preserveUnknownFields`` of old definitions). ``scale``: the paths of the scale
-    subresource by their names in the definition, empty without one. ``has_rules``: there are rules
-    in CEL. ``stored``: that of the version in storage, where it is another and nobody converts.
-    ``selectable``: the fields by which objects can be selected (``spec.color``).
+    - ``root``: the schema of the whole object.
+    - ``keeps_all``: whether unknown fields are kept (the legacy ``spec.preserveUnknownFields``).
+    - ``scale``: the scale subresource's JSON paths by field name; empty if it is not enabled.
+    - ``has_rules``: whether the schema contains CEL rules.
+    - ``stored``: the storage version's schema, if that is another version and no webhook converts.
+    - ``selectable``: the fields that field selectors may use, such as ``spec.color``.
     """
 
     root: Node
@@ -49,15 +49,17 @@ class Schema:
 
 
 def schema_of(definition: CustomResourceDefinition, version: CustomResourceVersion) -> Schema:
-    """The schema that the definition gives a version."""
-    said = thaw(version.rest.get("schema")) or {}
-    root = said.get("openAPIV3Schema") or NOTHING_SAID
+    """Build the schema of one version of a definition."""
+    validation = thaw(version.rest.get("schema")) or {}
+    root = validation.get("openAPIV3Schema") or NOTHING_SAID
     scale = thaw(version.subresources.get("scale")) or {}
     keeps_all = definition.spec.rest.get("preserveUnknownFields") is True or not root
     stored = None
     if not version.storage and "webhook" not in (definition.spec.rest.get("conversion") or ()):
-        kept = (schema_of(definition, each) for each in definition.spec.versions if each.storage)
-        stored = next(kept, None)
+        storage_schemas = (
+            schema_of(definition, each) for each in definition.spec.versions if each.storage
+        )
+        stored = next(storage_schemas, None)
     fields = version.rest.get("selectableFields") or ()
     selectable = tuple(each.get("jsonPath", "").removeprefix(".") for each in fields)
     return Schema(root, keeps_all, scale, _has(root, RULES), stored, selectable)
@@ -70,16 +72,16 @@ def _has(node: Any, key: str) -> bool:
 
 
 def of_field(node: Node, name: str) -> Node | None:
-    """The schema of a field or an entry of an object, None where there is no such field."""
+    """Return the schema of an object's field or map entry, or None if it is not declared."""
     found: Node | None = (node.get("properties") or {}).get(name)
     if found is not None:
         return found
-    others = node.get("additionalProperties")
-    if others is None or others is False:
+    additional = node.get("additionalProperties")
+    if additional is None or additional is False:
         return None
-    return others if isinstance(others, Mapping) else NOTHING_SAID
+    return additional if isinstance(additional, Mapping) else NOTHING_SAID
 
 
 def of_items(node: Node) -> Node:
-    """The schema of the items of a list."""
+    """Return the schema of a list's items."""
     return node.get("items") or NOTHING_SAID
