@@ -72,7 +72,7 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
     budget = Budget(pdb.spec.min_available, pdb.spec.max_unavailable)
     counted = budget_status(budget, [_guarded(pod, managers) for pod in pods], scales, evicted)
     if counted is None:
-        status, requeue_after = evolve(pdb.status, disruptions_allowed=0), None
+        status, again = evolve(pdb.status, disruptions_allowed=0), None
     else:
         kept = {name: pdb.status.disrupted_pods[name] for name in counted.disrupted}
         status = evolve(
@@ -84,12 +84,12 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
             disruptions_allowed=counted.disruptions_allowed,
             disrupted_pods=FrozenMap(kept),
         )
-        requeue_after = min((DELETION_TIMEOUT - evicted[name] for name in kept), default=None)
+        again = min((DELETION_TIMEOUT - evicted[name] for name in kept), default=None)
     if counted is None or status != pdb.status:  # a failed count is always written
         response = yield from write(view, pdb, status)
         if not response.ok:
             return again_after(response)
-    return Reconciled(requeue_after=requeue_after)
+    return Reconciled(requeue_after=again)
 
 
 def write(

@@ -77,9 +77,9 @@ def create_pods(
     yield from _expect(uid, len(pods), gone, now)
     failed = None
     for sent, pod in enumerate(pods, 1):
-        response: Response = yield Create(pod)
-        if not response.ok:
-            failed = response
+        made: Response = yield Create(pod)
+        if not made.ok:
+            failed = made
             yield Remember(_lowered((yield Recall()), uid, 1))
         if failed and ends_a_batch(sent):
             yield Remember(_lowered((yield Recall()), uid, len(pods) - sent))

@@ -124,10 +124,10 @@ def _as_shown(view: View, obj: KubeObject, owner: OwnerReference) -> str | None:
     place = next(places_of(view, obj, owner), None)
     if place is None:
         return HOLDS
-    entry = cached(view, *place)
-    if entry is None or entry.obj.metadata.uid != owner.uid:
+    shown = cached(view, *place)
+    if shown is None or shown.obj.metadata.uid != owner.uid:
         return None
-    return WAITS if waits_for_dependents(entry.obj) else HOLDS
+    return WAITS if waits_for_dependents(shown.obj) else HOLDS
 
 
 # -- reconciling one object ---------------------------------------------------------------------

@@ -87,11 +87,11 @@ def reconcile(view: View, key: str) -> Reconciling:
         return None
     remaining: dict[str, tuple[Any, ...]] = {}
     for kind in dict.fromkeys((Pod.kind, *kinds_in_namespaces(view))):
-        objects = yield from empty(kind, key)
-        if isinstance(objects, Response):
-            return again_after(objects)
-        if objects:
-            remaining[kind] = objects
+        found = yield from empty(kind, key)
+        if isinstance(found, Response):
+            return again_after(found)
+        if found:
+            remaining[kind] = found
         if Pod.kind in remaining:
             break
     # While waiting for pods the controller has counted nothing, so the conditions report no

@@ -154,14 +154,14 @@ def ready_of(node: Node) -> str:
 def _health(view: View, nodes: Sequence[Node], silent: set[str]) -> Iterator[Request]:
     """Yield writes that mark unresponsive nodes' conditions Unknown and their pods not ready."""
     for node in nodes:
-        name, status, ready = node.metadata.name, node.status, ready_of(node)
-        if name in silent and ready != "Unknown":
+        name, status, said = node.metadata.name, node.status, ready_of(node)
+        if name in silent and said != "Unknown":
             conditions = with_condition(status.conditions, READY, "Unknown", view.now)
             for each in conditions:
                 if each.type.endswith("Pressure"):
                     conditions = with_condition(conditions, each.type, "Unknown", view.now)
             yield view.update_status(evolve(node, status=evolve(status, conditions=conditions)))
-        elif ready != "Unknown":
+        elif said != "Unknown":
             continue
         for pod in view.on_node(Pod, name):
             if pod.status.ready:

@@ -62,5 +62,5 @@ def seconds_between(state: ZoneState, size: int, large: int) -> int | None:
 
 def is_full_disruption(states: Iterable[ZoneState]) -> bool:
     """Return whether all zones are fully disrupted, which suggests a control plane fault."""
-    all_states = tuple(states)
-    return bool(all_states) and all(state is ZoneState.FULL for state in all_states)
+    found = tuple(states)
+    return bool(found) and all(state is ZoneState.FULL for state in found)

@@ -118,22 +118,20 @@ def _one(pod: Pod, kind: str, source: Any, name: str) -> Iterator[Reference]:
 def read(references: Iterable[Reference], granted: tuple[str, ...]) -> Program[Ask, Any, Found]:
     """Read the referenced objects. Names in ``granted`` are assumed to exist and are not read."""
     versions: Versions = FrozenMap()
-    for reference in dict.fromkeys(references):
-        if reference.name in granted:
+    for each in dict.fromkeys(references):
+        if each.name in granted:
             continue
-        response: Response = yield Get(reference.kind, reference.key)
-        if response.ok:
-            lacking = [
-                key for key in reference.entries if key not in _entries(response.obj, reference)
-            ]
-            if lacking and not reference.optional:
-                return Found(versions, f"couldn't find key {lacking[0]} in {reference.name}")
-            versions = versions.set(reference.name, response.resource_version)
-        elif response.code != 404:
-            return Found(versions, f"{reference.name}: {response.reason}")
-        elif not reference.optional:
-            name = reference.key.partition("/")[2]
-            return Found(versions, f'{reference.kind.lower()} "{name}" not found')
+        answer: Response = yield Get(each.kind, each.key)
+        if answer.ok:
+            lacking = [key for key in each.entries if key not in _entries(answer.obj, each)]
+            if lacking and not each.optional:
+                return Found(versions, f"couldn't find key {lacking[0]} in {each.name}")
+            versions = versions.set(each.name, answer.resource_version)
+        elif answer.code != 404:
+            return Found(versions, f"{each.name}: {answer.reason}")
+        elif not each.optional:
+            name = each.key.partition("/")[2]
+            return Found(versions, f'{each.kind.lower()} "{name}" not found')
     return Found(versions)
 
 
