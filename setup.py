@@ -14,6 +14,7 @@ setup(
     ],
     package_data={
         "": ["py.typed", "*.html", "*.css", "*.js", "*.yaml"],
+        "wavetank.compat": ["aliases.txt"],
         "wavetank.examples": ["**/*.py", "**/*.yaml"],
         "wavetank.saved": ["*.json"],
     },

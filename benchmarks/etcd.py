@@ -12,11 +12,11 @@ from time import process_time
 from steps import STEPS, steps_a_second
 
 from wavetank.conform.etcd.campaign import WITH_QUOTA, compare, connected
-from wavetank.conform.etcd.real_server import find_binary
 from wavetank.conform.etcd.releases import model_as
 from wavetank.extensions import invariants_for
-from wavetank.histories import read_history
+from wavetank.histories.jepsen import read_history
 from wavetank.invariants.histories.recorded import check
+from wavetank.real_etcd.server import find_binary
 from wavetank.worlds import layer_named
 
 PORCUPINE = 0.64 / 102

@@ -4,7 +4,7 @@ import subprocess
 from functools import cache
 from pathlib import Path
 
-from wavetank.bad_input import BadInput
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import read_trace
 
 TRACES = Path(__file__).parents[1] / "traces"

@@ -11,9 +11,8 @@ from collections.abc import Iterable, Iterator
 from itertools import count
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.defects.bank import put_back
-from wavetank.histories import History
+from wavetank.histories.jepsen import History
 from wavetank.invariants.histories.recorded import Operation, Specification
 from wavetank.model.api.kinds import store_key, store_prefix
 from wavetank.model.apiserver.requests import Get, List, Response
@@ -22,7 +21,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action, Layer
-from wavetank.runs.replay import defect_of
+from wavetank.support.errors import BadInput
+from wavetank.traces.replay import defect_of
 from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
 

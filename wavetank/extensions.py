@@ -21,13 +21,13 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.additions import check_invariants, is_ours, place_of_error, short_name
-from wavetank.bad_input import BadInput, nearest, shortened
+from wavetank.contracts.additions import check_invariants, is_ours, place_of_error, short_name
 from wavetank.invariants.invariant import Invariant, declared
 from wavetank.model.program import NoProgram
 from wavetank.model.world import Action, Layer
 from wavetank.runs.failure import OF_EVERY_WORLD
-from wavetank.shipped import shipped
+from wavetank.support.bundled_files import shipped
+from wavetank.support.errors import BadInput, nearest, shortened
 from wavetank.worlds import SHIPPED, invariants_of, is_extended, layer_named, world_names
 
 MOVED = ("model", "invariants")

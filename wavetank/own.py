@@ -22,7 +22,7 @@ from attrs import evolve as evolve
 from attrs import field as field
 from attrs import frozen as frozen
 
-from wavetank.additions import (
+from wavetank.contracts.additions import (
     check_controller,
     check_layer,
     check_looks,
@@ -30,7 +30,7 @@ from wavetank.additions import (
     place_of_caller,
     try_rule,
 )
-from wavetank.bad_input import BadInput
+from wavetank.contracts.scheduler_plugins import checked
 from wavetank.defects.bank import put_defect
 from wavetank.defects.defect import Defect as Defect
 from wavetank.defects.defect import Replacement as Replacement
@@ -141,7 +141,7 @@ from wavetank.model.world import Steps as Steps
 from wavetank.model.world import Transition as Transition
 from wavetank.model.worlds.full_world import FullConfig as FullConfig
 from wavetank.model.worlds.full_world import FullWorld as FullWorld
-from wavetank.scheduler_plugins import checked
+from wavetank.support.errors import BadInput
 from wavetank.views.scene import Arrow as Arrow
 from wavetank.views.scene import Card as Card
 from wavetank.views.scene import Fact as Fact

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.model.client.controller import Controller
 from wavetank.model.world import Layer, Row
+from wavetank.support.errors import BadInput, nearest, shortened
 
 if TYPE_CHECKING:
     from wavetank.views.scene import Scene
@@ -72,8 +72,8 @@ def _served(place: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
 
 def _served_with(place: str, controllers: tuple[Controller, ...]) -> Layer[Any]:
     """What clients from outside write is held to rules in CEL too, where somebody can read them."""
-    from wavetank.cel_rules import cel_rules
     from wavetank.model.apiserver.admission.config import Admission
+    from wavetank.support.cel import cel_rules
 
     layer: Layer[Any] = _named(place)(controllers, admission=Admission(rules=cel_rules()))
     return layer
@@ -197,8 +197,8 @@ SHIPPED = (
         OF_RAFT,
         "wavetank.views.raft",
         look=20_000,
-        variants="wavetank.hunts.raft_variants:VARIANTS",
-        swarm="wavetank.hunts.raft_variants:drawn",
+        variants="wavetank.variants.raft:VARIANTS",
+        swarm="wavetank.variants.raft:drawn",
     ),
     World(
         "etcd",
@@ -206,8 +206,8 @@ SHIPPED = (
         OF_ETCD,
         "wavetank.views.etcd",
         look=15_000,
-        variants="wavetank.hunts.etcd_variants:VARIANTS",
-        swarm="wavetank.hunts.etcd_variants:drawn",
+        variants="wavetank.variants.etcd:VARIANTS",
+        swarm="wavetank.variants.etcd:drawn",
     ),
     World(
         "kube",
@@ -215,8 +215,8 @@ SHIPPED = (
         OF_KUBE,
         "wavetank.views.kube",
         has_controllers=True,
-        variants="wavetank.hunts.kube_variants:VARIANTS",
-        swarm="wavetank.hunts.kube_swarm:drawn",
+        variants="wavetank.variants.kube:VARIANTS",
+        swarm="wavetank.variants.kube_swarm:drawn",
     ),
     World(
         "network",
@@ -225,7 +225,7 @@ SHIPPED = (
         "wavetank.views.network",
         has_controllers=True,
         look=2_000,
-        variants="wavetank.hunts.network_variants:VARIANTS",
+        variants="wavetank.variants.network:VARIANTS",
     ),
     World(
         "full",
@@ -234,8 +234,8 @@ SHIPPED = (
         "wavetank.views.full",
         has_controllers=True,
         look=2_000,
-        variants="wavetank.hunts.full_variants:VARIANTS",
-        swarm="wavetank.hunts.full_variants:drawn",
+        variants="wavetank.variants.full:VARIANTS",
+        swarm="wavetank.variants.full:drawn",
     ),
     World(
         "operations",
@@ -264,7 +264,7 @@ SHIPPED = (
         "wavetank.views.served",
         has_controllers=True,
         is_hunted=False,
-        variants="wavetank.hunts.served_variants:VARIANTS",
+        variants="wavetank.variants.served:VARIANTS",
     ),
     World(
         "served-full",

@@ -4,7 +4,6 @@ import pytest
 
 from tests.check.pairs import SERVICE, budget, doing, job, nodes, shop
 from tests.check.test_shown import LIMIT, small
-from wavetank.bad_input import BadInput
 from wavetank.checks.applied import as_installed
 from wavetank.checks.checks import static_causes
 from wavetank.checks.days import ordinary_days
@@ -16,6 +15,7 @@ from wavetank.cli import main
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.model.evolve import evolve
 from wavetank.model.worlds.kube import KUBE
+from wavetank.support.errors import BadInput
 
 
 def read(text: str):

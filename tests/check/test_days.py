@@ -11,7 +11,7 @@ from wavetank.checks.outcomes import joined
 from wavetank.checks.plans import Kind
 from wavetank.checks.world import config_of
 from wavetank.manifests import read_manifests
-from wavetank.runs.replay import replay
+from wavetank.traces.replay import replay
 
 NODE = """
 apiVersion: v1

@@ -7,11 +7,11 @@ import pytest
 
 from wavetank.checks.causes import Weight
 from wavetank.checks.checks import check, static_causes
-from wavetank.checks.deadline import TimeIsUp, deadline
 from wavetank.checks.placement import place
 from wavetank.checks.world import config_of
 from wavetank.cli import main
 from wavetank.manifests import read_manifests
+from wavetank.support.deadlines import TimeIsUp, deadline
 
 FOUND = Path(__file__).parents[1] / "found" / "manifests"
 

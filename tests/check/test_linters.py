@@ -6,7 +6,6 @@ import pytest
 
 from tests.check.pairs import PAIRS, REFUSALS, Pair
 from tests.docs.linters import PAGE, page
-from wavetank.bad_input import BadInput
 from wavetank.checks.checks import static_causes
 from wavetank.checks.days import ordinary_days
 from wavetank.checks.linters import NO_HARM, NO_OUTCOME, REFUSED, SHOWN, linted_as
@@ -17,6 +16,7 @@ from wavetank.checks.suspicions import suspicions
 from wavetank.checks.trials import trials
 from wavetank.checks.world import config_of
 from wavetank.manifests import read_manifests
+from wavetank.support.errors import BadInput
 
 
 def told(tmp_path: Path, pair: Pair, text: str) -> set[str]:

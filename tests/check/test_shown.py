@@ -15,7 +15,7 @@ from wavetank.checks.suspicions import suspicions
 from wavetank.checks.world import config_of
 from wavetank.cli import main
 from wavetank.manifests.read import read_manifests, read_manifests_text
-from wavetank.runs.replay import replay
+from wavetank.traces.replay import replay
 
 
 def read(text: str):

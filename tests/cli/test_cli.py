@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from tests.apart import Done
-from wavetank.bad_input import BadInput
 from wavetank.cli import COMMANDS, main
 from wavetank.hunts.order import Order
+from wavetank.support.errors import BadInput
 
 ROOT = Path(__file__).parents[2]
 

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from wavetank.bad_input import BadInput
-from wavetank.conform.etcd.real_server import find_binary
 from wavetank.conform.etcd.releases import DIFFERENCES, model_as
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.model.etcd.requests import Put, Txn
+from wavetank.real_etcd.server import find_binary
+from wavetank.support.errors import BadInput
 
 
 @pytest.fixture(scope="module")

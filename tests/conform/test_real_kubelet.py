@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.kubelet.disturbed import broken_when_disturbed
 from wavetank.conform.kubelet.modelled import first_unexplained, what_differs
 from wavetank.conform.kubelet.stories import read_stories, written
+from wavetank.support.errors import BadInput
 
 RECORDED = Path(__file__).parent / "recorded" / "kubelet_1.34.jsonl.gz"
 

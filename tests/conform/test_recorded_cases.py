@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.json_lines import json_lines
 from wavetank.conform.kubernetes.apiserver import run_sequence
 from wavetank.conform.kubernetes.baseline import mark
 from wavetank.conform.kubernetes.record.cases import read_cases
 from wavetank.conform.kubernetes.recording import read_recording
 from wavetank.model.apiserver.release import RELEASES, V1_20
+from wavetank.support.errors import BadInput
 
 RECORDED = Path(__file__).with_name("recorded")
 LONG = ("all-addresses", "-families", "evict-crowded", "of-all-kinds")

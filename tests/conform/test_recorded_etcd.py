@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.etcd.recording import first_difference, read_sequences
 from wavetank.conform.json_lines import json_lines, new_recording
 from wavetank.defects.bank import defect_named, put_back
+from wavetank.support.errors import BadInput
 
 RECORDED = Path(__file__).parent / "etcd" / "etcd_3.5.1.jsonl.gz"
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.kubernetes.apiserver import run_sequence
 from wavetank.conform.kubernetes.recording import read_recording, sequence_of
 from wavetank.model.apiserver.release import V1_34
+from wavetank.support.errors import BadInput
 
 RECORDED = Path(__file__).with_name("recorded")
 

@@ -4,11 +4,11 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.raft.directive import Argument, parse_directive
 from wavetank.conform.raft.go_text import CannotParse, parse_bool, parse_int, parse_uint, quote
 from wavetank.conform.raft.raft import find_scripts, run_script
 from wavetank.conform.raft.script import Block, read_script
+from wavetank.support.errors import BadInput
 
 
 def _read(tmp_path: Path, text: str) -> tuple[Block, ...]:

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.cluster.modelled import first_difference, rehearsed
 from wavetank.conform.cluster.scripts import read_script
 from wavetank.conform.cluster.stories import read_stories
+from wavetank.support.errors import BadInput
 
 HERE = Path(__file__).parent
 SCRIPT = f"""

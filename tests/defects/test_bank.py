@@ -5,12 +5,12 @@ from pathlib import Path
 import pytest
 
 from tests.shipped_traces import shipped_traces
-from wavetank.bad_input import BadInput
 from wavetank.defects.bank import all_defects, defect_named, is_own, put_back
 from wavetank.defects.defect import Anomaly, Defect, Replacement
 from wavetank.model.raft import commit
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.log import Entry, Log
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import read_trace
 
 LOG = Log((Entry(1, 1),))

@@ -7,7 +7,6 @@ from random import Random
 import pytest
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.defects.bank import put_back
 from wavetank.drivers.choice import Choice
 from wavetank.drivers.corpus import read_corpus, write_corpus
@@ -27,7 +26,8 @@ from wavetank.model.worlds.kube import KUBE
 from wavetank.model.worlds.raft import RAFT
 from wavetank.runs.run import Run, refusal
 from wavetank.runs.shrink import shrink
-from wavetank.shipped import shipped
+from wavetank.support.bundled_files import shipped
+from wavetank.support.errors import BadInput
 from wavetank.traces.keep import Meanwhile, keep
 from wavetank.traces.trace_file import read_trace
 

@@ -2,15 +2,15 @@
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.extensions import invariants_for
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.hunt import Progress, hunt
 from wavetank.hunts.order import Order
-from wavetank.runs.replay import replay, replay_clean
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
+from wavetank.support.errors import BadInput
+from wavetank.traces.replay import replay, replay_clean
 from wavetank.worlds import layer_named
 
 STEPS = Budget(steps=20_000)

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.hunts.kill_table import Shot, Shots, figures
+from wavetank.support.errors import BadInput
 
 QUICKLY = ("--seeds", "2", "--budget", "3000", "--no-shrink")
 

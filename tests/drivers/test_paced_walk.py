@@ -9,13 +9,13 @@ from wavetank.drivers.fair_work import FairWork, Roles
 from wavetank.drivers.moments import Moment
 from wavetank.drivers.paced_walk import PacedWalk
 from wavetank.drivers.pool import Pool
-from wavetank.hunts.small_worlds import ROLLING, quiet
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import DEFAULT_FAULTS, web_deployment
 from wavetank.model.cluster.work import CatchUp, Receive
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
+from wavetank.variants.building_blocks import ROLLING, quiet
 
 COLD = quiet(web_deployment(1), nodes=1, faults=DEFAULT_FAULTS, warm_up=0, controllers=ROLLING)
 

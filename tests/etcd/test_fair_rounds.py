@@ -3,7 +3,6 @@
 from attrs import evolve
 
 from wavetank.extensions import invariants_for
-from wavetank.hunts.etcd_variants import CHANGING, VARIANTS
 from wavetank.invariants.checker import Checker
 from wavetank.model.etcd.client_actions import AskFor, Put
 from wavetank.model.etcd.cluster import EtcdConfig
@@ -14,6 +13,7 @@ from wavetank.model.etcd.watch_actions import OpenWatch
 from wavetank.model.raft.group.rules import Compact, Cut, TimeOut
 from wavetank.model.worlds.etcd import ETCD
 from wavetank.runs.run import Run
+from wavetank.variants.etcd import CHANGING, VARIANTS
 
 
 def test_a_client_gives_up_when_its_server_gets_the_write_in_a_snapshot() -> None:

@@ -7,7 +7,6 @@ import pytest
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.defects.defect import Replacement
 from wavetank.extensions import invariants_for
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.etcd.leases import leases_expire
 from wavetank.model.etcd import client_actions as client
@@ -33,6 +32,7 @@ from wavetank.model.raft.group.rules import Crash, Isolate, Restart, Tick, TimeO
 from wavetank.model.world import Action, Transition
 from wavetank.model.worlds.etcd import ETCD
 from wavetank.runs.run import Run
+from wavetank.variants.etcd import VARIANTS
 
 CHECKER = Checker.of(ETCD, invariants_for(ETCD))
 ONE, TWO = "client 1", "client 2"

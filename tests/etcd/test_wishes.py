@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from wavetank.extensions import invariants_for
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.etcd.specification import KeySpace, answer_to
 from wavetank.invariants.etcd.watches import streams_are_bounded_and_end
@@ -22,6 +21,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.rules import TimeOut
 from wavetank.model.worlds.etcd import ETCD
 from wavetank.runs.run import Run
+from wavetank.variants.etcd import VARIANTS
 
 CLIENT = "client 1"
 

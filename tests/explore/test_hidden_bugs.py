@@ -9,7 +9,6 @@ import pytest
 from attrs import evolve, frozen
 
 from tests.explore.questions import asking, invariant
-from wavetank.bad_input import BadInput
 from wavetank.explore.bounds import question_of
 from wavetank.explore.explore import explore
 from wavetank.explore.search import Limits, Means
@@ -20,6 +19,7 @@ from wavetank.model.raft.group.links import Deliver
 from wavetank.model.renaming import Symmetry
 from wavetank.model.world import Action, Component, Layer, Rule, Transition
 from wavetank.report.explored import verdict
+from wavetank.support.errors import BadInput
 
 Who = NewType("Who", int)
 ALIKE = Symmetry("counters", Who, lambda start: start.counts)

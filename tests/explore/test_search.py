@@ -12,12 +12,12 @@ import pytest
 from attrs import evolve, frozen
 
 from tests.explore.questions import invariant
-from wavetank.bad_input import BadInput
 from wavetank.explore.explore import explore
 from wavetank.explore.fingerprints import Fingerprinter
 from wavetank.explore.search import Limits, Means, Searched, shifts
 from wavetank.explore.space import Question
 from wavetank.model.world import Action, Component, Layer, Rule, Transition
+from wavetank.support.errors import BadInput
 
 Dials = tuple[int, ...]
 

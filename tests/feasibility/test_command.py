@@ -9,11 +9,11 @@ import pytest
 import yaml
 
 from tests.feasibility.clusters import HOST, REQUIRED, ZONE, problem
-from wavetank.bad_input import BadInput
 from wavetank.cli import main
 from wavetank.invariants.feasibility.grouping import shape_of
 from wavetank.manifests import read_manifests
 from wavetank.manifests.dump import read_dump
+from wavetank.support.errors import BadInput
 
 Ask = Callable[..., tuple[int, str]]
 WEB = {"matchLabels": {"app": "web"}}

@@ -1,12 +1,12 @@
 """One member of etcd that loses power, below a control plane without a scheduler."""
 
 from wavetank.extensions import invariants_for
-from wavetank.hunts.full_variants import VARIANTS
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.users import Scale
 from wavetank.model.raft.group.rules import Apply, Crash, Restart, Sync, TimeOut
 from wavetank.model.worlds.full import FULL, ElectFirst, WorkOff
 from wavetank.runs.run import Run
+from wavetank.variants.full import VARIANTS
 
 
 def test_a_lone_member_serves_no_read_before_it_knows_what_it_had_committed() -> None:

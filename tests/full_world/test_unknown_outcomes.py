@@ -6,7 +6,6 @@ import pytest
 from attrs import evolve
 
 from wavetank.extensions import invariants_for
-from wavetank.hunts.small_worlds import quiet, web_replica_set
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.failures import LoseAnswer
 from wavetank.model.cluster.over_etcd import begin_list
@@ -17,6 +16,7 @@ from wavetank.model.world import Action
 from wavetank.model.worlds.full import FULL, ConnectApiServer, ElectFirst, TimeOutWrite, WorkOff
 from wavetank.model.worlds.full_world import FullConfig, FullWorld
 from wavetank.runs.run import Run
+from wavetank.variants.building_blocks import quiet, web_replica_set
 
 SETS, SCHEDULER = "replicaset-controller", "scheduler"
 

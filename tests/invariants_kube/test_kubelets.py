@@ -10,7 +10,6 @@ import pytest
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.extensions import invariants_for
-from wavetank.hunts.machine_variants import VARIANTS
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.clock import PassUntilDue
 from wavetank.model.cluster.users import Apply, DeletePod
@@ -31,6 +30,7 @@ from wavetank.model.machines.commands import KillPod
 from wavetank.model.world import Action
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
+from wavetank.variants.kubelet import VARIANTS
 
 WISHES: dict[str, dict[int, Action]] = {
     "lives": {14: DeletePod("default/web"), 15: DeletePod("default/leak")},

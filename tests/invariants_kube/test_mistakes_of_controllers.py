@@ -7,8 +7,6 @@ import pytest
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.extensions import invariant_named, invariants_for
-from wavetank.hunts.kube_variants import VARIANTS
-from wavetank.hunts.small_worlds import ROLLING, quiet, with_spec
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.admission import no_quota_is_overdrawn
 from wavetank.invariants.kube.services import a_service_keeps_its_address
@@ -30,6 +28,8 @@ from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.references import Reference
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
+from wavetank.variants.building_blocks import ROLLING, quiet, with_spec
+from wavetank.variants.kube import VARIANTS
 
 
 def gives(value):

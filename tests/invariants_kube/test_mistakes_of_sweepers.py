@@ -4,8 +4,6 @@ import pytest
 
 from wavetank.defects.bank import defect_named
 from wavetank.extensions import invariant_named
-from wavetank.hunts.kube_variants import VARIANTS
-from wavetank.hunts.small_worlds import owned, web_replica_set
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.rare_wishes import SwitchOff
@@ -14,6 +12,8 @@ from wavetank.model.cluster.work import CatchUp, Reconcile
 from wavetank.model.evolve import evolve
 from wavetank.model.worlds.kube import KUBE
 from wavetank.runs.run import Run
+from wavetank.variants.building_blocks import owned, web_replica_set
+from wavetank.variants.kube import VARIANTS
 
 COLLECTOR = "garbage-collector"
 WORKS = 3 * [CatchUp("database-operator")]

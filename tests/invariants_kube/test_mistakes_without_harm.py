@@ -8,8 +8,6 @@ from wavetank.drivers.failures import Failures
 from wavetank.drivers.paced_walk import PacedWalk
 from wavetank.drivers.pool import Pool
 from wavetank.extensions import invariant_named
-from wavetank.hunts.kube_swarm import drawn
-from wavetank.hunts.machine_variants import object_of
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Delete
@@ -23,6 +21,8 @@ from wavetank.model.kubelet.references import Found
 from wavetank.model.worlds.kube import KUBE
 from wavetank.model.worlds.network import NETWORK
 from wavetank.runs.run import Run
+from wavetank.variants.kube_swarm import drawn
+from wavetank.variants.kubelet import object_of
 
 COLLECTOR, BUDGETS = "garbage-collector", "disruption-controller"
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.runs.replay import replay
+from wavetank.traces.replay import replay
 from wavetank.traces.trace_file import read_trace
 
 ALARMS = sorted((Path(__file__).parent / "alarms").glob("*.json"))

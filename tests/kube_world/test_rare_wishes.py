@@ -3,8 +3,6 @@
 import pytest
 from attrs import evolve
 
-from wavetank.hunts.controller_variants import pools
-from wavetank.hunts.small_worlds import quiet
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
@@ -20,6 +18,8 @@ from wavetank.model.cluster.rare_wishes import (
 from wavetank.model.cluster.users import Drain, RollOut
 from wavetank.model.worlds.fair_round import fair_round
 from wavetank.model.worlds.kube import KUBE
+from wavetank.variants.building_blocks import quiet
+from wavetank.variants.controllers import pools
 
 WEB = quiet(web_deployment(1), wishes=2, rare_wishes=True)
 

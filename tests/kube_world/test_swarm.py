@@ -4,10 +4,10 @@ from random import Random
 
 import pytest
 
-from wavetank.hunts.kube_swarm import drawn, subjects
 from wavetank.model.worlds.kube import KUBE
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import dump_trace, load_trace
+from wavetank.variants.kube_swarm import drawn, subjects
 
 
 @pytest.mark.parametrize("subject", subjects())

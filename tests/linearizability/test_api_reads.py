@@ -16,7 +16,7 @@ from wavetank.defects.bank import defect_named, put_back
 from wavetank.defects.kube.a4_bookmark_ahead_of_events import WITH_READER
 from wavetank.drivers.random_walk import episodes
 from wavetank.extensions import invariants_for
-from wavetank.histories import History
+from wavetank.histories.jepsen import History
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.histories.recorded import check
 from wavetank.model.cluster.work import CatchUp, Reconcile, Send

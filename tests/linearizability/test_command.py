@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from wavetank.cli import main
-from wavetank.histories import read_history
+from wavetank.histories.jepsen import read_history
 from wavetank.invariants.histories.conflict import conflict
 
 STALE = """\

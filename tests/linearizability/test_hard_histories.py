@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from wavetank.cli import main
-from wavetank.histories import history_of
+from wavetank.histories.jepsen import history_of
 from wavetank.invariants.histories import recorded
 from wavetank.invariants.histories.conflict import conflict
 from wavetank.invariants.histories.models import REGISTER, TEXTS

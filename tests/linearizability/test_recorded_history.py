@@ -11,10 +11,10 @@ from attrs import evolve
 from hypothesis import given
 from hypothesis import strategies as st
 
-from wavetank.bad_input import BadInput
-from wavetank.histories import read_history
+from wavetank.histories.jepsen import read_history
 from wavetank.invariants.histories.models import REGISTER, TEXTS
 from wavetank.invariants.histories.recorded import Operation, check, first_unexplained
+from wavetank.support.errors import BadInput
 
 HISTORIES = Path(__file__).parents[3] / "shared" / "conformance" / "histories"
 needs_histories = pytest.mark.skipif(

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.manifests.read import read_manifests, read_manifests_text
+from wavetank.support.errors import BadInput
 
 INPUTS = Path(__file__).parent / "inputs"
 FOUND = Path(__file__).parents[3] / "shared" / "found" / "manifests"

@@ -8,7 +8,6 @@ from textwrap import dedent
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.cli import main
 from wavetank.mutants import campaign
 from wavetank.mutants.campaign import (
@@ -22,6 +21,7 @@ from wavetank.mutants.judges import files_that_test
 from wavetank.mutants.looks import Case, Verdict
 from wavetank.mutants.mutations import mutations_of
 from wavetank.mutants.schemata import Probes, switch_on, with_switches
+from wavetank.support.errors import BadInput
 
 FITS = dedent(
     '''\

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from attrs import evolve
 
-from wavetank.hunts.network_variants import VARIANTS
 from wavetank.invariants.network.proxies import every_node_knows_every_service
 from wavetank.invariants.network.requests import (
     a_client_keeps_its_pod,
@@ -24,6 +23,7 @@ from wavetank.model.machines.forwarding import NO_RULES
 from wavetank.model.services.outcome import ANSWERED, LOST, Outcome, Requested
 from wavetank.model.sorts import Uid
 from wavetank.model.worlds.network import NETWORK
+from wavetank.variants.network import VARIANTS
 
 DOORS: ControlPlane = NETWORK.start(VARIANTS["doors"])
 ASK = Ask("n1", "web.default:80")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from wavetank.hunts.network_variants import service
 from wavetank.model.api.node import Node
 from wavetank.model.api.service import Endpoint, EndpointConditions, ServicePort
 from wavetank.model.api.wire import Rest, freeze
@@ -18,6 +17,7 @@ from wavetank.model.services.nearness import near
 from wavetank.model.services.outcome import Continued, Outcome, Requested
 from wavetank.model.world import Action
 from wavetank.model.worlds.network import NETWORK, NetworkConfig
+from wavetank.variants.network import service
 
 
 def at(zone: str, node: str = "", *, ready: bool = True, hinted: bool = True) -> Endpoint:

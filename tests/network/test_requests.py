@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from wavetank.hunts.network_variants import VARIANTS, on_nodes, service
 from wavetank.model.api.service import ServicePort
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import web_deployment
@@ -19,6 +18,7 @@ from wavetank.model.services.outcome import ANSWERED, LOST, REFUSED, Outcome, Re
 from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 from wavetank.model.worlds.network import NETWORK, NetworkConfig
+from wavetank.variants.network import VARIANTS, on_nodes, service
 
 
 class Cluster:

@@ -10,7 +10,6 @@ import pytest
 pytest.importorskip("h11", reason="pip install h11")
 pytest.importorskip("time_machine", reason="pip install time-machine")
 
-from wavetank.bad_input import BadInput
 from wavetank.hunts.budget import Budget
 from wavetank.operators.agenda import Agenda
 from wavetank.operators.errands import whole_lives
@@ -19,9 +18,10 @@ from wavetank.operators.life import Outcome, live
 from wavetank.operators.loop import ModelledLoop
 from wavetank.operators.plan import Plan, plan_of
 from wavetank.operators.program import Program
-from wavetank.runs.replay import replay
 from wavetank.serve.cluster import config_of
 from wavetank.serve.fate import WRITES, Fate, Oddity
+from wavetank.support.errors import BadInput
+from wavetank.traces.replay import replay
 from wavetank.traces.trace_file import dump_trace, load_trace
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "operator"

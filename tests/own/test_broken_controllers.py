@@ -9,8 +9,8 @@ import pytest
 from wavetank.checks import days
 from wavetank.hunts import hunt
 from wavetank.model import program
-from wavetank.runs import replay
 from wavetank.runs.failure import watched
+from wavetank.traces import replay
 
 CONTROLLER = """from wavetank.own import Deployment, Reconciled, add_controller, controller
 

@@ -12,12 +12,12 @@ import pytest
 from attrs import evolve
 
 from tests.shipped_traces import shipped_traces
-from wavetank.bad_input import BadInput
 from wavetank.checks.world import config_of
 from wavetank.manifests import read_manifests
 from wavetank.report.page import SCRIPTS, page, write_page
 from wavetank.report.story_data import story_data
-from wavetank.runs.replay import replay
+from wavetank.support.errors import BadInput
+from wavetank.traces.replay import replay
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named

@@ -6,10 +6,9 @@ import pytest
 
 from tests.controllers.conftest import Driven
 from tests.whatif.dumps import attaches, decoded, node, pods, with_disk
-from wavetank.bad_input import BadInput
+from wavetank.contracts.scheduler_plugins import checked
 from wavetank.defects.kube.f11_cascade import HIGH
 from wavetank.extensions import invariant_named
-from wavetank.hunts.scheduler_variants import APART, TWO_SCHEDULERS, in_zones, web_pod
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.wire import Rest
 from wavetank.model.client.life import due
@@ -21,7 +20,8 @@ from wavetank.model.scheduler.scheduler import scheduler
 from wavetank.model.worlds.kube import KUBE, kube_layer
 from wavetank.own import Plugin, Refusal, Wait
 from wavetank.runs.run import Run
-from wavetank.scheduler_plugins import checked
+from wavetank.support.errors import BadInput
+from wavetank.variants.scheduler import APART, TWO_SCHEDULERS, in_zones, web_pod
 
 NO = Refusal(("no",))
 

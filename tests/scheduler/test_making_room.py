@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from wavetank.defects.kube.f11_cascade import HIGH, crowded
-from wavetank.hunts.kube_variants import important
 from wavetank.model.api.meta import condition, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
@@ -16,6 +15,7 @@ from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.world import Action
 from wavetank.model.worlds.fair_round import fair_round
 from wavetank.model.worlds.kube import KUBE
+from wavetank.variants.kube import important
 
 FULL = crowded(
     {"n1": 500},

@@ -19,7 +19,6 @@ from tests.whatif.dumps import (
     thing,
     with_disk,
 )
-from wavetank.bad_input import BadInput
 from wavetank.invariants.kube.pods import why_not_on
 from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.api.meta import key_of
@@ -31,6 +30,7 @@ from wavetank.model.scheduler.decision import decide, nodes_to_find
 from wavetank.model.scheduler.memory import Memory
 from wavetank.model.scheduler.profile import CURRENT, Profile, profile_of
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
+from wavetank.support.errors import BadInput
 
 TWO = node("n1"), node("n2", zone="b")
 

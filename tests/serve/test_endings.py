@@ -13,9 +13,9 @@ from wavetank.model.apiserver.atomic import handle
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.clients import Call
-from wavetank.runs.replay import replay
 from wavetank.serve.cluster import empty_cluster
 from wavetank.serve.session import Session
+from wavetank.traces.replay import replay
 
 CONFIGS = "/api/v1/namespaces/default/configmaps"
 

@@ -7,16 +7,16 @@ from typing import Any
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
-from wavetank.runs.replay import replay
 from wavetank.serve.again import partings, requests_of
 from wavetank.serve.cluster import empty_cluster, with_faults
 from wavetank.serve.faults import Chosen, Faults, parse_fault
 from wavetank.serve.replicated import ReplicatedSession
 from wavetank.serve.session import LAGS, Session
+from wavetank.support.errors import BadInput
+from wavetank.traces.replay import replay
 from wavetank.traces.trace_file import dump_trace, load_trace
 
 NOTES = "/api/v1/namespaces/default/configmaps"

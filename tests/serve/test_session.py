@@ -10,11 +10,11 @@ from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
 from wavetank.model.digest import digest
-from wavetank.runs.replay import replay
 from wavetank.runs.run import digests_along
 from wavetank.serve.cluster import empty_cluster
 from wavetank.serve.replicated import ReplicatedSession
 from wavetank.serve.session import Session
+from wavetank.traces.replay import replay
 from wavetank.traces.trace_file import dump_trace, load_trace
 
 PODS = "/api/v1/namespaces/default/pods"

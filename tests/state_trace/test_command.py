@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.cli import conform_trace
 from wavetank.conform.raft_trace.record import Plan, record
 from wavetank.conform.raft_trace.write import as_lines
+from wavetank.support.errors import BadInput
 
 
 def run(*arguments: str) -> int:

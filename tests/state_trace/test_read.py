@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.raft_trace.event import Event, TraceMessage, differences
 from wavetank.conform.raft_trace.read import parse_trace, read_trace
 from wavetank.conform.raft_trace.record import Plan, record
 from wavetank.conform.raft_trace.write import as_line, as_lines
+from wavetank.support.errors import BadInput
 
 EVENT: dict[str, Any] = {
     "name": "SendAppendEntriesRequest",

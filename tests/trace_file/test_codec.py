@@ -8,7 +8,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from wavetank.bad_input import BadInput
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.meta import ObjectMeta
@@ -17,6 +16,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.group import RaftConfig
+from wavetank.support.errors import BadInput
 from wavetank.traces.codec import build, plain
 
 WEBSITE = CustomResource(

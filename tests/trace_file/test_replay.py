@@ -6,8 +6,8 @@ from attrs import evolve
 from wavetank.defects.bank import put_back
 from wavetank.hunts.order import Order
 from wavetank.model.raft.group.rules import Apply, Deliver, Sync
-from wavetank.runs.replay import defect_of, rebase, replay, replay_clean
 from wavetank.runs.run import digests_along
+from wavetank.traces.replay import defect_of, rebase, replay, replay_clean
 from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
 

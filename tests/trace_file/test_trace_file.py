@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.group import RaftConfig
 from wavetank.model.raft.group.rules import Crash, Deliver, Sync, TimeOut
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import dump_trace, load_trace, read_trace, save_trace, trace_name
 

@@ -20,12 +20,12 @@ from tests.whatif.dumps import (
     thing,
 )
 from tests.whatif.test_whatif import ONE_MAY_GO, TWO, whatif
-from wavetank.checks.deadline import TimeIsUp
 from wavetank.cli import main
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.watch_cache import Cached
 from wavetank.model.client.index import Cache
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.support.deadlines import TimeIsUp
 from wavetank.whatif.answer import Answer
 from wavetank.whatif.drains import upgrade
 from wavetank.whatif.inquiry import Inquiry

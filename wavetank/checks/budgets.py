@@ -11,7 +11,7 @@ from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.experiment import Experiment, drain
 from wavetank.checks.references import has_labels, nearest_to
 from wavetank.checks.workloads import Workload, behind, scaler_of, workloads
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.days import a_drain_ends
 from wavetank.invariants.operations.purposes import a_budget_guards_somebody, a_budget_keeps_a_pod

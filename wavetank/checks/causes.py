@@ -9,7 +9,7 @@ from typing import Any
 from attrs import field, frozen
 
 from wavetank.checks.experiment import Experiment
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.model.api.meta import key_of
 from wavetank.traces.trace import Trace
 

@@ -21,7 +21,6 @@ from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.claims import NO_VOLUME, claim_causes
 from wavetank.checks.conditions import USUAL, Conditions
 from wavetank.checks.days import Days, ordinary_days
-from wavetank.checks.deadline import at_most
 from wavetank.checks.needs import need_causes
 from wavetank.checks.outcomes import ALL_AT_ONCE, CHURN, NOT_LET_IN, joined
 from wavetank.checks.parts import is_large, parts
@@ -53,6 +52,7 @@ from wavetank.manifests import Manifests, read_manifests
 from wavetank.manifests.other_kinds import may_bring_pods
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.runs.failure import watched
+from wavetank.support.deadlines import at_most
 from wavetank.worlds import MANIFESTS, layer_named
 
 CHECKS: tuple[Callable[[Manifests], Iterator[Cause]], ...] = (

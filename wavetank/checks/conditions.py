@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from attrs import evolve, frozen
 
-from wavetank.bad_input import BadInput, nearest
 from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.support.errors import BadInput, nearest
 
 NO_FAULTS: FrozenMap[str, int] = FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0))
 

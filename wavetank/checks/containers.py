@@ -16,7 +16,7 @@ from wavetank.checks.workloads import (
     with_at_most,
     with_pods,
 )
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.invariants.operations.purposes import (
     a_container_that_hangs_is_restarted,
     a_rollout_keeps_its_deadline,

@@ -15,16 +15,15 @@ from typing import Any
 from attrs import define, evolve, field, frozen
 
 from wavetank.checks.causes import about
-from wavetank.checks.deadline import at_most
 from wavetank.checks.parts import Part
 from wavetank.checks.plans import NODES_MAX, Kind, Plan, lone_services, plans
 from wavetank.checks.stories import happened
 from wavetank.checks.trials import Trial
 from wavetank.checks.workloads import pod_of
-from wavetank.counted import counted
 from wavetank.extensions import invariants_for
 from wavetank.hunts.hunt import Progress
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.counted import counted
 from wavetank.invariants.operations.days import LACKS_PODS
 from wavetank.invariants.operations.purposes import is_asked_alone
 from wavetank.model.api.meta import key_of
@@ -36,9 +35,10 @@ from wavetank.model.cluster.kubectl import kind_and_key
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.world import Layer
 from wavetank.runs.failure import OF_EVERY_WORLD, watched
-from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
+from wavetank.support.deadlines import at_most
+from wavetank.traces.record import trace_of
 from wavetank.traces.trace import Trace
 from wavetank.worlds import ORDINARY_DAYS, layer_named
 

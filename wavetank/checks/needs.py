@@ -13,7 +13,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.bad_input import nearest
 from wavetank.checks.applied import HOOK
 from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.claims import ANY_CLASS
@@ -29,6 +28,7 @@ from wavetank.model.api.runtime_class import RuntimeClass
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
 from wavetank.model.kubelet.reporting import gates_of
+from wavetank.support.errors import nearest
 
 NOT_THERE = "a pod needs what is not there"
 NO_KEY = "a pod needs a key that is not there"

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 
 from attrs import evolve, frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.checks.placing.confirm import confirm
 from wavetank.checks.placing.cron_jobs import with_next_jobs
 from wavetank.checks.placing.questions import Question, ask
@@ -29,6 +28,7 @@ from wavetank.invariants.feasibility.preemption import possible_victims
 from wavetank.invariants.feasibility.words import some
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump import read_dump
+from wavetank.support.errors import BadInput
 
 CONFIRMED_MAX = 10_000
 """Pods up to which the model's scheduler goes over a placement too."""

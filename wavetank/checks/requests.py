@@ -27,8 +27,8 @@ from wavetank.model.api.wire import freeze
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run
+from wavetank.traces.record import trace_of
 from wavetank.worlds import layer_named
 
 ROLLED_OUT = ("Deployment", "StatefulSet", "DaemonSet")

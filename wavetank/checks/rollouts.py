@@ -11,7 +11,7 @@ from wavetank.checks.causes import Cause, Weight, about
 from wavetank.checks.experiment import Experiment, Step, doing, drain, rollout_of, rounds
 from wavetank.checks.placing.wanted import Wanted
 from wavetank.checks.workloads import Workload, behind, daemons, workloads
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,

@@ -17,8 +17,8 @@ from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run
+from wavetank.traces.record import trace_of
 from wavetank.worlds import layer_named
 
 PODS_MOST = 4

@@ -11,7 +11,7 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any
 
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.invariants.kube.patience import SECONDS_A_ROUND
 from wavetank.invariants.operations.reasons import containers_of
 from wavetank.model.cluster.observed import ApiEvent

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from attrs import frozen
 
 from wavetank.checks.causes import Cause, Weight, about
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.manifests import Manifests
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import controller_of, is_deleting

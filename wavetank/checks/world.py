@@ -6,7 +6,6 @@ from collections.abc import Sequence
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.checks.applied import as_created, as_installed, is_created
 from wavetank.checks.causes import about
 from wavetank.checks.claims import made_up_classes
@@ -20,10 +19,11 @@ from wavetank.checks.placement import (
 )
 from wavetank.checks.troubles import failing_images
 from wavetank.checks.workloads import workloads
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.manifests import Manifests, read_manifests
 from wavetank.manifests.changes import other_versions
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.support.errors import BadInput
 
 PODS_MAX = 3_000
 """So many pods are run at most: a step of a world costs with what is in it."""

@@ -22,8 +22,8 @@ from pathlib import Path
 from traceback import extract_tb, print_exception
 from typing import Any, NamedTuple
 
-from wavetank.bad_input import BadInput, nearest, shortened
-from wavetank.interrupts import ended_as_interrupted
+from wavetank.support.errors import BadInput, nearest, shortened
+from wavetank.support.interrupts import ended_as_interrupted
 from wavetank.version import __version__
 
 EPILOG = """\

@@ -10,16 +10,16 @@ from typing import Any
 from attrs import evolve
 from rich.table import Table
 
-from wavetank.bad_input import BadInput
 from wavetank.cli import mutants
 from wavetank.cli.shared import add_extensions
 from wavetank.cli.terminal import progress, say, show_table
-from wavetank.counted import counted
 from wavetank.defects.bank import all_defects, defect_named
 from wavetank.extensions import load_extensions
 from wavetank.hunts import DRIVER_NAMES, WALK
 from wavetank.hunts.kill_table import Shot, Shots, clean, figures, order_for
 from wavetank.hunts.order import Order
+from wavetank.invariants.counted import counted
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import save_trace
 

@@ -11,7 +11,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.bad_input import nearest
 from wavetank.checks.causes import Cause, Weight, about, the_same_of
 from wavetank.checks.checks import SECONDS_A_POD, Checked, check
 from wavetank.checks.conditions import Conditions, parse_faults
@@ -23,10 +22,11 @@ from wavetank.checks.small import pods_in
 from wavetank.checks.world import not_run_remark
 from wavetank.cli.shared import add_extensions, add_saving, complain, folder_of, skipped_lines
 from wavetank.cli.terminal import progress, say
-from wavetank.counted import counted
 from wavetank.extensions import load_extensions
+from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import Kind
 from wavetank.report.words import replay_command, tell
+from wavetank.support.errors import nearest
 from wavetank.traces.keep import Kept, keep
 from wavetank.traces.trace import Trace
 

@@ -12,14 +12,14 @@ from typing import Any
 from rich.table import Table
 from rich.text import Text
 
-from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.cli.record_apiserver import add_record_options, record, write_baseline
 from wavetank.cli.scorecard import show_scorecard
 from wavetank.cli.terminal import say, show_table
 from wavetank.conform.kubernetes.apiserver import Outcome, run_sequence
 from wavetank.conform.kubernetes.recording import Sequence, read_recording
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.model.apiserver.release import RELEASES, V1_20, Release
+from wavetank.support.errors import BadInput, nearest, shortened
 
 EPILOG = """\
 examples:

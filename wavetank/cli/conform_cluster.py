@@ -12,10 +12,10 @@ from typing import Any
 
 from rich.table import Table
 
-from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.cli.terminal import say, show_table, status
 from wavetank.conform.json_lines import new_recording
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
+from wavetank.support.errors import BadInput, nearest, shortened
 
 EPILOG = """\
 examples:

@@ -16,7 +16,7 @@ from rich.text import Text
 from wavetank.cli.terminal import say, show_table
 from wavetank.conform.controllers.recording import Outcome, Recording
 from wavetank.conform.controllers.recordings import ask, find_recordings, read_cases
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 
 FIRST = 5
 """So many differences are shown unless the user asks for more."""

@@ -10,8 +10,8 @@ from typing import Any
 
 from rich.table import Table
 
-from wavetank.bad_input import BadInput, shortened
 from wavetank.cli.terminal import say, show_table, status
+from wavetank.support.errors import BadInput, shortened
 
 EPILOG = """\
 examples:

@@ -12,10 +12,10 @@ from typing import Any
 from rich.table import Table
 from rich.text import Text
 
-from wavetank.bad_input import BadInput
 from wavetank.cli.terminal import say, show_table
 from wavetank.conform.raft.raft import ScriptResult, find_scripts, run_script
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
+from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:

@@ -9,9 +9,9 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput, shortened
 from wavetank.cli.terminal import say, status
 from wavetank.conform.json_lines import new_recording
+from wavetank.support.errors import BadInput, shortened
 
 EPILOG = """\
 examples:

@@ -9,10 +9,10 @@ from collections import Counter
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.raft_trace.read import read_trace
 from wavetank.conform.raft_trace.validate import Assumptions, validate
 from wavetank.conform.raft_trace.verdict import Outcome, Verdict, as_json, describe, summary
+from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:

@@ -13,10 +13,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.cli.shared import add_extensions, add_saving, complain, folder_of
 from wavetank.cli.terminal import say, status
-from wavetank.counted import counted
 from wavetank.defects.bank import defect_named, shows_in
 from wavetank.defects.defect import Defect
 from wavetank.explore.bounds import UNBOUNDED, question_of
@@ -25,9 +23,11 @@ from wavetank.explore.search import Limits, Means, Progress, Searched
 from wavetank.explore.space import ASKED, Question
 from wavetank.extensions import invariant_named, invariants_for, load_extensions
 from wavetank.hunts.budget import Budget
+from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import Kind
 from wavetank.report.explored import as_data, figures, verdict
 from wavetank.report.words import replay_command, tell
+from wavetank.support.errors import BadInput
 from wavetank.traces.keep import keep
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace

@@ -15,14 +15,14 @@ from typing import Any
 
 from rich.table import Table
 
-from wavetank.bad_input import BadInput
 from wavetank.checks.placement import Placement, decide, read_wanted
 from wavetank.checks.placing.questions import ALL, Question
 from wavetank.cli.terminal import say, show_table, status
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import Feasible, Infeasible, Step, Undecided
 from wavetank.invariants.feasibility.deadline import OutOfTime, within
 from wavetank.invariants.feasibility.words import some
+from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:

@@ -9,17 +9,16 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.cli.operator import hunt_operator
 from wavetank.cli.shared import TRACES, add_extensions, add_saving, complain, folder_of, warn
 from wavetank.cli.terminal import progress, say
 from wavetank.cli.tour import TOUR_TRACES, run_tour
-from wavetank.counted import counted
 from wavetank.drivers.corpus import read_corpus, write_corpus
 from wavetank.extensions import load_extensions
 from wavetank.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
 from wavetank.hunts.hunt import HuntResult, Progress
 from wavetank.hunts.order import Order
+from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import Kind
 from wavetank.report.words import (
     replay_command,
@@ -30,6 +29,7 @@ from wavetank.report.words import (
     undone_line,
     unreached_line,
 )
+from wavetank.support.errors import BadInput
 from wavetank.traces.keep import Kept, Meanwhile, keep, why_not_writable
 from wavetank.worlds import SMALLEST
 

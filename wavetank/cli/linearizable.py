@@ -12,14 +12,14 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.cli.terminal import say
-from wavetank.counted import counted
-from wavetank.histories import History, drawn, history_of, sentence, text_of
+from wavetank.histories.jepsen import History, drawn, history_of, sentence, text_of
+from wavetank.invariants.counted import counted
 from wavetank.invariants.histories.conflict import conflict
 from wavetank.invariants.histories.recorded import Operation, Verdict, check
 from wavetank.report import history_page
 from wavetank.report.target import target_of, write_to
+from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:

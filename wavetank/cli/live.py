@@ -9,11 +9,11 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput, nearest
 from wavetank.cli.terminal import say, status
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.live.judged import Lived, judge, judge_file
 from wavetank.live.notes import Line
+from wavetank.support.errors import BadInput, nearest
 from wavetank.traces.keep import why_not_writable
 
 EPILOG = """\
@@ -90,7 +90,7 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput(
             f"no client of etcd ({error}): `pip install 'wavetank[etcd]'` brings one"
         ) from None
-    from wavetank.conform.etcd.real_server import find_binary
+    from wavetank.real_etcd.server import find_binary
 
     plan = Plan(
         options.seconds,

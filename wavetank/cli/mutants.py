@@ -11,9 +11,9 @@ from typing import Any
 from attrs import asdict
 from rich.table import Table
 
-from wavetank.bad_input import BadInput
 from wavetank.cli.terminal import say, show_table, status
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
+from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:

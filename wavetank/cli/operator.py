@@ -8,14 +8,14 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.cli.shared import folder_of, warn
 from wavetank.cli.terminal import say
-from wavetank.counted import counted
 from wavetank.extensions import invariant_named
 from wavetank.hunts import DEFAULT_BUDGET
 from wavetank.hunts.budget import Budget
+from wavetank.invariants.counted import counted
 from wavetank.report.words import replay_command
+from wavetank.support.errors import BadInput
 from wavetank.traces.keep import Kept, keep
 from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named

@@ -8,11 +8,11 @@ from collections.abc import Callable, Generator
 from contextlib import closing
 from pathlib import Path
 
-from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.cli.terminal import status
 from wavetank.conform.json_lines import json_lines, new_recording
 from wavetank.conform.kubernetes.baseline import mark
 from wavetank.model.apiserver.release import Release
+from wavetank.support.errors import BadInput, nearest, shortened
 
 
 def add_record_options(parser: argparse.ArgumentParser) -> None:

@@ -11,12 +11,12 @@ from typing import Any
 from wavetank.cli.operator import replay_operator
 from wavetank.cli.shared import add_extensions
 from wavetank.cli.terminal import ask, say
-from wavetank.counted import counted
 from wavetank.defects.bank import put_back
 from wavetank.extensions import load_extensions
+from wavetank.invariants.counted import counted
 from wavetank.report.words import VERDICTS, calm_words, loop_lines, shortened
-from wavetank.runs.replay import Moment, Replay, defect_of, rebase, replay, replay_clean, story
-from wavetank.shipped import is_shipped
+from wavetank.support.bundled_files import is_shipped
+from wavetank.traces.replay import Moment, Replay, defect_of, rebase, replay, replay_clean, story
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace, refresh_trace, save_trace
 from wavetank.views import scene_of

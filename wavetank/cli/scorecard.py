@@ -12,7 +12,7 @@ from rich.text import Text
 from wavetank.cli.terminal import say, show_table
 from wavetank.conform.kubernetes.exchanges import read_exchanges
 from wavetank.conform.kubernetes.storage_states import State, scorecard
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 
 
 def show_scorecard(paths: Sequence[Path], *, as_json: bool) -> int:

@@ -10,11 +10,11 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.cli.shared import add_extensions, add_saving, folder_of, warn
 from wavetank.cli.terminal import say
-from wavetank.counted import counted
 from wavetank.extensions import load_extensions
+from wavetank.invariants.counted import counted
+from wavetank.support.errors import BadInput
 
 EPILOG = """\
 examples:

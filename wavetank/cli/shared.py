@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from wavetank.bad_input import BadInput
+from wavetank.support.errors import BadInput
 from wavetank.traces.keep import Kept, why_not_writable
 
 if TYPE_CHECKING:

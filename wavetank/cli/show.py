@@ -6,15 +6,15 @@ import argparse
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.cli.shared import add_extensions
 from wavetank.cli.terminal import say
-from wavetank.counted import counted
 from wavetank.extensions import load_extensions
+from wavetank.invariants.counted import counted
 from wavetank.report.page import write_page
 from wavetank.report.target import target_of
 from wavetank.report.words import VERDICTS
-from wavetank.shipped import is_shipped, shipped
+from wavetank.support.bundled_files import is_shipped, shipped
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import read_trace
 
 EPILOG = """\

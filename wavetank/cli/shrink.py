@@ -9,19 +9,19 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.cli.shared import add_extensions, complain
 from wavetank.cli.terminal import say
-from wavetank.counted import counted
 from wavetank.defects.bank import put_back
 from wavetank.extensions import invariant_named, load_extensions
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.counted import counted
 from wavetank.report.words import tell
-from wavetank.runs.record import trace_of
-from wavetank.runs.replay import defect_of, replay
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
+from wavetank.support.errors import BadInput
 from wavetank.traces.keep import keep
+from wavetank.traces.record import trace_of
+from wavetank.traces.replay import defect_of, replay
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named

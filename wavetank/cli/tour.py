@@ -15,12 +15,12 @@ from attrs import define, evolve, field, frozen
 
 from wavetank.cli.shared import complain
 from wavetank.cli.terminal import progress, say
-from wavetank.counted import counted
 from wavetank.hunts.budget import Budget
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.order import Order
+from wavetank.invariants.counted import counted
 from wavetank.report.words import summary_line, tell
-from wavetank.shipped import shipped
+from wavetank.support.bundled_files import shipped
 from wavetank.traces.keep import keep
 from wavetank.worlds import world_named, world_names
 

@@ -12,19 +12,19 @@ from typing import Any
 
 import attrs
 
-from wavetank.bad_input import BadInput
-from wavetank.checks.deadline import deadline
 from wavetank.cli.shared import add_extensions, add_saving, complain, folder_of
 from wavetank.cli.terminal import aside, logged_status, say
-from wavetank.counted import counted
 from wavetank.extensions import load_extensions
+from wavetank.invariants.counted import counted
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.files import SUFFIXES
 from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.program import NoProgram
 from wavetank.model.scheduler.memory import DEFAULT
 from wavetank.report.words import replay_command
-from wavetank.shipped import shipped
+from wavetank.support.bundled_files import shipped
+from wavetank.support.deadlines import deadline
+from wavetank.support.errors import BadInput
 from wavetank.traces.keep import keep
 from wavetank.whatif.answer import Answer, Step, some
 from wavetank.whatif.inquiry import Inquiry

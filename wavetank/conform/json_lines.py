@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput
+from wavetank.support.errors import BadInput
 
 
 def json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:

@@ -19,9 +19,9 @@ from types import ModuleType
 from typing import Any
 
 import wavetank.defects as room
-from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.world import Layer
+from wavetank.support.errors import BadInput, nearest, shortened
 
 _NOT_DEFECTS = ("bank", "defect")
 

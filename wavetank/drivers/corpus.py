@@ -12,9 +12,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypeAlias
 
-from wavetank.bad_input import BadInput
 from wavetank.model.digest import digest
 from wavetank.model.world import Action, Layer
+from wavetank.support.errors import BadInput
 from wavetank.traces.codec import build, plain
 from wavetank.traces.trace_file import replace_file
 

@@ -12,11 +12,11 @@ from typing import Any
 import attrs
 from attrs import evolve
 
-from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.explore.space import AtMost, Question, Some
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Layer, Rule
+from wavetank.support.errors import BadInput, nearest, shortened
 from wavetank.traces.bounds import check_config
 from wavetank.traces.codec import build, plain
 

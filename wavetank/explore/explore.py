@@ -8,8 +8,6 @@ from typing import Any, Literal
 
 from attrs import asdict, evolve, field, frozen
 
-from wavetank.bad_input import BadInput
-from wavetank.code_digest import code_digest
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect
 from wavetank.explore.by_parts import ByParts
@@ -24,9 +22,11 @@ from wavetank.explore.symmetry import Renamings, alike_in
 from wavetank.invariants.checker import Checker
 from wavetank.model.world import Action
 from wavetank.runs.failure import watched
-from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run
+from wavetank.support.code_digest import code_digest
+from wavetank.support.errors import BadInput
 from wavetank.traces.codec import plain
+from wavetank.traces.record import trace_of
 from wavetank.traces.trace import Trace
 
 How = Literal["tables", "plain", "symmetry", "spot checks"]

@@ -17,9 +17,9 @@ from typing import Any, Generic, TypeVar
 
 import attrs
 
-from wavetank.bad_input import BadInput
 from wavetank.explore.space import DoesNotApply
 from wavetank.model.frozen_list import FrozenList
+from wavetank.support.errors import BadInput
 
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")

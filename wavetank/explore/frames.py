@@ -14,7 +14,6 @@ from typing import Any
 
 import attrs
 
-from wavetank.bad_input import BadInput, nearest
 from wavetank.explore.plain import Place
 from wavetank.explore.stand_ins import is_stand_in
 from wavetank.explore.symmetry import Renamings
@@ -22,6 +21,7 @@ from wavetank.model.annotated import Fields, Hint, Items, Pairs, Places, structu
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Layer
+from wavetank.support.errors import BadInput, nearest
 
 Path = tuple[Hashable, ...]
 Part = tuple[Path, Any]

@@ -7,7 +7,6 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.explore.fingerprints import Fingerprinter
 from wavetank.explore.space import ASKED, Broken, Question, Space
 from wavetank.explore.symmetry import Renamings, hold_against_tidied, hold_against_twins
@@ -16,6 +15,7 @@ from wavetank.invariants.checker import Checker, Readings
 from wavetank.model.world import Action, NotEnabled, Rule
 from wavetank.runs.failure import BROKEN_OFF, began, ended
 from wavetank.runs.run import Run
+from wavetank.support.errors import BadInput
 
 
 @frozen(slots=False)

@@ -6,7 +6,7 @@ from math import inf
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
+from wavetank.support.errors import BadInput
 
 
 @frozen

@@ -8,7 +8,7 @@ from typing import Any
 import attrs
 from attrs import evolve
 
-from wavetank.bad_input import BadInput, nearest
+from wavetank.support.errors import BadInput, nearest
 
 
 def _parts(config: Any) -> Iterator[tuple[str, Any]]:

@@ -17,7 +17,6 @@ from typing import Any
 
 from attrs import field, frozen
 
-from wavetank.counted import counted
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect
 from wavetank.drivers.corpus import Corpus, merged, shelf_of, way_of
@@ -28,12 +27,13 @@ from wavetank.hunts.budget import Budget
 from wavetank.hunts.causes import Cause, grouped
 from wavetank.hunts.other_drivers import DRIVERS
 from wavetank.invariants.checker import Checker
+from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.world import Layer
 from wavetank.runs.failure import HANGS_AFTER, NO_STEP_HANGS, SURELY_HANGS_AFTER, watched
-from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
+from wavetank.traces.record import trace_of
 from wavetank.traces.trace import Trace
 
 EARLY = 4000

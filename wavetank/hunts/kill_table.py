@@ -11,15 +11,15 @@ from typing import Any
 from attrs import asdict, evolve, field, frozen
 from attrs.validators import instance_of
 
-from wavetank.bad_input import BadInput
-from wavetank.code_digest import OF_HUNTS, code_digest
 from wavetank.defects.defect import Anomaly
 from wavetank.explore.own_code import own_files
 from wavetank.hunts.fault_choice import spared, striking
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.order import Order
 from wavetank.runs.failure import watched
-from wavetank.runs.replay import as_far_as_possible
+from wavetank.support.code_digest import OF_HUNTS, code_digest
+from wavetank.support.errors import BadInput
+from wavetank.traces.replay import as_far_as_possible
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import replace_file
 from wavetank.worlds import variants_of

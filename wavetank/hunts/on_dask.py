@@ -19,9 +19,9 @@ from typing import Any
 
 from attrs import astuple
 
-from wavetank.bad_input import BadInput, shortened
 from wavetank.hunts import workers
 from wavetank.hunts.rounds import LAST_WORDS, Found, Part, Task
+from wavetank.support.errors import BadInput, shortened
 from wavetank.version import __version__
 
 CONNECT_WITHIN = 10

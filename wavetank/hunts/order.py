@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve, frozen
 
-from wavetank.bad_input import BadInput, shortened
 from wavetank.defects.bank import defect_named, is_own, shows_in
 from wavetank.defects.defect import Defect
 from wavetank.drivers.corpus import Corpus
@@ -25,9 +24,10 @@ from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.raft.group.observed import Handled
 from wavetank.model.world import Layer
 from wavetank.runs.run import Run
-from wavetank.shipped import is_there
+from wavetank.support.bundled_files import is_there
+from wavetank.support.errors import BadInput, shortened
+from wavetank.support.round_robin import by_turns
 from wavetank.traces.trace import Trace
-from wavetank.turns import by_turns
 from wavetank.worlds import (
     MANIFESTS,
     SMALLEST,

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from attrs import evolve
 
-from wavetank.bad_input import nearest
 from wavetank.invariants.own.brought import brought, is_singleton
 from wavetank.manifests.edits import Edits
 from wavetank.model.api.config import ConfigMap, Secret
@@ -21,6 +20,7 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.support.errors import nearest
 
 WISHES = 8
 FAULTS = FrozenMap(

@@ -18,9 +18,9 @@ from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.hunts.hunt import Progress
 from wavetank.hunts.rounds import LAST_WORDS, Found, Part, Task, carry_out
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import dump_trace
 
 DEATHS_MOST = 3

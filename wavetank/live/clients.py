@@ -13,7 +13,6 @@ from threading import Event as Flag
 
 from attrs import astuple, field, frozen
 
-from wavetank.conform.etcd.client import Client, ServerGone
 from wavetank.live.notes import Notes
 from wavetank.model.etcd.requests import (
     Compare,
@@ -27,6 +26,7 @@ from wavetank.model.etcd.requests import (
     Txn,
     TxnReply,
 )
+from wavetank.real_etcd.client import Client, ServerGone
 
 ANSWER_MOST = 1.5
 """Seconds that a client waits for an answer."""

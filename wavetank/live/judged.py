@@ -15,8 +15,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
-from wavetank.histories import drawn, history_of, text_of
+from wavetank.histories.jepsen import drawn, history_of, text_of
 from wavetank.invariants.etcd import answers, watches
 from wavetank.invariants.etcd.lease_times import LeaseTimes
 from wavetank.invariants.etcd.specification import KeySpace
@@ -38,6 +37,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.node import NONE
 from wavetank.model.sorts import MemberId
 from wavetank.model.world import Observation
+from wavetank.support.errors import BadInput
 
 SHOWN = 3
 """Sentences that are told of one promise, however often it is broken."""

@@ -7,12 +7,12 @@ from contextlib import closing
 from random import Random
 from threading import Event as Flag
 
-from wavetank.conform.etcd.client import Client
 from wavetank.live.asking import status_of
 from wavetank.live.clients import ANSWER_MOST, answer_of
 from wavetank.live.notes import Notes
 from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseKeepAlive
 from wavetank.model.etcd.requests import Put, Range, RangeReply, Txn
+from wavetank.real_etcd.client import Client
 
 TTL = 3
 """Seconds that leases are asked for."""

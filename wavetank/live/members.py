@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from wavetank.bad_input import BadInput
-from wavetank.conform.etcd.real_server import START_MOST, free_ports
 from wavetank.live.links import Links
+from wavetank.real_etcd.server import START_MOST, free_ports
+from wavetank.support.errors import BadInput
 
 NAMES = ("m1", "m2", "m3")
 

@@ -13,8 +13,6 @@ from threading import Thread, Timer
 
 from attrs import frozen
 
-from wavetank.conform.etcd.client import Client
-from wavetank.conform.etcd.real_server import version_of
 from wavetank.live.asking import hash_of, status_of
 from wavetank.live.clients import ANSWER_MOST, Asker, answer_of
 from wavetank.live.faults import restore, strike
@@ -25,6 +23,8 @@ from wavetank.live.notes import Line, Notes
 from wavetank.live.watchers import PATIENCE, Watcher, changes_at
 from wavetank.model.etcd.lease_requests import LeaseLeases, LeaseLeasesReply, LeaseRevoke
 from wavetank.model.etcd.requests import Compact, Range
+from wavetank.real_etcd.client import Client
+from wavetank.real_etcd.server import version_of
 
 PEACE_MOST = 30.0
 """Seconds that the cluster has to become whole after the last fault."""

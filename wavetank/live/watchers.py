@@ -10,10 +10,10 @@ from typing import Any
 
 from attrs import define
 
-from wavetank.conform.etcd.client import Client
 from wavetank.live.notes import Notes, rows_of
 from wavetank.model.etcd.requests import prefixed
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchedEvent, WatchResponse
+from wavetank.real_etcd.client import Client
 
 QUIET = 0.2
 """Seconds between two looks at whether to go on."""

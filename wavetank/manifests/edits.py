@@ -12,7 +12,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.cel_rules import cel_rules
 from wavetank.manifests.other_values import Path, fields, may_go, name_of, other_values, with_value
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
@@ -25,7 +24,8 @@ from wavetank.model.api.wire import ABSENT, freeze, thaw
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.custom import custom_causes
 from wavetank.model.apiserver.terms import Terms
-from wavetank.turns import by_turns
+from wavetank.support.cel import cel_rules
+from wavetank.support.round_robin import by_turns
 
 EDITS_MOST = 100
 """Of one object; each field has its first before any has a second."""

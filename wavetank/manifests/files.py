@@ -6,9 +6,9 @@ import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from wavetank.bad_input import BadInput
 from wavetank.manifests.source import read_text
-from wavetank.shipped import shipped
+from wavetank.support.bundled_files import shipped
+from wavetank.support.errors import BadInput
 
 SUFFIXES = (".yaml", ".yml", ".json")
 

@@ -13,8 +13,8 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any, NamedTuple
 
-from wavetank.bad_input import BadInput
 from wavetank.manifests.source import documents
+from wavetank.support.errors import BadInput
 
 
 class Unusual(Exception):

@@ -13,8 +13,6 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from wavetank.bad_input import BadInput
-from wavetank.cel_rules import cel_rules
 from wavetank.manifests.files import how_to_render, texts_of
 from wavetank.manifests.other_kinds import BUILT_IN, may_bring_pods
 from wavetank.manifests.source import Located, Place, documents
@@ -35,7 +33,9 @@ from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.custom import as_defined, custom_causes
 from wavetank.model.apiserver.strictness import causes_of_sent
 from wavetank.model.apiserver.terms import Terms
-from wavetank.shipped import shipped
+from wavetank.support.bundled_files import shipped
+from wavetank.support.cel import cel_rules
+from wavetank.support.errors import BadInput
 
 Excuse = Callable[[Cause], bool]
 """Whether something for which an API server refuses an object is let pass."""

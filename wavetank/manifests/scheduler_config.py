@@ -11,7 +11,6 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.manifests.source import documents, read_text
 from wavetank.model.api.affinity import NodeAffinity
 from wavetank.model.api.codec import Undecodable, decode
@@ -20,6 +19,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
 from wavetank.model.scheduler.plugin import POINTS
 from wavetank.model.scheduler.profile import CURRENT, profile_of
+from wavetank.support.errors import BadInput
 from wavetank.worlds import own_plugins
 
 KIND = "KubeSchedulerConfiguration"

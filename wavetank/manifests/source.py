@@ -16,7 +16,7 @@ from typing import Any
 import yaml
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
+from wavetank.support.errors import BadInput
 
 DEPTH_MAX = 100
 """Levels of nesting; the deepest real manifests have about 25."""

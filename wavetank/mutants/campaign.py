@@ -20,12 +20,12 @@ from pathlib import Path
 from attrs import asdict, evolve, frozen
 
 import wavetank.model
-from wavetank.bad_input import BadInput, nearest, shortened
-from wavetank.code_digest import OF_HUNTS, code_digest
 from wavetank.mutants.forks import received
 from wavetank.mutants.judges import Told
 from wavetank.mutants.looks import Case, Verdict
 from wavetank.mutants.mutations import Mutation, mutations_of
+from wavetank.support.code_digest import OF_HUNTS, code_digest
+from wavetank.support.errors import BadInput, nearest, shortened
 
 MODEL = Path(wavetank.model.__path__[0])
 """The folder of the model's sources."""

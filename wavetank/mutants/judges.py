@@ -17,13 +17,13 @@ from pathlib import Path
 
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.mutants.forks import forked
 from wavetank.mutants.looks import Case, Verdict
 from wavetank.mutants.mutations import Mutation
 from wavetank.mutants.put_in import put_in
 from wavetank.mutants.schemata import switch_on, with_switches
 from wavetank.mutants.survey import Seen, forget, load, module_of, survey, trials_for
+from wavetank.support.errors import BadInput
 
 Told = Iterator[tuple[str, Verdict] | str]
 """The id of each mistake with its verdict; in between, what is being done."""

@@ -7,7 +7,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.cluster.modelled import broken_by_refusals, first_difference
 from wavetank.conform.cluster.stories import read_stories
 from wavetank.conform.controllers.recording import Case
@@ -27,6 +26,7 @@ from wavetank.conform.scheduler.decisions import DECISIONS
 from wavetank.conform.scheduler.logged import differences
 from wavetank.model.apiserver.release import RELEASES, V1_20
 from wavetank.mutants.trials import Trial, Tried
+from wavetank.support.errors import BadInput
 
 Questions = Callable[[Path], Iterable[Trial]]
 

@@ -16,7 +16,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.model.evolve import evolve
 from wavetank.model.world import Action
 from wavetank.runs.run import Run
-from wavetank.shipped import shipped
+from wavetank.support.bundled_files import shipped
 from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named, swarm_of, variants_of
 

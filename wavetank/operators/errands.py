@@ -11,13 +11,13 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.manifests.changes import Change, changes_of
 from wavetank.model.api.custom import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_text import json_text
 from wavetank.model.api.objects import encode_object
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.serve.discovery import rows_with
+from wavetank.support.errors import BadInput
 
 MERGE = "application/merge-patch+json"
 

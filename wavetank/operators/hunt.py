@@ -14,7 +14,6 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.hunts.budget import Budget
 from wavetank.invariants.kube.contents import ANY, differences
 from wavetank.model.api.custom import CustomResource
@@ -29,6 +28,7 @@ from wavetank.operators.plan import Plan, traced
 from wavetank.operators.program import Program
 from wavetank.serve.again import parting, requests_of
 from wavetank.serve.fate import USER, WAYS, Fate, Oddity, one_by_one
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 
 SHRINKS_MOST = 60

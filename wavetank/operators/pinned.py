@@ -24,11 +24,11 @@ from shutil import rmtree
 from typing import Any
 from unittest.mock import patch
 
-from wavetank.bad_input import BadInput
 from wavetank.model.worlds.served import BEGINS
 from wavetank.operators.agenda import Agenda
 from wavetank.operators.loop import HOST, PORT
 from wavetank.serve.cluster import kubeconfig
+from wavetank.support.errors import BadInput
 
 
 class _Heard(logging.Handler):

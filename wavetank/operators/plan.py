@@ -10,10 +10,10 @@ from typing import Any
 
 from attrs import asdict, evolve, frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.model.api.json_text import json_object, json_text
 from wavetank.operators.errands import Errand
 from wavetank.serve.fate import Oddity
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 
 

@@ -16,9 +16,9 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.additions import place_of_error
-from wavetank.bad_input import BadInput
-from wavetank.shipped import shipped
+from wavetank.contracts.additions import place_of_error
+from wavetank.support.bundled_files import shipped
+from wavetank.support.errors import BadInput
 
 
 @frozen

@@ -32,7 +32,6 @@ from wavetank.operators.agenda import Agenda
 from wavetank.operators.errands import MERGE, Errand
 from wavetank.operators.talk import Line, Talk
 from wavetank.operators.words import said_of
-from wavetank.runs.record import trace_of
 from wavetank.serve.cluster import with_faults
 from wavetank.serve.discovery import rows_with
 from wavetank.serve.fate import CONTROLLERS, READS, WATCH, WRITES, Fate, Oddity
@@ -40,6 +39,7 @@ from wavetank.serve.fate import USER as USERS
 from wavetank.serve.faults import altered, disturb, senseless, server_behind, shape_of
 from wavetank.serve.handler import Answer, Incoming, Stream, handle, refuse, told
 from wavetank.serve.session import LAGS, Session
+from wavetank.traces.record import trace_of
 from wavetank.traces.trace import Trace
 
 TRAVELS_S = 0.001

@@ -13,16 +13,16 @@ from typing import Any
 
 import pytest
 
-from wavetank.bad_input import BadInput
-from wavetank.counted import counted
 from wavetank.defects.defect import Anomaly
 from wavetank.extensions import load_extensions
 from wavetank.hunts.hunt import HuntResult
 from wavetank.hunts.order import Order
-from wavetank.interrupts import ended_as_interrupted
+from wavetank.invariants.counted import counted
 from wavetank.report.words import replay_command, summary_line, tell
-from wavetank.runs.replay import Replay, defect_of, replay, replay_clean
+from wavetank.support.errors import BadInput
+from wavetank.support.interrupts import ended_as_interrupted
 from wavetank.traces.keep import keep
+from wavetank.traces.replay import Replay, defect_of, replay, replay_clean
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import NeedsExtensions, read_trace
 

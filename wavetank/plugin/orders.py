@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.bad_input import BadInput
 from wavetank.hunts import DEFAULT_BUDGET
 from wavetank.hunts.order import Order
+from wavetank.support.errors import BadInput
 from wavetank.traces.keep import why_not_writable
 from wavetank.worlds import world_names
 

@@ -72,9 +72,9 @@ def pytest_configure(config: pytest.Config) -> None:
     config.stash[_ORDERS] = []
     if not (names or hunts):
         return
-    from wavetank.bad_input import BadInput
     from wavetank.extensions import load_extensions
     from wavetank.plugin.orders import orders
+    from wavetank.support.errors import BadInput
 
     try:
         load_extensions(names)

@@ -7,15 +7,15 @@ from typing import Any
 
 import pytest
 
-from wavetank.bad_input import BadInput
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.plugin.items import kept
 from wavetank.plugin.orders import folder_of
 from wavetank.report.words import tell
-from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
+from wavetank.support.errors import BadInput
+from wavetank.traces.record import trace_of
 from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
 

@@ -8,10 +8,10 @@ from typing import Any
 
 from attrs import asdict
 
-from wavetank.counted import counted
 from wavetank.explore.explore import Explored
 from wavetank.explore.search import Means, Searched
 from wavetank.explore.space import Question
+from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import Kind
 from wavetank.traces.codec import plain
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from html import escape
 
-from wavetank.histories import sentence
+from wavetank.histories.jepsen import sentence
 from wavetank.invariants.histories.recorded import Operation
 from wavetank.report.target import MARK
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import attrs
 
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget

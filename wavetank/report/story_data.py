@@ -12,9 +12,9 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.counted import counted
 from wavetank.defects.bank import put_back
 from wavetank.extensions import invariants_for
+from wavetank.invariants.counted import counted
 from wavetank.model.digest import digest
 from wavetank.model.world import Action, Transition
 from wavetank.report.flights import Flight, Flights
@@ -22,8 +22,8 @@ from wavetank.report.relevance import MANY, Relevance, drawn_first
 from wavetank.report.settings import settings
 from wavetank.report.words import these_repeat
 from wavetank.runs.calm import CalmVerdict
-from wavetank.runs.replay import Moment, defect_of, replay, story
 from wavetank.runs.run import after_all_of
+from wavetank.traces.replay import Moment, defect_of, replay, story
 from wavetank.traces.trace import Trace
 from wavetank.views import scene_of
 from wavetank.views.scene import Arrow, Card, Fact, Lane

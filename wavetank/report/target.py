@@ -10,7 +10,7 @@ import os
 import tempfile
 from pathlib import Path
 
-from wavetank.bad_input import BadInput
+from wavetank.support.errors import BadInput
 
 MARK = '<meta name="generator" content="wavetank">'
 """By this a page is known as one of ours."""

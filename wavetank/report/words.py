@@ -8,12 +8,12 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
-from wavetank.counted import counted
 from wavetank.defects.bank import put_back
 from wavetank.extensions import loaded_extensions
 from wavetank.hunts.hunt import HuntResult
+from wavetank.invariants.counted import counted
 from wavetank.runs.calm import CalmVerdict
-from wavetank.runs.replay import Moment, defect_of, story
+from wavetank.traces.replay import Moment, defect_of, story
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import needed_extensions
 from wavetank.views import scene_of

@@ -17,11 +17,11 @@ from pathlib import Path
 from types import FrameType
 from typing import NoReturn
 
-from wavetank.bad_input import BadInput
 from wavetank.invariants.asking import Finding
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.program import NeverEnds, NoProgram, ProgramError, program
 from wavetank.model.world import Action
+from wavetank.support.errors import BadInput
 
 HANGS_AFTER = 5.0
 """Seconds between two looks at the step that is being made; one that computes all along hangs."""

@@ -13,12 +13,12 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.model.api.json_text import json_value
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.world import Action
 from wavetank.serve.fate import Oddity
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import read_trace
 
 WORLDS = {"served": "kube", "served-full": "full"}

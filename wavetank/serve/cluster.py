@@ -19,7 +19,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.times import format_time
@@ -33,6 +32,7 @@ from wavetank.serve.fate import Fate
 from wavetank.serve.faults import Chosen
 from wavetank.serve.pace import Pace
 from wavetank.serve.session import LAGS, Broken, Session
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import dump_trace, read_trace
 
 NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")

@@ -11,7 +11,6 @@ from collections.abc import Collection, Iterable, Iterator
 
 from attrs import define, evolve, field, frozen
 
-from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.model.apiserver.options import flag_in, query_of
 from wavetank.model.cluster.clients import FAULTS, SLOW, UNSTREAMED, Call, watches_of
 from wavetank.model.cluster.cluster import ControlPlane
@@ -23,6 +22,7 @@ from wavetank.model.kubelet.kubelet import kubelet_of
 from wavetank.model.world import Action
 from wavetank.serve.fate import CONTROLLERS, LEADER, READS, WATCH, WAYS, WRITES, Fate, Oddity, Way
 from wavetank.serve.session import LAGS, Session
+from wavetank.support.errors import BadInput, nearest, shortened
 
 OF_OPERATORS = ("killed", "elsewhere")
 """What can happen to those alone whose life is in our hands."""

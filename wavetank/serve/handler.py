@@ -17,7 +17,6 @@ from urllib.parse import unquote
 
 from attrs import evolve, frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.model.api.json_text import json_object
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.rows import Kind
@@ -37,6 +36,7 @@ from wavetank.serve.negotiation import DISCOVERY, JSON, Form, form_of
 from wavetank.serve.protobuf import Unreadable, json_of
 from wavetank.serve.session import Session
 from wavetank.serve.tables import metadata_alone, table
+from wavetank.support.errors import BadInput
 
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
 HEALTH = ("/healthz", "/livez", "/readyz")

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput, shortened
+from wavetank.support.errors import BadInput, shortened
 
 
 @frozen

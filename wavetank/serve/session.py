@@ -49,10 +49,10 @@ from wavetank.model.machines.machine import Machine
 from wavetank.model.sorts import NodeName, ProcessName
 from wavetank.model.world import Action, Layer, NotEnabled, Observation, Row, Transition
 from wavetank.runs.failure import EVERY_STEP_ENDS
-from wavetank.runs.record import made_by, trace_of
 from wavetank.runs.run import Run
 from wavetank.serve.fate import Oddity
 from wavetank.traces.keep import keep
+from wavetank.traces.record import made_by, trace_of
 from wavetank.traces.trace import Trace
 from wavetank.worlds import is_extended, layer_named
 

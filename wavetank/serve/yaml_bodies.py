@@ -9,9 +9,9 @@ import json
 
 import yaml
 
-from wavetank.bad_input import BadInput
 from wavetank.manifests.source import documents
 from wavetank.model.apiserver.json_patch import DEPTH_LIMIT
+from wavetank.support.errors import BadInput
 
 
 def json_of_yaml(text: str) -> str:

@@ -10,9 +10,9 @@ from typing import Any
 
 import attrs
 
-from wavetank.bad_input import BadInput, nearest
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Layer
+from wavetank.support.errors import BadInput, nearest
 
 MOST = 10_000
 """Of anything in a configuration that is counted: members, clients, requests, rounds."""

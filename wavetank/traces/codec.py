@@ -17,7 +17,6 @@ from typing import Any
 
 import attrs
 
-from wavetank.bad_input import BadInput, nearest, shown
 from wavetank.model.annotated import without_sort
 from wavetank.model.api.codec import Undecodable, filled
 from wavetank.model.api.custom import CustomResource
@@ -26,6 +25,7 @@ from wavetank.model.api.objects import decode_object, encode_object, row_of
 from wavetank.model.api.rows import ROWS
 from wavetank.model.api.schema import openapi
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.support.errors import BadInput, nearest, shown
 
 _API_CLASSES = frozenset(row.cls for row in ROWS)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import save_trace
 

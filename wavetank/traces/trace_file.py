@@ -18,12 +18,12 @@ from typing import Any, TypeVar
 
 import attrs
 
-from wavetank.bad_input import BadInput, nearest, shown
 from wavetank.defects.bank import defect_named, shows_in
 from wavetank.extensions import invariant_named, missing_extensions
 from wavetank.invariants.invariant import Kind
 from wavetank.model.world import Layer
-from wavetank.shipped import shipped
+from wavetank.support.bundled_files import shipped
+from wavetank.support.errors import BadInput, nearest, shown
 from wavetank.traces.bounds import check_config
 from wavetank.traces.codec import build, check_text, plain
 from wavetank.traces.trace import TRACE_VERSION, Trace

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.model.api.coordination import Lease
 from wavetank.model.apiserver.requests import describe
 from wavetank.model.client.observed import Answered, Notified, OfElection, ReconcileRan

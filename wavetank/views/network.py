@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import AskFromOutside, Browse
 from wavetank.model.machines.forwarding import Chain

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from attrs import define, field, frozen
 
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.traces.trace import Trace
 
 SENTENCES = {

@@ -10,7 +10,7 @@ from random import Random
 
 from attrs import define, evolve, field
 
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.model.api.meta import key_of
 from wavetank.whatif import events
 from wavetank.whatif.ahead import look_ahead

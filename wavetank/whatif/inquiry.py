@@ -9,7 +9,7 @@ from typing import TypeAlias
 from attrs import define, evolve, field
 
 from wavetank.checks.placing.gaps import MADE_BY_HAND
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.whatif import events
 from wavetank.whatif.answer import Answer, Problem, Ran, Step, some
 from wavetank.whatif.cluster import ORDERS, Cluster

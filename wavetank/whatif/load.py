@@ -12,7 +12,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.checks.nodes import PODS, nodes_of, nodes_remark
 from wavetank.checks.placing.admitted import Admission
 from wavetank.checks.placing.gaps import GONE_IN_TIME, STAYS_UNREADY, gaps
@@ -32,6 +31,7 @@ from wavetank.model.scheduler.memory import DEFAULT
 from wavetank.model.scheduler.queue import profiles
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 from wavetank.model.scheduler.spread import HOSTNAME
+from wavetank.support.errors import BadInput
 from wavetank.whatif.claims import with_claims_of
 from wavetank.whatif.cluster import FAILS, RUNS, SAMPLE, WAITS, Cluster
 from wavetank.whatif.facts import STAY, Facts, Owner

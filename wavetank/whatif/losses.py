@@ -8,9 +8,9 @@ from functools import partial
 from itertools import combinations, islice, takewhile
 from math import comb
 
-from wavetank.bad_input import BadInput
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.model.scheduler.volumes import TOPOLOGY
+from wavetank.support.errors import BadInput
 from wavetank.whatif import events
 from wavetank.whatif.ahead import any_loss, beyond_feasibility, look_ahead
 from wavetank.whatif.answer import Step, some

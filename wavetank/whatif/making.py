@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import count, islice
 
-from wavetank.bad_input import BadInput
 from wavetank.checks.placing.gaps import asks_for_more, is_replaced_by_another
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.problem import node_terms_of
@@ -17,6 +16,7 @@ from wavetank.model.controllers.daemon_set.nodes import should_run, stood_by
 from wavetank.model.controllers.stateful_set import claims, members
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Uid
+from wavetank.support.errors import BadInput
 from wavetank.whatif.facts import Facts, Owner
 
 PODS_MOST = 150_000

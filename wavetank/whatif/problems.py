@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.carried import items_of
 from wavetank.model.api.claims import modes_of

@@ -9,11 +9,11 @@ from functools import partial
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput, nearest, shortened
 from wavetank.checks.placing.budgets import WITHOUT_SCALE
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.selecting import BadSelector, parse_labels
 from wavetank.model.controllers.scaling import resolve_int_or_percent
+from wavetank.support.errors import BadInput, nearest, shortened
 from wavetank.whatif import drains, losses, sizes
 from wavetank.whatif.answer import some
 from wavetank.whatif.cluster import Cluster

@@ -17,8 +17,8 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.users import Cordon, Drain
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import NodeInfo, only_with
-from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run
+from wavetank.traces.record import trace_of
 from wavetank.whatif import events
 from wavetank.whatif.answer import Answer, Problem
 from wavetank.whatif.cluster import Cluster

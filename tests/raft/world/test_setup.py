@@ -8,7 +8,6 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.raft.world.driving import begin, led
-from wavetank.bad_input import BadInput
 from wavetank.drivers.decode import STEP_BYTES
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
@@ -31,6 +30,7 @@ from wavetank.model.raft.group.rules import (
     Tear,
 )
 from wavetank.model.raft.node import ReadOnly
+from wavetank.support.errors import BadInput
 from wavetank.traces.codec import build, plain
 from wavetank.worlds import layer_named, world_names
 

@@ -7,11 +7,10 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.checks.placing.budgets import budgets
 from wavetank.checks.placing.wanted import REVISIONS, Wanted
 from wavetank.checks.workloads import Workload
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import (
     ZONE,
     Infeasible,
@@ -29,6 +28,7 @@ from wavetank.invariants.feasibility.deadline import Left
 from wavetank.invariants.feasibility.problem import domain
 from wavetank.model.api.causes import nearest
 from wavetank.model.controllers.scaling import Strategy
+from wavetank.support.errors import BadInput
 
 ALL = "all"
 

@@ -20,7 +20,7 @@ from wavetank.checks.placing.gaps import (
 )
 from wavetank.checks.placing.questions import Question, rolled_out
 from wavetank.checks.placing.wanted import Wanted
-from wavetank.counted import counted
+from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.changes import moves
 from wavetank.invariants.feasibility.grouping import PODS_A_NODE, is_tied

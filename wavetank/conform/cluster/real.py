@@ -15,7 +15,6 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.cluster.modelled import FLAGS
 from wavetank.conform.cluster.pictures import ROUND
 from wavetank.conform.cluster.proxy import Proxy, proxy_of
@@ -23,6 +22,7 @@ from wavetank.conform.cluster.stage import JSON, Send, Stage
 from wavetank.conform.cluster.themes import Plot
 from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, running
 from wavetank.conform.kubernetes.record.tape import Tape
+from wavetank.support.errors import BadInput
 
 CONTROLLERS = (
     "cronjob daemonset deployment disruption endpoint endpointslice garbagecollector job namespace "

@@ -13,12 +13,12 @@ from typing import Any
 
 import yaml
 
-from wavetank.bad_input import BadInput, shortened
 from wavetank.conform.cluster.gate import ORDERS, VERBS
 from wavetank.conform.cluster.modelled import BESIDES
 from wavetank.conform.cluster.stage import Stage
 from wavetank.conform.cluster.themes import NAMESPACE, STATES, Plot, moves_of
 from wavetank.model.api.rows import KINDS
+from wavetank.support.errors import BadInput, shortened
 
 DEEPEST = 20
 """Of words that stand for words."""

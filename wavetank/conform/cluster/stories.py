@@ -12,11 +12,11 @@ from difflib import unified_diff
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.cluster.modelled import BESIDES
 from wavetank.conform.json_lines import json_lines
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.release import RELEASES
+from wavetank.support.errors import BadInput
 
 
 def read_stories(path: Path) -> Iterator[Any]:

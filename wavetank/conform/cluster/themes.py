@@ -12,10 +12,10 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.choices import chosen, with_choices
 from wavetank.conform.cluster.pictures import ROUND
 from wavetank.conform.cluster.stage import Stage
 from wavetank.model.api.times import format_time
+from wavetank.variants.random_yaml import chosen, with_choices
 
 DRAWS = 50
 """Of moves that concern nothing, before a round is left without any."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, TypeVar
 
-from wavetank.bad_input import BadInput
 from wavetank.model.api.codec import Undecodable, decode
+from wavetank.support.errors import BadInput
 
 T = TypeVar("T")
 

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput, shown
 from wavetank.conform.controllers.deployment import DEPLOYMENT
 from wavetank.conform.controllers.disruption_budget import DISRUPTION_BUDGET
 from wavetank.conform.controllers.horizontal_pod_autoscaler import AUTOSCALER_FUNCTIONS
@@ -17,6 +16,7 @@ from wavetank.conform.controllers.replicaset_scale_down import REPLICASET_SCALE_
 from wavetank.conform.controllers.statefulset import STATEFULSET
 from wavetank.conform.json_lines import json_lines
 from wavetank.model.program import ProgramError
+from wavetank.support.errors import BadInput, shown
 
 RECORDINGS: tuple[Recording, ...] = (
     JOB,

@@ -19,13 +19,13 @@ from attrs import field, frozen
 from hypothesis import given, settings
 
 from wavetank.conform.etcd.admin_sequences import QUOTA
-from wavetank.conform.etcd.client import Client, ServerGone
-from wavetank.conform.etcd.real_server import RealEtcd, running
 from wavetank.conform.etcd.sequences import sequences, smaller
 from wavetank.conform.etcd.side_by_side import Difference, SideBySide
 from wavetank.conform.etcd.steps import Step
 from wavetank.conform.etcd.tours import OPTIONS, TOURS
 from wavetank.model.evolve import evolve
+from wavetank.real_etcd.client import Client, ServerGone
+from wavetank.real_etcd.server import RealEtcd, running
 
 WITH_QUOTA = f"--quota-backend-bytes={QUOTA}"
 """What the server of random sequences is started with."""

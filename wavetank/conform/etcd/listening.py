@@ -25,7 +25,7 @@ from wavetank.model.etcd.watch_stream import (
 )
 
 if TYPE_CHECKING:
-    from wavetank.conform.etcd.client import Client, Watches
+    from wavetank.real_etcd.client import Client, Watches
 
 LATE = 1.0
 """Seconds without a response that is expected, after which it will not come."""

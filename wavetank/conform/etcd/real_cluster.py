@@ -11,9 +11,7 @@ from operator import attrgetter
 from typing import Any
 
 from wavetank.conform.etcd.admin_sequences import PASSWORDS
-from wavetank.conform.etcd.client import Client
 from wavetank.conform.etcd.modelled import Beginning
-from wavetank.conform.etcd.real_server import RealEtcd, running
 from wavetank.model.etcd.atomic import FIRST
 from wavetank.model.etcd.auth import ROOT
 from wavetank.model.etcd.auth_requests import (
@@ -47,6 +45,8 @@ from wavetank.model.etcd.membership import Membership
 from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Range, Refused, Reply, Request
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import MemberId
+from wavetank.real_etcd.client import Client
+from wavetank.real_etcd.server import RealEtcd, running
 
 _EVERYTHING = DeleteRange("\0", "\0")
 

@@ -12,7 +12,6 @@ from typing import Any, get_args
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.etcd.listening import Expected, Told
 from wavetank.conform.etcd.modelled import Beginning, Modelled
 from wavetank.conform.etcd.releases import as_worded, model_as, version_from
@@ -21,6 +20,7 @@ from wavetank.conform.json_lines import json_lines
 from wavetank.model.etcd import auth_requests
 from wavetank.model.etcd.requests import Refused, Reply
 from wavetank.model.etcd.watch_stream import WatchRequest
+from wavetank.support.errors import BadInput
 from wavetank.traces.codec import build, plain
 
 _STEPS = {

@@ -13,7 +13,6 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.etcd.steps import Step
 from wavetank.defects.bank import put_back
 from wavetank.defects.defect import Defect, Replacement
@@ -45,6 +44,7 @@ from wavetank.model.etcd.watch_stream import (
     refuses_to_start,
     watched_range,
 )
+from wavetank.support.errors import BadInput
 
 Version = tuple[int, int, int]
 

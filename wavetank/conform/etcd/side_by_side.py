@@ -13,11 +13,9 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.conform.etcd.client import Client
 from wavetank.conform.etcd.listening import Listening
 from wavetank.conform.etcd.modelled import SPARES, Modelled
 from wavetank.conform.etcd.real_cluster import NO_TOKEN, RealCluster
-from wavetank.conform.etcd.real_server import RealEtcd, free_ports
 from wavetank.conform.etcd.recording import OF_THE_MACHINE, exchange, said_by
 from wavetank.conform.etcd.releases import as_worded, is_left_out, version_from
 from wavetank.conform.etcd.sequences import moved_on
@@ -38,6 +36,8 @@ from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Refused, Rep
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchProgress, WatchRequest
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import MemberId
+from wavetank.real_etcd.client import Client
+from wavetank.real_etcd.server import RealEtcd, free_ports
 from wavetank.traces.codec import plain
 
 

@@ -19,7 +19,7 @@ from google.protobuf.descriptor_pool import DescriptorPool
 from google.protobuf.json_format import MessageToDict, ParseDict
 from google.protobuf.message_factory import GetMessageClass
 
-from wavetank.bad_input import BadInput
+from wavetank.support.errors import BadInput
 
 _BEGINS = b"\n8staging/src/k8s.io/cri-api/pkg/apis/runtime/v1/api.proto\x12"
 _ENDS = b"b\x06proto3"

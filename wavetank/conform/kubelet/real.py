@@ -20,12 +20,12 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.kubelet.cri import services_of, serving
 from wavetank.conform.kubelet.real_node import CONFINED, COVER, RealNode
 from wavetank.conform.kubelet.stories import PRIORITIES, SHARED, VOLUME, kinds_in, request_of
 from wavetank.conform.kubernetes.record.real_server import PATIENCE_S, RealApiServer, running
 from wavetank.conform.kubernetes.record.tape import JSON
+from wavetank.support.errors import BadInput
 
 APART = 6
 """Seconds between the beginnings of two stories."""

@@ -14,12 +14,12 @@ from typing import Any
 
 import yaml
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.json_lines import json_lines
 from wavetank.conform.kubernetes.record.client import collection_of
 from wavetank.model.api.coordination import NODE_LEASES
 from wavetank.model.api.rows import KINDS
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.support.errors import BadInput
 
 STORIES = Path(__file__).with_name("stories.yaml")
 

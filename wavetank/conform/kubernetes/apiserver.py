@@ -17,8 +17,6 @@ from urllib.parse import urlencode
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
-from wavetank.cel_rules import cel_rules
 from wavetank.conform.kubernetes.api_server import OneApiServer
 from wavetank.conform.kubernetes.names import Names, as_recorded_event
 from wavetank.conform.kubernetes.recording import (
@@ -44,6 +42,8 @@ from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse, is_watch
 from wavetank.model.apiserver.release import V1_20, Release
 from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.support.cel import cel_rules
+from wavetank.support.errors import BadInput
 
 
 @frozen

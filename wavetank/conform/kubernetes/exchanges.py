@@ -12,7 +12,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.kubernetes.apiserver import verb_and_kind
 from wavetank.conform.kubernetes.recording import (
     COMPACT,
@@ -30,6 +29,7 @@ from wavetank.model.api.wire import thaw
 from wavetank.model.apiserver.http import HttpRequest, is_watch
 from wavetank.model.apiserver.options import query_of
 from wavetank.model.cluster.clients import Call, Delivered, Responded, WatchOpened
+from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named
 

@@ -8,7 +8,6 @@ from contextlib import contextmanager
 from http.client import HTTPConnection, HTTPResponse
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.kubernetes.api_server import EVENTS_KEPT
 from wavetank.model.api.wire import freeze
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
@@ -18,6 +17,7 @@ from wavetank.model.cluster.cluster import CLIENTS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.serve.cluster import Cluster, serving, with_namespaces
+from wavetank.support.errors import BadInput
 
 PATIENCE_S = 60
 

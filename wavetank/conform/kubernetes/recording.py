@@ -16,9 +16,9 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput, shown
 from wavetank.conform.json_lines import json_lines
 from wavetank.model.apiserver.admission.config import plugins
+from wavetank.support.errors import BadInput, shown
 
 OTHERS = "OTHERS"
 SECOND = "SECOND"

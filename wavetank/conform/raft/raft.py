@@ -10,11 +10,11 @@ from traceback import extract_tb
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.raft.confchange_script import ConfChanges
 from wavetank.conform.raft.interaction import Interaction
 from wavetank.conform.raft.quorum_script import run_quorum
 from wavetank.conform.raft.script import Block, read_script
+from wavetank.support.errors import BadInput
 
 COMMANDS_OF = {
     "quorum": ("committed", "vote"),

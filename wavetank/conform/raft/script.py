@@ -12,10 +12,10 @@ from pathlib import Path
 
 from attrs import field, frozen, mutable
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.raft.directive import Argument, parse_directive
 from wavetank.conform.raft.go_text import CannotParse, parse_int
 from wavetank.model.sorts import MemberId
+from wavetank.support.errors import BadInput
 
 SEPARATOR = "----"
 

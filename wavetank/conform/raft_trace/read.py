@@ -12,7 +12,6 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from wavetank.bad_input import BadInput, nearest
 from wavetank.conform.raft_trace.event import (
     ACTIONS,
     ALSO_CALLED,
@@ -24,6 +23,7 @@ from wavetank.conform.raft_trace.event import (
     TraceMessage,
 )
 from wavetank.model.sorts import Index, MemberId, Term
+from wavetank.support.errors import BadInput, nearest
 
 KNOWN = (*NAMES, *ALSO_CALLED)
 

@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from difflib import unified_diff
 from typing import Any
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.scenes.done import (
     ALWAYS_ASKED,
     CYCLE,
@@ -37,6 +36,7 @@ from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.scheduler.profile import prepared
 from wavetank.model.scheduler.queue import profile_for, queue_of
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
+from wavetank.support.errors import BadInput
 
 BEGINS = 1_800_000_000
 STEPS_MOST = 500

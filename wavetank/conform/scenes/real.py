@@ -16,13 +16,13 @@ from tempfile import TemporaryDirectory
 from threading import Thread
 from typing import Any
 
-from wavetank.bad_input import BadInput
-from wavetank.conform.etcd.real_server import free_ports
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
 from wavetank.conform.scenes.done import ALWAYS_ASKED, CYCLE, REFUSES, in_order, with_scores
 from wavetank.conform.scenes.roles import COUNTED, ROLES
 from wavetank.conform.scenes.served import Served
 from wavetank.conform.scenes.store import Store
+from wavetank.real_etcd.server import free_ports
+from wavetank.support.errors import BadInput
 
 QUIET, STARTING, PATIENCE = 0.4, 2.0, 90
 """Seconds: of silence after a move, and after the start; until it has to have started."""

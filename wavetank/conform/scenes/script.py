@@ -16,11 +16,11 @@ from typing import Any
 
 import yaml
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.json_lines import json_lines
 from wavetank.conform.scenes.roles import ROLES
 from wavetank.conform.scenes.store import merged
 from wavetank.model.api.rows import KINDS
+from wavetank.support.errors import BadInput
 
 
 @cache

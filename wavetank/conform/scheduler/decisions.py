@@ -11,7 +11,6 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput
 from wavetank.conform.controllers.objects import decoded
 from wavetank.conform.controllers.recording import Outcome, Recording
 from wavetank.model.api.meta import key_of
@@ -23,6 +22,7 @@ from wavetank.model.scheduler.preemption import Preemption, best
 from wavetank.model.scheduler.profile import RELEASE_1_20
 from wavetank.model.scheduler.refusal import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, take_snapshot
+from wavetank.support.errors import BadInput
 
 
 def decided(given: Any) -> dict[str, Any]:

@@ -1,10 +1,10 @@
 """E12: only the server that answers a transaction looks at its ranges."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.model.etcd.call import Call
 from wavetank.model.etcd.requests import Range, Txn
 from wavetank.model.evolve import evolve
+from wavetank.variants.etcd import VARIANTS
 
 
 def of_another(call: Call) -> Call:

@@ -1,8 +1,8 @@
 """E15: a leader that was deposed goes on expiring leases."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.model.raft.node import Node, Role
+from wavetank.variants.etcd import VARIANTS
 
 
 def is_primary(node: Node, was_primary: bool) -> bool:

@@ -1,7 +1,7 @@
 """E16: a new leader gives every lease its whole time again. True of etcd without checkpoints."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.variants.etcd import VARIANTS
 
 DEFECT = Anomaly(
     id="E16",

@@ -1,7 +1,7 @@
 """E17: two clients think that they have the lock. True of etcd; a fenced write is safe."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.etcd_variants import VARIANTS
+from wavetank.variants.etcd import VARIANTS
 
 DEFECT = Anomaly(
     id="E17",

@@ -1,8 +1,8 @@
 """E20: a linearizable read is answered once its index is confirmed, before that is applied."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.model.etcd.server import Server
+from wavetank.variants.etcd import VARIANTS
 
 
 def is_read_ready(server: Server, index: int) -> bool:

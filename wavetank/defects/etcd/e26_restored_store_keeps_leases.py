@@ -1,12 +1,12 @@
 """E26: after a snapshot no lease knows its keys."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.model.etcd.config import ServerConfig
 from wavetank.model.etcd.leases import Leases
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.variants.etcd import VARIANTS
 
 
 def attached(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:

@@ -1,9 +1,9 @@
 """E29: a snapshot arrives before the one before it is opened."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.log import Snapshot
+from wavetank.variants.etcd import VARIANTS
 
 
 def kept_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:

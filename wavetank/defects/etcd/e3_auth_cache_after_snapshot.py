@@ -1,9 +1,9 @@
 """E3: after a snapshot a server goes on with the permissions that it had in memory."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
+from wavetank.variants.etcd import VARIANTS
 
 
 def recovered_store(own: Store, received: Store) -> Store:

@@ -1,8 +1,8 @@
 """E4: a defragmentation commits the open batch without the consistent index."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.model.sorts import Index
+from wavetank.variants.etcd import VARIANTS
 
 
 def defragmented_index(applied: Index, on_disk: Index) -> Index:

@@ -1,10 +1,10 @@
 """E6: after a snapshot a watch tells again what it has told."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.watch import Watch
 from wavetank.model.evolve import evolve
+from wavetank.variants.etcd import VARIANTS
 
 
 def recovered_watch(watch: Watch, store: Store) -> Watch:

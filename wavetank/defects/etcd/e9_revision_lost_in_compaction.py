@@ -1,9 +1,9 @@
 """E9: a crash in the middle of a compaction takes the revision back."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.etcd_variants import VARIANTS
 from wavetank.model.etcd.backend import Backend
 from wavetank.model.sorts import Revision
+from wavetank.variants.etcd import VARIANTS
 
 
 def revision_at_start(backend: Backend) -> Revision:

@@ -1,10 +1,10 @@
 """B10: one pod a node, and a rollout that wants one more first."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import ROLLING, quiet, with_template
 from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.codec import decode
 from wavetank.model.cluster.config import web_deployment
+from wavetank.variants.building_blocks import ROLLING, quiet, with_template
 
 _TERM = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"app": "web"}}}
 _APART = decode(

@@ -1,10 +1,10 @@
 """B12: a manifest says a number of replicas, and so does an autoscaler."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import quiet, web_autoscaler, with_metadata
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.controllers.autoscaling.metrics import LOAD
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.variants.building_blocks import quiet, web_autoscaler, with_metadata
 
 _BUSY = with_metadata(web_deployment(1), annotations=FrozenMap({f"{LOAD}cpu": "1100m"}))
 

@@ -1,8 +1,8 @@
 """B13: victims are ranked once, so all of them are of the fullest node."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import ROLLING, quiet
 from wavetank.model.cluster.config import web_deployment
+from wavetank.variants.building_blocks import ROLLING, quiet
 
 DEFECT = Anomaly(
     id="B13",

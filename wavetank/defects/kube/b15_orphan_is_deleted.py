@@ -1,9 +1,9 @@
 """B15: a ReplicaSet deletes a pod that is no longer its own."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import quiet, web_replica_set, with_metadata
 from wavetank.model.controllers.replica_set import new_pod
 from wavetank.model.sorts import Uid
+from wavetank.variants.building_blocks import quiet, web_replica_set, with_metadata
 
 _SET = with_metadata(web_replica_set(0), uid=Uid("uid-0001"))
 _SURPLUS = with_metadata(new_pod(_SET), name="web-1")

@@ -1,8 +1,8 @@
 """B8: a rollout counts on a pod that has failed since it was counted."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import ROLLING, quiet
 from wavetank.model.cluster.config import web_deployment
+from wavetank.variants.building_blocks import ROLLING, quiet
 
 DEFECT = Anomaly(
     id="B8",

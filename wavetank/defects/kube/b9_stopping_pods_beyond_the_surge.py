@@ -1,10 +1,10 @@
 """B9: pods that are stopping count for nothing, and still take room."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import ROLLING, quiet, with_spec
 from wavetank.model.api.codec import decode
 from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.cluster.config import web_deployment
+from wavetank.variants.building_blocks import ROLLING, quiet, with_spec
 
 _NO_SURGE = decode(DeploymentStrategy, {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}})
 

@@ -5,12 +5,12 @@ from collections.abc import Mapping
 from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.kube_variants import important
 from wavetank.model.api.meta import KubeObject, ObjectMeta
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.variants.kube import important
 
 HIGH, MID, LOW = (
     PriorityClass(ObjectMeta(name, ""), value)

@@ -1,7 +1,7 @@
 """F2: an eviction is two writes, and a budget waits two minutes for the second."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import quiet, web_budget, web_replica_set
+from wavetank.variants.building_blocks import quiet, web_budget, web_replica_set
 
 DEFECT = Anomaly(
     id="F2",

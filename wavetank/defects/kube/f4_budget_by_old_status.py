@@ -1,7 +1,7 @@
 """F4: an eviction asks what a budget has counted, not what there is."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import quiet, web_budget, web_replica_set
+from wavetank.variants.building_blocks import quiet, web_budget, web_replica_set
 
 DEFECT = Anomaly(
     id="F4",

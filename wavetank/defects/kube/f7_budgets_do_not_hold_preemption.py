@@ -3,8 +3,8 @@
 from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.kube_variants import priorities
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.variants.kube import priorities
 
 DEFECT = Anomaly(
     id="F7",

@@ -2,10 +2,10 @@
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.defects.kube.f11_cascade import HIGH, MID, crowded
-from wavetank.hunts.kube_variants import important
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.scheduler.memory import Memory
+from wavetank.variants.kube import important
 
 
 def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:

@@ -4,8 +4,8 @@ from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
 from wavetank.defects.kube.f11_cascade import HIGH, crowded
-from wavetank.hunts.kube_variants import important
-from wavetank.hunts.scheduler_variants import (
+from wavetank.variants.kube import important
+from wavetank.variants.scheduler import (
     TWO_SCHEDULERS,
     web_with,
 )

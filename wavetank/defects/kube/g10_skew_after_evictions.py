@@ -7,12 +7,12 @@ replacement before the eviction, which one watch of pods never shows.
 from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.scheduler_variants import (
+from wavetank.model.scheduler.spread import SOFT
+from wavetank.variants.scheduler import (
     OVER_ZONES,
     in_zones,
     web_with,
 )
-from wavetank.model.scheduler.spread import SOFT
 
 DEFECT = Anomaly(
     id="G10",

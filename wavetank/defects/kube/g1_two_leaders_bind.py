@@ -1,12 +1,12 @@
 """G1: the old leader's binding and the new one's know nothing of each other."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.scheduler_variants import (
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.variants.scheduler import (
     APART,
     in_zones,
     web_pod,
 )
-from wavetank.model.frozen_map import FrozenMap
 
 DEFECT = Anomaly(
     id="G1",

@@ -3,15 +3,15 @@
 from attrs import evolve
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.scheduler_variants import (
-    MAKERS,
-    in_zones,
-    web_with,
-)
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.informers import receive as rightly
 from wavetank.model.world import Transition
+from wavetank.variants.scheduler import (
+    MAKERS,
+    in_zones,
+    web_with,
+)
 
 
 def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:

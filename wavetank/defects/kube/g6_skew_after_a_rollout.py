@@ -1,7 +1,7 @@
 """G6: old pods count when new ones are spread, and then they go."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.scheduler_variants import (
+from wavetank.variants.scheduler import (
     OVER_ZONES,
     in_zones,
     web_with,

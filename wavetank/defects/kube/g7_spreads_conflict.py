@@ -3,12 +3,12 @@
 from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.scheduler_variants import (
+from wavetank.model.scheduler.spread import HOSTNAME
+from wavetank.variants.scheduler import (
     OVER_ZONES,
     in_zones,
     web_with,
 )
-from wavetank.model.scheduler.spread import HOSTNAME
 
 DEFECT = Anomaly(
     id="G7",

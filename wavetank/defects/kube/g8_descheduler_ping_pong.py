@@ -3,16 +3,16 @@
 from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.scheduler_variants import (
+from wavetank.model.api.node import NodeSpec
+from wavetank.model.api.selectors import Taint
+from wavetank.model.cluster.config import example_node
+from wavetank.model.scheduler.spread import SOFT
+from wavetank.variants.scheduler import (
     MAKERS,
     OVER_ZONES,
     in_zones,
     web_with,
 )
-from wavetank.model.api.node import NodeSpec
-from wavetank.model.api.selectors import Taint
-from wavetank.model.cluster.config import example_node
-from wavetank.model.scheduler.spread import SOFT
 
 DEFECT = Anomaly(
     id="G8",

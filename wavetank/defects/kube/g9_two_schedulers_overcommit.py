@@ -4,7 +4,7 @@ from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
 from wavetank.defects.kube.f11_cascade import crowded
-from wavetank.hunts.scheduler_variants import (
+from wavetank.variants.scheduler import (
     TWO_SCHEDULERS,
     web_pod,
 )

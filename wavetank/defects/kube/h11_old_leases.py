@@ -1,7 +1,7 @@
 """H11: who does not hear of Leases takes healthy nodes for lost."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import quiet
+from wavetank.variants.building_blocks import quiet
 
 DEFECT = Anomaly(
     id="H11",

@@ -3,9 +3,9 @@
 from attrs import evolve
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import ROLLING, quiet, with_template
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.containers import PODS_NEEDED
+from wavetank.variants.building_blocks import ROLLING, quiet, with_template
 
 _WEB = web_deployment(3)
 (_CONTAINER,) = _WEB.spec.template.spec.containers

@@ -1,10 +1,10 @@
 """H4: a container is started anew, the kubelet as well, and the new one counts as ready."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.small_worlds import ROLLING, quiet
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.machines.container import ContainerRun
+from wavetank.variants.building_blocks import ROLLING, quiet
 
 
 def is_of(told: ContainerStatus, run: ContainerRun) -> bool:

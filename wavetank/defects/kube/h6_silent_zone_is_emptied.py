@@ -1,7 +1,7 @@
 """H6: evictions stop when all zones are silent, not when one is."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import quiet
+from wavetank.variants.building_blocks import quiet
 
 DEFECT = Anomaly(
     id="H6",

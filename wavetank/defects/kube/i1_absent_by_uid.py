@@ -3,13 +3,13 @@
 from typing import Any
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.small_worlds import owned, quiet, web_replica_set, with_metadata
 from wavetank.model.api.meta import KubeObject, OwnerReference
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.asks import Ask
 from wavetank.model.client.view import View
 from wavetank.model.controllers.garbage_collector import GONE, dependents_of, looked_up
 from wavetank.model.program import Program
+from wavetank.variants.building_blocks import owned, quiet, web_replica_set, with_metadata
 
 
 def by_uid_alone(

@@ -1,7 +1,7 @@
 """I4: two objects own each other, and each waits until the other is gone."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import owned, quiet, web_replica_set
+from wavetank.variants.building_blocks import owned, quiet, web_replica_set
 
 DEFECT = Anomaly(
     id="I4",

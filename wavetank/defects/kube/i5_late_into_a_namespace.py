@@ -1,10 +1,10 @@
 """I5: each API server knows by itself whether a namespace is on its way out."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import quiet
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
+from wavetank.variants.building_blocks import quiet
 
 DEFECT = Anomaly(
     id="I5",

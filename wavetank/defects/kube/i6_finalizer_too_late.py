@@ -1,13 +1,13 @@
 """I6: an operator makes things first, and writes its finalizer after them."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.small_worlds import quiet
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.client.asks import Ask
 from wavetank.model.client.view import View
 from wavetank.model.controllers.databases import database, hold, steps
 from wavetank.model.program import Program
+from wavetank.variants.building_blocks import quiet
 
 
 def hold_at_last(view: View, it: CustomResource) -> Program[Ask, Response, Response]:

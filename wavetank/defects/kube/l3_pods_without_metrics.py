@@ -3,10 +3,10 @@
 from attrs import evolve
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.small_worlds import ROLLING, per_pod, quiet, web_autoscaler, with_template
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.controllers.autoscaling.metrics import USAGE
 from wavetank.model.controllers.autoscaling.replicas import Measured, Proposal, for_average
+from wavetank.variants.building_blocks import ROLLING, per_pod, quiet, web_autoscaler, with_template
 
 
 def either_way(of: Measured, target: int) -> Proposal | str:

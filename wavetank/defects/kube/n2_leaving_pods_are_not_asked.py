@@ -1,8 +1,8 @@
 """N2: the last pods of a node are on their way out, still answer, and are sent nothing more."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.network_variants import VARIANTS
 from wavetank.model.api.service import Endpoint
+from wavetank.variants.network import VARIANTS
 
 
 def may_serve_on_its_way_out(endpoint: Endpoint) -> bool:

@@ -1,8 +1,8 @@
 """N3: externalTrafficPolicy is Local, and requests go to pods of other nodes all the same."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.network_variants import VARIANTS
 from wavetank.model.services.endpoints import Endpoints
+from wavetank.variants.network import VARIANTS
 
 
 def local(endpoints: Endpoints, node: str) -> Endpoints:

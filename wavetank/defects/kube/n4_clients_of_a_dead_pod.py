@@ -3,12 +3,12 @@
 from collections.abc import Mapping
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.network_variants import service
 from wavetank.model.api.service import ServicePort
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.forwarding import Affinity, Chain
 from wavetank.model.worlds.network import NetworkConfig
+from wavetank.variants.network import service
 
 
 def still_kept(

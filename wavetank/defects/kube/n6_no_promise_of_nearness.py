@@ -1,7 +1,7 @@
 """N6: a Service prefers pods of its clients' zone, and one request goes to another."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.network_variants import zones
+from wavetank.variants.network import zones
 
 DEFECT = Anomaly(
     id="N6",

@@ -1,7 +1,7 @@
 """N8: a zone has no endpoint of its own, and its nodes send requests to nobody."""
 
 from wavetank.defects.defect import Defect, Replacement
-from wavetank.hunts.network_variants import zones
+from wavetank.variants.network import zones
 
 
 def is_followed(hints: list[tuple[str, ...]], here: str) -> bool:

@@ -1,11 +1,11 @@
 """T4: a Job's pod is given up with its node, and goes on working there."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import quiet
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.cluster.config import batch_job
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.variants.building_blocks import quiet
 
 DEFECT = Anomaly(
     id="T4",

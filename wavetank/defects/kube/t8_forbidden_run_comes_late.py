@@ -1,10 +1,10 @@
 """T8: Forbid puts a run off, and does not leave it out."""
 
 from wavetank.defects.defect import Anomaly
-from wavetank.hunts.small_worlds import quiet
 from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import batch_job
+from wavetank.variants.building_blocks import quiet
 
 _TICK = CronJobSpec(
     "* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec), concurrency_policy="Forbid"

@@ -15,8 +15,8 @@ from array import array
 from pathlib import Path
 from typing import IO, Any
 
-from wavetank.bad_input import BadInput
 from wavetank.explore.search.trail import RECORD, Trail, Waiting
+from wavetank.support.errors import BadInput
 
 NAME = "checkpoint"
 

@@ -22,9 +22,9 @@ from wavetank.explore.search.trail import Trail, Waiting
 from wavetank.explore.search.visited import Fingerprints, Remembered, scratch_file
 from wavetank.explore.search.worker import Report, Shift, Worker
 from wavetank.explore.space import Broken, Space
-from wavetank.interrupts import interrupts_noted
 from wavetank.model.world import Action
 from wavetank.runs.failure import watched
+from wavetank.support.interrupts import interrupts_noted
 
 SHIFT_SECONDS = 0.5
 SAVE_SECONDS = 10.0

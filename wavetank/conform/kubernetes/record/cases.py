@@ -18,7 +18,6 @@ from typing import Any
 import yaml
 from attrs import frozen
 
-from wavetank.bad_input import BadInput, shown
 from wavetank.conform.kubernetes.record.client import to_send_again
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
 from wavetank.conform.kubernetes.record.tape import Tape
@@ -35,6 +34,7 @@ from wavetank.conform.kubernetes.recording import (
     TYPED,
     plugins_in,
 )
+from wavetank.support.errors import BadInput, shown
 
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 _TOLD = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")

@@ -22,11 +22,11 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput, shortened
-from wavetank.conform.etcd import real_server as etcd
 from wavetank.conform.kubernetes.recording import plugins_in
 from wavetank.model.apiserver.admission.config import PLUGINS
 from wavetank.model.apiserver.ranges import NETWORKS
+from wavetank.real_etcd import server as etcd
+from wavetank.support.errors import BadInput, shortened
 
 PATIENCE_S = 120
 

@@ -15,7 +15,6 @@ from random import Random
 from typing import Any
 from uuid import uuid4
 
-from wavetank.choices import chosen, with_choices
 from wavetank.conform.kubernetes.record.client import Client, collection_of, to_send_again
 from wavetank.conform.kubernetes.record.real_server import RealApiServer
 from wavetank.conform.kubernetes.record.tape import Tape
@@ -23,6 +22,7 @@ from wavetank.conform.kubernetes.record.variants import samples, varied, ways
 from wavetank.conform.kubernetes.record.webhook_server import webhooks_for
 from wavetank.model.api.rows import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
+from wavetank.variants.random_yaml import chosen, with_choices
 
 STEPS = 25
 """About so many requests a sequence has."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-_HERE = Path(__file__).parent
+_HERE = Path(__file__).parents[1]
 _PLACES = {"examples": (_HERE / "examples", _HERE.parent / "examples")}
 _PLACES["traces"] = (_HERE / "saved", _HERE.parent / "traces")
 

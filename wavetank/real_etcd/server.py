@@ -17,7 +17,7 @@ from pathlib import Path
 
 from attrs import frozen
 
-from wavetank.bad_input import BadInput, shortened
+from wavetank.support.errors import BadInput, shortened
 
 START_MOST = 20.0
 """Seconds that a server may take until it answers."""

@@ -19,8 +19,7 @@ from typing import Any
 
 import attrs
 
-from wavetank.bad_input import BadInput, nearest, shortened
-from wavetank.contract import Broken, hold_to_contract
+from wavetank.contracts.rules import Broken, hold_to_contract
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind, declared
 from wavetank.model.client.controller import Controller
@@ -29,9 +28,10 @@ from wavetank.model.digest import digest
 from wavetank.model.faults import Faults
 from wavetank.model.world import Action, Component, Layer, Observation, Row, Rule, Schedule
 from wavetank.runs.failure import SURELY_HANGS_AFTER, StepHangs, stepping, watched
+from wavetank.support.errors import BadInput, nearest, shortened
 from wavetank.worlds import layer_named, world_names
 
-_HOUSE = Path(__file__).resolve().parent
+_HOUSE = Path(__file__).resolve().parents[1]
 _ROOMS = (_HOUSE, _HOUSE.parent / "model", _HOUSE.parent / "invariants")
 
 _STDLIB = sysconfig.get_paths()["stdlib"]

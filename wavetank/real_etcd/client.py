@@ -12,12 +12,6 @@ from typing import Any
 import grpc
 from aetcd.rpc import rpc_pb2_grpc as stubs
 
-from wavetank.conform.etcd.wire import (
-    reply_of,
-    request_message,
-    watch_message,
-    watch_response,
-)
 from wavetank.model.etcd.auth_requests import (
     Authenticate,
 )
@@ -31,6 +25,12 @@ from wavetank.model.etcd.requests import (
     Request,
 )
 from wavetank.model.etcd.watch_stream import WatchRequest, WatchResponse
+from wavetank.real_etcd.wire import (
+    reply_of,
+    request_message,
+    watch_message,
+    watch_response,
+)
 
 _OPTIONS = [
     ("grpc.enable_http_proxy", 0),

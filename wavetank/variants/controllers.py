@@ -10,18 +10,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.hunts.small_worlds import (
-    ROLLING,
-    owned,
-    per_pod,
-    quiet,
-    web_autoscaler,
-    web_budget,
-    web_replica_set,
-    with_metadata,
-    with_spec,
-    with_template,
-)
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.api.daemon_set import (
@@ -42,6 +30,18 @@ from wavetank.model.controllers.autoscaling.metrics import USAGE
 from wavetank.model.controllers.new_replica_set import ROLLBACK, new_replica_set
 from wavetank.model.controllers.scaling import Strategy
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.variants.building_blocks import (
+    ROLLING,
+    owned,
+    per_pod,
+    quiet,
+    web_autoscaler,
+    web_budget,
+    web_replica_set,
+    with_metadata,
+    with_spec,
+    with_template,
+)
 
 FAULTS = {
     "break watch": 2,

@@ -11,14 +11,14 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from wavetank.choices import chosen, with_choices
-from wavetank.hunts.kube_variants import ROUGH
-from wavetank.hunts.machine_variants import MIB, object_of
 from wavetank.model.api.selectors import Taint
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
+from wavetank.variants.kube import ROUGH
+from wavetank.variants.kubelet import MIB, object_of
+from wavetank.variants.random_yaml import chosen, with_choices
 
 ROOM = FrozenMap({"cpu": 2000, "memory": GIB, "pods": 10, "ephemeral-storage": GIB})
 """Of each node."""

@@ -11,7 +11,6 @@ from typing import Any
 
 from aetcd.rpc import rpc_pb2 as pb
 
-from wavetank.conform.etcd.admin_wire import admin_message, admin_reply
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseGrantReply,
@@ -51,6 +50,7 @@ from wavetank.model.etcd.watch_stream import (
     WatchRequest,
     WatchResponse,
 )
+from wavetank.real_etcd.admin_wire import admin_message, admin_reply
 
 _RELATIONS = {"=": 0, ">": 1, "<": 2, "!=": 3}
 _TARGETS = {"version": 0, "create_revision": 1, "mod_revision": 2, "value": 3, "lease": 4}

@@ -11,12 +11,12 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.bad_input import BadInput
 from wavetank.model.program import NoProgram
 from wavetank.model.scheduler.plugin import PROGRAMS, Plugin, Wait
 from wavetank.model.scheduler.profile import CURRENT
 from wavetank.model.scheduler.refusal import Refusal
 from wavetank.model.scheduler.scores import MAX_NODE_SCORE
+from wavetank.support.errors import BadInput
 
 CALLED_WITH = {
     "pre_enqueue": ("pod",),

@@ -33,9 +33,9 @@ from wavetank.runs.failure import (
     went_on,
 )
 from wavetank.runs.loops import go_round
-from wavetank.runs.record import trace_of
 from wavetank.runs.run import Run, after_all_of, first_readings, refusal
 from wavetank.runs.shrink import shrink
+from wavetank.traces.record import trace_of
 from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from random import Random
 
-from wavetank.hunts.etcd_variants import CHANGING, CUT_OFF, drawn_group
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.etcd.config import OperatorConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.full_world import FullConfig
+from wavetank.variants.etcd import CHANGING, CUT_OFF, drawn_group
 
 _SMALL = KubeConfig(
     nodes=(example_node("n1", "zone-a"),), objects=(web_deployment(),), api_servers=2

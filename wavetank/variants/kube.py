@@ -12,8 +12,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.hunts import controller_variants, machine_variants, scheduler_variants
-from wavetank.hunts.kube_rarities import RARITIES
 from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerSpec,
@@ -50,6 +48,8 @@ from wavetank.model.cluster.config import (
 from wavetank.model.controllers.autoscaling.metrics import LOAD
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.worlds.kube import STOCK
+from wavetank.variants import controllers, kubelet, scheduler
+from wavetank.variants.optional_controllers import RARITIES
 
 WEB = FrozenMap({"app": "web"})
 ZONE = "topology.kubernetes.io/zone"
@@ -302,9 +302,9 @@ VARIANTS: Mapping[str, KubeConfig] = {
         make.__name__: make()
         for make in (budgets, namesakes, taints, names, sets, jobs, loads, priorities)
     },
-    **machine_variants.VARIANTS,
+    **kubelet.VARIANTS,
     **RARITIES,
-    **controller_variants.VARIANTS,
-    **scheduler_variants.VARIANTS,
+    **controllers.VARIANTS,
+    **scheduler.VARIANTS,
 }
 """All of them, by name."""

@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.hunts.machine_variants import object_of
-from wavetank.hunts.small_worlds import owned, web_replica_set, with_metadata, with_spec
 from wavetank.model.api.batch import (
     CronJob,
     CronJobSpec,
@@ -64,6 +62,8 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import EXIT_CODES, HANGS
 from wavetank.model.sorts import NodeName
+from wavetank.variants.building_blocks import owned, web_replica_set, with_metadata, with_spec
+from wavetank.variants.kubelet import object_of
 
 WEB = FrozenMap({"app": "web"})
 OF_JOBS = ("job-controller", "scheduler", "batch-garbage-collector")

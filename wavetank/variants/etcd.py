@@ -7,12 +7,12 @@ from random import Random
 
 from attrs import astuple
 
-from wavetank.hunts import raft_variants
 from wavetank.model.etcd.cluster import EtcdConfig
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.config import RaftConfig
+from wavetank.variants import raft
 
 _RAFT = EtcdConfig().raft
 _SOUND = evolve(_RAFT, terms=1, snapshots=0, faults=FrozenMap())
@@ -60,7 +60,7 @@ VARIANTS: Mapping[str, EtcdConfig] = {
         requests=24,
         servers=_BEHIND,
         operator=OperatorConfig(("alarms", "auth", "compaction"), 16),
-        raft=evolve(CUT_OFF, terms=6, stories=True, faults=raft_variants.OUTAGES),
+        raft=evolve(CUT_OFF, terms=6, stories=True, faults=raft.OUTAGES),
     ),
     "restrictions": EtcdConfig(
         requests=60,
@@ -102,7 +102,7 @@ VARIANTS: Mapping[str, EtcdConfig] = {
 
 def drawn_group(random: Random) -> RaftConfig:
     """Any group that etcd runs on: its size, its switches, and which faults there are."""
-    any_group, is_guarded = raft_variants.any_group(random), random.random() < 0.5
+    any_group, is_guarded = raft.any_group(random), random.random() < 0.5
     return evolve(
         random.choice((_RAFT, _RAFT, CUT_OFF, _SOUND)),
         members=random.choice((1, 2, 3, 3, 3, 5)),

@@ -7,7 +7,7 @@ from hashlib import blake2b
 from importlib import import_module
 from pathlib import Path
 
-OF_HUNTS = ("model", "invariants", "defects", "drivers", "runs", "hunts", "explore")
+OF_HUNTS = ("model", "invariants", "defects", "drivers", "runs", "variants", "hunts", "explore")
 """The packages on which it depends what a hunt finds, and when."""
 
 

@@ -1,0 +1,1 @@
+"""Backward compatibility with earlier releases: deprecated import paths and names."""

@@ -1,0 +1,150 @@
+"""Import hooks that keep the module paths and names of earlier releases working.
+
+``aliases.txt`` lists each moved module and each renamed or moved name. Using one gives the present
+object and a ``DeprecationWarning`` that names the replacement. The table is read only after a
+regular import or attribute lookup has failed, so current code does not pay for it.
+
+The top-level names ``model`` and ``invariants`` resolve to ``wavetank.model`` and
+``wavetank.invariants``, unless the user has a module or package of that name.
+"""
+
+from __future__ import annotations
+
+import sys
+import warnings
+from collections.abc import Sequence
+from functools import cache, partial
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+FORMER_TOP_LEVEL = ("model", "invariants")
+"""Packages that release 07ac9cd9 installed beside ``wavetank``."""
+
+_PACKAGE = Path(__file__).parents[1]
+
+
+@cache
+def aliases() -> dict[str, str]:
+    """Return the alias table: old ``module`` or ``module:name`` to the present one."""
+    lines = Path(__file__).with_name("aliases.txt").read_text(encoding="utf-8").splitlines()
+    rows = (line.split() for line in lines if line and not line.startswith("#"))
+    return dict(rows)
+
+
+def _warn(old: str, new: str) -> None:
+    old, new = old.replace(":", "."), new.replace(":", ".")
+    warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=3)
+
+
+def _deprecated_attribute(module: str, name: str) -> Any:
+    """Resolve a name that ``module`` no longer has. Serves as the module's ``__getattr__``."""
+    if not name.startswith("_"):
+        for old in (f"{module}:{name}", f"{module}.{name}"):
+            if new := aliases().get(old):
+                _warn(old, new)
+                place, _, attribute = new.partition(":")
+                target = import_module(place)
+                return getattr(target, attribute) if attribute else target
+    raise AttributeError(f"module {module!r} has no attribute {name!r}")
+
+
+class _Package(ModuleType):
+    """A package of wavetank that gives each of its submodules the deprecated names.
+
+    Python assigns a submodule to its package after importing it, whichever loader did the import.
+    """
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        if isinstance(value, ModuleType) and value.__name__ == f"{self.__name__}.{name}":
+            _add_deprecated_names(value)
+        super().__setattr__(name, value)
+
+
+def _add_deprecated_names(module: ModuleType) -> None:
+    namespace = vars(module)
+    namespace.setdefault("__getattr__", partial(_deprecated_attribute, module.__name__))
+    if "__path__" in namespace and type(module) is ModuleType:
+        module.__class__ = _Package
+        for name, value in list(namespace.items()):  # submodules that its __init__ has imported
+            if isinstance(value, ModuleType):
+                setattr(module, name, value)
+
+
+class _AliasLoader:
+    """Binds an old module name to the present module, so that no second copy is made."""
+
+    def __init__(self, target: str) -> None:
+        self.target = target
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        target = import_module(self.target)
+        _warn(module.__name__, self.target)
+        sys.modules[module.__name__] = target
+
+
+def _alias_spec(name: str, target: str) -> ModuleSpec:
+    return ModuleSpec(name, _AliasLoader(target))  # type: ignore[arg-type]
+
+
+class _MovedModuleFinder:
+    """Finds moved modules of wavetank. It is the last finder, so existing modules win."""
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        new = aliases().get(name) if name.startswith("wavetank.") else None
+        return None if new is None else _alias_spec(name, new)
+
+
+class _AliasedPackageFinder:
+    """Finds ``model``, ``invariants`` and the submodules of any aliased package.
+
+    It is the first finder: Python would otherwise load these files again under the old name.
+    """
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        if name in FORMER_TOP_LEVEL:
+            return None if self._user_has(name) else _alias_spec(name, f"wavetank.{name}")
+        parent, _, child = name.rpartition(".")
+        if name.partition(".")[0] not in ("wavetank", *FORMER_TOP_LEVEL):
+            return None
+        package = getattr(sys.modules.get(parent), "__name__", parent)
+        if package == parent or not package.startswith("wavetank."):
+            return None
+        qualified = name if name.startswith("wavetank.") else f"wavetank.{name}"
+        new = aliases().get(qualified) or aliases().get(f"{package}.{child}")
+        if new is None:
+            from importlib.util import find_spec
+
+            new = f"{package}.{child}"
+            if find_spec(new) is None:
+                return None
+        return _alias_spec(name, new)
+
+    def _user_has(self, name: str) -> bool:
+        """Return whether a regular import of ``name`` finds Python code that is not wavetank's."""
+        specs = (finder.find_spec(name, None) for finder in sys.meta_path if finder is not self)
+        spec = next(filter(None, specs), None)
+        if spec is None:
+            return False
+        if spec.origin is None:  # a folder without __init__.py, which may hold only data
+            folders = spec.submodule_search_locations or ()
+            return any(any(Path(folder).rglob("*.py")) for folder in folders)
+        ours = _PACKAGE / name if (_PACKAGE / name).is_dir() else _PACKAGE.parent / name
+        return Path(spec.origin).resolve().parent != ours.resolve()
+
+
+def install(package: ModuleType) -> None:
+    """Enable the deprecated names for ``package``, which is ``wavetank`` itself."""
+    _add_deprecated_names(package)
+    if not any(isinstance(finder, _MovedModuleFinder) for finder in sys.meta_path):
+        sys.meta_path.insert(0, _AliasedPackageFinder())
+        sys.meta_path.append(_MovedModuleFinder())

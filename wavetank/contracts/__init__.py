@@ -1,0 +1,1 @@
+"""Load-time checks that extensions keep the contracts of the model."""

@@ -1,0 +1,1 @@
+"""Launcher and gRPC client for a real etcd, shared by live tests and conformance suites."""

@@ -1,0 +1,1 @@
+"""Infrastructure shared by the whole harness: errors, deadlines, interrupts, bundled files."""

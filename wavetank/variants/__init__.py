@@ -1,0 +1,1 @@
+"""Variants: small named configurations of each model that make rare behaviour frequent."""
