@@ -15,7 +15,7 @@ gc.set_threshold(GARBAGE_AFTER)  # as in a command
 settings.register_profile("suite", settings.default, deadline=None)  # the machine may be busy
 settings.load_profile("suite")
 
-collect_ignore = ["found/project_with_a_model_package"]
+collect_ignore = ["cli/regressions/project_with_a_model_package"]
 """A project of somebody else's, whose tests run elsewhere."""
 
 

@@ -4,10 +4,11 @@ import subprocess
 from functools import cache
 from pathlib import Path
 
+from tests.paths import ROOT
 from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import read_trace
 
-TRACES = Path(__file__).parents[1] / "traces"
+TRACES = ROOT / "traces"
 
 
 @cache

@@ -10,11 +10,10 @@ from pathlib import Path
 import pytest
 
 from tests.apart import Done
+from tests.paths import ROOT
 from wavetank.cli import COMMANDS, main
 from wavetank.hunts.order import Order
 from wavetank.support.errors import BadInput
-
-ROOT = Path(__file__).parents[2]
 
 
 @pytest.fixture

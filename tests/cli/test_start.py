@@ -3,13 +3,11 @@
 import os
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
+from tests.paths import ROOT
 from wavetank.cli.compiled import OURS, Compiled
-
-ROOT = Path(__file__).parents[2]
 
 LISTED = """
 import sys

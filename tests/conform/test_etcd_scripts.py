@@ -10,9 +10,10 @@ from typing import Any
 
 import pytest
 
+from tests.paths import SHARED
 from wavetank.conform.raft.raft import find_scripts, run_script
 
-BESIDE = Path(__file__).parents[3] / "shared" / "conformance" / "raft"
+BESIDE = SHARED / "conformance" / "raft"
 GIVEN = os.environ.get("ETCD_RAFT_SCRIPTS")
 FOLDER = Path(GIVEN) if GIVEN else BESIDE
 

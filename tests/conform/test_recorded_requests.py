@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.paths import SHARED
 from wavetank.cli import main
 from wavetank.conform.kubernetes.apiserver import run_sequence
 from wavetank.conform.kubernetes.over_http import served_api_server
@@ -17,7 +18,7 @@ REQUESTS = Path(__file__).parent / "requests"
 OWN = REQUESTS / "kubernetes_1.20.jsonl"
 REASONED = REQUESTS / "reasoned_1.36.jsonl"
 SAMPLE = REQUESTS / "recorded_1.20_and_1.34.jsonl.gz"
-SHARED = Path(__file__).parents[3] / "shared/conformance/kubernetes/apiserver/requests.jsonl.gz"
+PUBLIC = SHARED / "conformance/kubernetes/apiserver/requests.jsonl.gz"
 
 
 @pytest.mark.parametrize("sequence", tuple(read_recording(OWN)), ids=lambda each: each.name)
@@ -53,9 +54,9 @@ def test_the_served_api_server_answers_by_http_as_the_function_does() -> None:
     assert {"create", "watch"} <= {outcome.verb for outcome in outcomes}
 
 
-@pytest.mark.skipif(not SHARED.exists(), reason="needs the shared recordings beside the clone")
+@pytest.mark.skipif(not PUBLIC.exists(), reason="needs the shared recordings beside the clone")
 def test_all_recorded_sequences_are_answered_alike() -> None:
-    outcomes = [each for sequence in read_recording(SHARED) for each in run_sequence(sequence)]
+    outcomes = [each for sequence in read_recording(PUBLIC) for each in run_sequence(sequence)]
     differing = [each.difference() for each in outcomes if not each.agrees]
     assert len(outcomes) > 7000
     assert not differing, "\n".join(differing[:5])

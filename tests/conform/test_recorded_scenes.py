@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
+from tests.paths import ROOT
 from wavetank.cli import main
 from wavetank.conform.scenes.modelled import first_difference
 from wavetank.conform.scenes.script import read_scenes, written
 
-ROOT = Path(__file__).parents[2]
 RECORDING = ROOT / "tests/conform/recorded/scenes_1.34.jsonl.gz"
 
 

@@ -8,12 +8,13 @@ from pathlib import Path
 
 import pytest
 
+from tests.paths import SHARED
 from wavetank.cli import main
 from wavetank.conform.controllers.recordings import ask, read_cases
 from wavetank.conform.scheduler.decisions import DECISIONS
 
 OWN = Path(__file__).parent / "scheduler/decisions.jsonl"
-SHARED = Path(__file__).parents[3] / "shared/conformance/kubernetes/scheduler/decisions.jsonl.gz"
+PUBLIC = SHARED / "conformance/kubernetes/scheduler/decisions.jsonl.gz"
 
 
 def test_recorded_decisions_are_the_models_too() -> None:
@@ -23,10 +24,10 @@ def test_recorded_decisions_are_the_models_too() -> None:
         assert outcome.agrees, outcome.difference()
 
 
-@pytest.mark.skipif(not SHARED.is_file(), reason="the recordings are not beside the clone")
+@pytest.mark.skipif(not PUBLIC.is_file(), reason="the recordings are not beside the clone")
 def test_more_of_them_agree() -> None:
     """Each thirtieth; ``wavetank conform scheduler`` takes all 3,000 in some seconds."""
-    for case in islice(read_cases(SHARED, (DECISIONS,)), 0, None, 30):
+    for case in islice(read_cases(PUBLIC, (DECISIONS,)), 0, None, 30):
         outcome = ask(case)
         assert outcome.agrees, outcome.difference()
 

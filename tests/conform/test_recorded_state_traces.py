@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
+from tests.paths import SHARED
 from wavetank.conform.raft_trace.read import read_trace
 from wavetank.conform.raft_trace.validate import validate
 from wavetank.conform.raft_trace.verdict import Outcome, describe
 
-RECORDED = Path(__file__).parents[3] / "shared/conformance/raft_state_traces"
+RECORDED = SHARED / "conformance/raft_state_traces"
 
 
 @pytest.mark.skipif(not RECORDED.is_dir(), reason="the recordings are not beside the clone")

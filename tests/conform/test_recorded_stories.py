@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.paths import ROOT
 from wavetank.cli import main
 from wavetank.conform.cluster.modelled import first_difference
 from wavetank.conform.cluster.stories import read_stories
@@ -47,7 +48,7 @@ def test_webhooks_are_called_and_clients_warned_as_by_a_real_server() -> None:
 
 def test_nodes_daemons_and_the_others_live_through_written_stories_alike() -> None:
     """Every tenth, but for those that docs/stories.md names as different."""
-    page = (Path(__file__).parents[2] / "docs" / "stories.md").read_text()
+    page = (ROOT / "docs" / "stories.md").read_text()
     for story in list(read_stories(RECORDED / "infrastructure_1.34.jsonl.gz"))[::10]:
         name = story["name"].partition("-")[2].rpartition("-")[0]
         assert f"-{name}`" in page or first_difference(story) == {}, story["name"]

@@ -6,12 +6,12 @@ about, in brackets.
 
 import re
 from collections.abc import Iterator
-from pathlib import Path
 
+from tests.paths import ROOT
 from wavetank.extensions import invariants_for
 from wavetank.worlds import layer_named
 
-PAGE = Path(__file__).parents[2] / "docs" / "invariants.md"
+PAGE = ROOT / "docs" / "invariants.md"
 
 HEAD = """\
 # What is promised, and who asks for it

@@ -1,11 +1,11 @@
 """The page on static checkers, made of the table. ``python -m tests.docs.linters`` writes it."""
 
 from collections.abc import Iterator
-from pathlib import Path
 
+from tests.paths import ROOT
 from wavetank.checks.linters import NO_HARM, NO_OUTCOME, SHOWN, Checks
 
-PAGE = Path(__file__).parents[2] / "docs" / "linters.md"
+PAGE = ROOT / "docs" / "linters.md"
 
 HEAD = """\
 # What static checkers say, and what comes of it

@@ -15,7 +15,8 @@ from pathlib import Path
 
 from attrs import frozen
 
-ROOT = Path(__file__).parents[2]
+from tests.paths import ROOT
+
 README = ROOT / "README.md"
 PAGES = (README, ROOT / "docs" / "staleness.md")
 HOME = "/home/you"

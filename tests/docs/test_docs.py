@@ -10,6 +10,7 @@ from pathlib import Path
 import attrs
 import pytest
 
+from tests.paths import ROOT
 from wavetank.cli import COMMANDS, parser
 from wavetank.conform.raft.raft import run_script
 from wavetank.defects.bank import all_defects
@@ -17,7 +18,6 @@ from wavetank.extensions import invariants_for
 from wavetank.model.raft.group.config import RaftConfig
 from wavetank.model.worlds.raft import RAFT
 
-ROOT = Path(__file__).parents[2]
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
 PAGE_NAMES = [page.name for page in PAGES]
 

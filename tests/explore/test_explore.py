@@ -2,14 +2,14 @@
 
 import json
 from collections.abc import Callable, Iterator
-from pathlib import Path
 from random import Random
 from typing import Any
 
 import pytest
 
-from tests.contract.reachable import PINNED, SMALL
 from tests.explore.questions import asking, asking_all, invariant
+from tests.model.worlds.contract.reachable import PINNED, SMALL
+from tests.paths import ROOT
 from wavetank.defects.bank import defect_named
 from wavetank.explore.bounds import UNBOUNDED
 from wavetank.explore.by_parts import ByParts
@@ -102,7 +102,7 @@ def test_what_python_hashes_alike_has_other_fingerprints() -> None:
 def test_it_takes_a_torn_write_to_stand_two_changes_behind(
     wavetank: Callable[..., Any], fault: str, code: int
 ) -> None:
-    (trace,) = (Path(__file__).parents[2] / "traces").glob("raft-W5-election_safety-*.json")
+    (trace,) = (ROOT / "traces").glob("raft-W5-election_safety-*.json")
     steps = [action["do"] for action in json.loads(trace.read_text())["actions"]].index("tear")
     line = f"tear=0 {fault} --invariant at_most_one_change_is_in_doubt --defect W5 --no-save"
     few = (

@@ -7,11 +7,12 @@ from pathlib import Path
 
 import pytest
 
+from tests.paths import SHARED
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.support.errors import BadInput
 
 INPUTS = Path(__file__).parent / "inputs"
-FOUND = Path(__file__).parents[3] / "shared" / "found" / "manifests"
+FOUND = SHARED / "found" / "manifests"
 
 REFUSED = {
     "01_empty.yaml": "no manifests: there is nothing in it but comments or blanks",

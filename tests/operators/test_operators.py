@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.paths import ROOT
+
 pytest.importorskip("h11", reason="pip install h11")
 pytest.importorskip("time_machine", reason="pip install time-machine")
 
@@ -24,7 +26,7 @@ from wavetank.support.errors import BadInput
 from wavetank.traces.replay import replay
 from wavetank.traces.trace_file import dump_trace, load_trace
 
-EXAMPLES = Path(__file__).parents[2] / "examples" / "operator"
+EXAMPLES = ROOT / "examples" / "operator"
 
 PLAIN = """
 import asyncio, json, time

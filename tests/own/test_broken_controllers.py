@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from tests.paths import ROOT
 from wavetank.checks import days
 from wavetank.hunts import hunt
 from wavetank.model import program
@@ -24,7 +25,7 @@ def reconcile(view, key):
 
 add_controller(controller("mine", "Deployment", reconcile))
 """
-PORT = str(Path(__file__).parents[2] / "examples" / "port")
+PORT = str(ROOT / "examples" / "port")
 
 BROKEN = {
     "throws": ("{}['no such key']", "mine.py:8: reconcile raises KeyError: 'no such key'"),

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-ROOT = Path(__file__).parents[2]
+from tests.paths import ROOT
 
 
 @pytest.mark.parametrize("path", sorted((ROOT / "examples").glob("*.py")), ids=lambda p: p.stem)
@@ -118,7 +118,13 @@ def test_a_world_of_ones_own_is_hunted_listed_replayed_shrunk_and_shown(
 
 def test_a_world_of_ones_own_is_asked_the_whole_contract(tmp_path: Path) -> None:
     (tmp_path / "shop.py").write_text(WORLD)
-    command = ["tests/contract", "--tank-invariants", str(tmp_path / "shop.py"), "-k", "shop"]
+    command = [
+        "tests/model/worlds/contract",
+        "--tank-invariants",
+        str(tmp_path / "shop.py"),
+        "-k",
+        "shop",
+    ]
     done = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *command],
         cwd=ROOT,

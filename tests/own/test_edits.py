@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 from tests.apart import apart
+from tests.paths import ROOT
 from wavetank.extensions import load_extensions
 from wavetank.hunts.order import Order
 from wavetank.manifests.edits import Edits
@@ -16,7 +17,7 @@ from wavetank.model.api.wire import thaw
 from wavetank.own import CustomKind, decode_object, encode_object, evolve
 
 WEBSITE = CustomKind("example.com/v1", "Website")
-DEFINITION = (Path(__file__).parents[2] / "examples/operator/definition.yaml").read_text()
+DEFINITION = (ROOT / "examples/operator/definition.yaml").read_text()
 TEXT = {"type": "string"}
 MAP = {"type": "object", "additionalProperties": TEXT}
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.apart import apart
+from tests.paths import ROOT
 from wavetank import own  # noqa: F401
 from wavetank.checks import checks  # noqa: F401
 from wavetank.extensions import invariants_for, load_extensions
@@ -19,7 +20,6 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.own.sources import FAQ, PRECONDITIONS
 from wavetank.worlds import layer_named, world_names
 
-ROOT = Path(__file__).parents[2]
 PAGE = (ROOT / "docs" / "own_controller.md").read_text(encoding="utf-8")
 VERSIONS = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
 

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
+from tests.paths import ROOT
 from wavetank import __version__
 
-ROOT = Path(__file__).parents[2]
 SOURCES = ("wavetank", "model", "invariants", "examples", "traces")
 FILES = ("pyproject.toml", "setup.py", "README.md", "LICENSE")
-PROJECT = ROOT / "tests" / "found" / "project_with_a_model_package"
+PROJECT = ROOT / "tests" / "cli" / "regressions" / "project_with_a_model_package"
 
 Run = subprocess.CompletedProcess[str]
 

@@ -4,11 +4,11 @@ Each session is a process of its own, because invariants that it declares stay d
 """
 
 import json
-from pathlib import Path
 
 import pytest
 
 from tests.apart import pytest_apart
+from tests.paths import ROOT
 from wavetank.hunts.order import Order
 from wavetank.traces.trace import Trace
 from wavetank.traces.trace_file import dump_trace, save_trace
@@ -268,7 +268,7 @@ def test_the_root_conftest_loads_the_plugin_where_it_is_not_installed(
     session: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    root = Path(__file__).parents[2]
+    root = ROOT
     session.makeconftest((root / "conftest.py").read_text())
     monkeypatch.setenv("PYTHONPATH", str(root))
     _run(session, "--tank-layer", "raft", "--tank-budget", "100").assert_outcomes(passed=1)

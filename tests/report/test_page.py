@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
+from tests.paths import ROOT
 from tests.shipped_traces import shipped_traces
 from wavetank.checks.world import config_of
 from wavetank.manifests import read_manifests
@@ -213,7 +214,7 @@ def test_the_chart_has_the_room_and_the_lane_that_matters_is_in_sight(
 def test_the_configuration_of_a_trace_from_manifests_is_folded_and_takes_no_room(
     opened: Opened,
 ) -> None:
-    port = Path(__file__).parents[2] / "examples" / "port"
+    port = ROOT / "examples" / "port"
     config, _ = config_of(read_manifests([str(port)]))
     layer = layer_named("kube")
     action = next(a for a in layer.enabled(layer.start(config)) if a.kind() == "catch_up")

@@ -2,11 +2,11 @@
 
 import re
 from itertools import pairwise
-from pathlib import Path
 from typing import Any
 
 import pytest
 
+from tests.paths import ROOT
 from tests.shipped_traces import shipped_traces
 from wavetank.checks.world import config_of
 from wavetank.manifests import read_manifests
@@ -20,7 +20,6 @@ from wavetank.traces.trace_file import read_trace
 from wavetank.views.scene import Fact, Lane
 from wavetank.worlds import layer_named
 
-ROOT = Path(__file__).parents[2]
 REPR = re.compile(r"\w+\(\w+=|FrozenMap|ObjectMeta")
 """What a Python value looks like when nobody has put it into words."""
 

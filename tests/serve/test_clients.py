@@ -1,14 +1,13 @@
 """Real clients against the served cluster: each does what it is listed with in docs/serve.md."""
 
-from pathlib import Path
-
 import pytest
 
+from tests.paths import ROOT
 from tests.serve.clients import OPERATIONS, Operation, kopf, kubectl, lightkube, python, table
 from wavetank.serve import Cluster
 
 FILES = (kubectl, python, lightkube, kopf)
-PAGE = Path(__file__).parents[2] / "docs" / "serve.md"
+PAGE = ROOT / "docs" / "serve.md"
 
 
 @pytest.mark.parametrize("does", OPERATIONS.values(), ids=map(": ".join, OPERATIONS))

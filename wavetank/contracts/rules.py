@@ -1,7 +1,7 @@
 """What a row of a layer's table promises to those who drive it, asked of the first worlds.
 
 Rules of this file: it says what is wrong, in words, and what would be right; whose row it is and
-where it was written is known to ``additions.py``. ``tests/contract`` asks more, of many worlds.
+where it was written is known to ``additions.py``. ``tests/model/worlds/contract`` checks more.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """What is applied, saved and handed out: each law holds of the real step, and fires on a wrong."""
 
 from tests.invariants.raft.by_hand import group_of, holds, member, said, with_node
-from tests.raft.world.driving import after, at_rest, led
+from tests.model.raft.group.driving import after, at_rest, led
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.observed import Applied
 from wavetank.model.raft.group.rules import ApplyEntry, Compact, Propose, Sync

@@ -13,7 +13,7 @@ from tests.invariants.raft.by_hand import (
     sending,
     with_node,
 )
-from tests.raft.world.driving import after, at_rest, led
+from tests.model.raft.group.driving import after, at_rest, led
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.observed import BecameLeader, Promised
 from wavetank.model.raft.group.rules import Propose, TransferLeadership

@@ -16,7 +16,7 @@ from tests.invariants.raft.by_hand import (
     shipped,
     value_of,
 )
-from tests.raft.world.driving import after, led, node
+from tests.model.raft.group.driving import after, led, node
 from wavetank.defects.bank import defect_named, put_back
 from wavetank.invariants.checker import Checker
 from wavetank.model.evolve import evolve

@@ -15,7 +15,7 @@ from tests.invariants.raft.by_hand import (
     with_disk,
     with_node,
 )
-from tests.raft.world.driving import after, at_rest, led
+from tests.model.raft.group.driving import after, at_rest, led
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.rules import Compact, Propose
 from wavetank.model.raft.log import Entry, Log, Snapshot

@@ -13,7 +13,7 @@ from tests.invariants.raft.by_hand import (
     said,
     waits_for_snapshot,
 )
-from tests.raft.world.driving import after, at_rest, led
+from tests.model.raft.group.driving import after, at_rest, led
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle, Configuration
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.rules import ChangeMember, ReplaceMember

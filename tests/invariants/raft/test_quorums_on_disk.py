@@ -14,7 +14,7 @@ from tests.invariants.raft.by_hand import (
     waits_for_snapshot,
     with_node,
 )
-from tests.raft.world.driving import after, led
+from tests.model.raft.group.driving import after, led
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle, Configuration
 from wavetank.model.raft.group.rules import Crash, Propose, Sync
 from wavetank.model.raft.log import Entry, Log, Snapshot

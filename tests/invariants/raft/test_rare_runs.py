@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from tests.raft.world.driving import node
+from tests.model.raft.group.driving import node
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.model.frozen_map import FrozenMap

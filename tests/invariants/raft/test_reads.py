@@ -3,7 +3,7 @@
 import pytest
 
 from tests.invariants.raft.by_hand import holds, said
-from tests.raft.world.driving import led, only, rested, watched
+from tests.model.raft.group.driving import led, only, rested, watched
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.observed import BecameLeader, Committed, ReadConfirmed, ReadInvoked
 from wavetank.model.raft.group.rules import ReadIndex

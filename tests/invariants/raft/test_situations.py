@@ -16,7 +16,7 @@ from tests.invariants.raft.by_hand import (
     shipped,
     with_node,
 )
-from tests.raft.world.driving import after, at_rest, led
+from tests.model.raft.group.driving import after, at_rest, led
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle

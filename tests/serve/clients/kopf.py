@@ -6,16 +6,16 @@ import subprocess
 import sys
 import time
 from functools import cache
-from pathlib import Path
 from typing import Any
 
 import pytest
 
+from tests.paths import ROOT
 from tests.serve.clients import does
 from tests.serve.clients.kubectl import kubectl
 from wavetank.serve import Cluster
 
-OPERATOR = Path(__file__).parents[3] / "examples" / "operator"
+OPERATOR = ROOT / "examples" / "operator"
 SOON_S = 40
 
 

@@ -8,10 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from tests.paths import ROOT
 from tests.serve.clients import does
 from wavetank.serve import Cluster
 
-OPERATOR = Path(__file__).parents[3] / "examples" / "operator"
+OPERATOR = ROOT / "examples" / "operator"
 BESIDE_PYTHON = str(Path(sys.executable).parent)
 
 

@@ -1,0 +1,57 @@
+"""``wavetank check`` for other programs, and under chosen conditions."""
+
+import json
+from pathlib import Path
+from xml.etree import ElementTree as Xml
+
+import pytest
+
+from tests.paths import ROOT
+from wavetank.cli import main
+
+NO_DRAIN = str(ROOT / "examples" / "broken" / "no-drain")
+
+
+def check(capsys, *options: str) -> str:
+    assert main(["check", NO_DRAIN, "--budget", "20", "--no-save", *options]) == 1
+    return capsys.readouterr().out
+
+
+def test_sarif_names_rule_file_and_line(capsys) -> None:
+    (run,) = json.loads(check(capsys, "--format", "sarif"))["runs"]
+    (result,) = run["results"]
+    assert result["ruleId"] in [rule["id"] for rule in run["tool"]["driver"]["rules"]]
+    assert result["level"] == "error"
+    (location,) = result["locations"]
+    where = location["physicalLocation"]
+    file = Path(where["artifactLocation"]["uri"])
+    line = file.read_text().splitlines()[where["region"]["startLine"] - 1]
+    assert line == "apiVersion: policy/v1"
+
+
+def test_junit_has_a_failed_case_for_what_is_wrong(capsys) -> None:
+    suite = Xml.fromstring(check(capsys, "--format", "junit"))
+    assert (suite.get("tests"), suite.get("failures")) == ("1", "1")
+    (case,) = suite
+    assert case.get("name") == "a budget blocks every drain"
+    assert "allows 0 disruptions" in (case.findtext("failure") or "")
+
+
+def test_faults_are_chosen(capsys) -> None:
+    out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1")
+    assert "faults in a run: crash node 2, cut node 1\n" in out
+    assert "faults in a run: none" in check(capsys, "--faults", "none")
+
+
+@pytest.mark.parametrize(
+    ("options", "complaint"),
+    [
+        (("--faults", "crash nod"), "did you mean 'crash node'"),
+        (("--faults", "cut node=many"), "expected a number from 0 to 999"),
+        (("--wishes", "-1"), "--wishes -1: expected a number from 0"),
+        (("--warm-up", "5000"), "--warm-up 5000: expected a number from 0 to 100"),
+    ],
+)
+def test_conditions_that_are_none_are_refused(capsys, options, complaint) -> None:
+    assert main(["check", NO_DRAIN, *options]) == 2
+    assert complaint in capsys.readouterr().err

@@ -1,0 +1,282 @@
+"""What users met with their manifests: each file with the answer that is right for it."""
+
+import time
+from pathlib import Path
+
+import pytest
+
+from tests.paths import TESTS
+from wavetank.checks.causes import Weight
+from wavetank.checks.checks import check, static_causes
+from wavetank.checks.placement import place
+from wavetank.checks.world import config_of
+from wavetank.cli import main
+from wavetank.manifests import read_manifests
+from wavetank.support.deadlines import TimeIsUp, deadline
+
+FOUND = TESTS / "cli" / "regressions" / "manifests"
+
+
+def causes(name: str) -> dict[str, list[str]]:
+    """What is said of a file without running anything: name of the cause -> its stories."""
+    manifests = read_manifests([str(FOUND / f"{name}.yaml")])
+    config, _ = config_of(manifests)
+    found: dict[str, list[str]] = {}
+    for cause in static_causes(manifests, config):
+        assert cause.suggestion
+        found.setdefault(cause.name, []).append("\n".join(cause.story))
+    return found
+
+
+@pytest.mark.parametrize(
+    ("name", "reason"),
+    [
+        ("daemonset-left-out", "free cpu: 4 in all on 2 nodes, at most 2 on one"),
+        ("host-port", "host port 443/TCP of Deployment edge: one pod on a node"),
+        ("init-container", "1 pod of Deployment shop, requesting cpu 6, memory 1Gi"),
+        ("namespace-selector", "anti-affinity of Deployment b"),
+        ("pod-level-resources", "1 pod of Deployment shop, requesting cpu 6, memory 1Gi"),
+        ("required-pod-affinity", "affinity of Deployment worker"),
+        ("same-name-in-two-namespaces", "1 pod of ReplicaSet dev/web-1, requesting cpu 40"),
+        ("statefulset-left-out", "3 pods of StatefulSet db, requesting cpu 6, memory 1Gi each"),
+        ("topology-spread", "topology spread of Deployment shop: at most 1 more"),
+    ],
+)
+def test_what_was_called_feasible_and_is_not(name: str, reason: str) -> None:
+    placement = place([str(FOUND / f"wrong-feasible-{name}.yaml")])
+    assert placement.verdict == "infeasible"
+    assert reason in "\n".join(placement.answer.reasons)  # type: ignore[union-attr]
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "budget-over-two-deployments",
+        "made-up-nodes-lack-the-os-label",
+        "replicas-left-to-the-autoscaler",
+    ],
+)
+def test_what_was_an_alarm_and_is_none(name: str) -> None:
+    assert not causes(f"false-alarm-{name}")
+
+
+@pytest.mark.parametrize(
+    ("name", "cause", "words"),
+    [
+        ("autoscaler-targets-nothing", "an autoscaler scales nothing", "shop-v2"),
+        ("budget-blocks-bare-replicaset", "a budget blocks every drain", "ReplicaSet db"),
+        ("budget-blocks-statefulset", "a budget blocks every drain", "StatefulSet db"),
+        ("budget-selects-nothing", "a budget guards nobody", "PodDisruptionBudget shop"),
+        ("config-map-is-missing", "a pod needs what is not there", "ConfigMap shop-config"),
+        ("liveness-probe-on-a-closed-port", "a probe asks a port that nobody lists", "9999"),
+        ("outage-on-drain-of-one-replica", "a drain is an outage", "Service shop"),
+        ("outage-on-rollout", "a rollout takes all pods at once", "maxUnavailable 100%"),
+        ("quota", "a quota refuses pods", "allows pods 2, and Deployment shop wants 3"),
+        ("service-selects-nothing", "a service selects nobody", "app=shop, tier=web"),
+    ],
+)
+def test_what_was_missed_and_is_told(name: str, cause: str, words: str) -> None:
+    found = causes(f"missed-{name}")
+    assert words in "\n".join(found[cause])
+
+
+def test_services_and_budgets_may_select_pods_that_an_operator_makes(tmp_path: Path) -> None:
+    definition = (
+        "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: "
+        "{name: shops.example.com}, spec: {group: example.com, scope: Namespaced, names: "
+        "{kind: Shop, plural: shops}, versions: [{name: v1, served: true, storage: true, "
+        "schema: {openAPIV3Schema: {type: object}}}]}}"
+    )
+    shop = "{apiVersion: example.com/v1, kind: Shop, metadata: {name: shop}}"
+    service = (
+        "{apiVersion: v1, kind: Service, metadata: {name: shop}, "
+        "spec: {selector: {app: shop}, ports: [{port: 80}]}}"
+    )
+    path = tmp_path / "shop.yaml"
+    for text, weight in (
+        (service, Weight.WRONG),
+        ("\n---\n".join((definition, shop, service)), Weight.WARNING),
+    ):
+        path.write_text(text)
+        manifests = read_manifests([str(path)])
+        (cause,) = static_causes(manifests, config_of(manifests)[0])
+        assert (cause.name, cause.weight) == ("a service selects nobody", weight)
+    budget = (
+        "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: shop}, "
+        "spec: {selector: {matchLabels: {app: shop}}, maxUnavailable: 1}}"
+    )
+    path.write_text("\n---\n".join((definition, shop, budget)))
+    manifests = read_manifests([str(path)])
+    assert not list(static_causes(manifests, config_of(manifests)[0]))
+
+
+def test_a_rollout_that_needs_a_host_port_twice_never_completes() -> None:
+    found = causes("report-host-port-and-rolling-update")
+    assert "host port 443/TCP" in found["a rollout never completes"][0]
+
+
+CLAIM = """
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: db}
+spec:
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec:
+      containers: [{name: db, image: "example.org/db:1", ports: [{name: sql, containerPort: 5432}]}]
+      volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: db}
+spec:
+  selector: {app: db}
+  ports: [{port: 5432, targetPort: psql}]
+"""
+
+
+def test_a_rollout_that_waits_for_its_own_volume_and_a_port_that_nobody_has(tmp_path: Path) -> None:
+    path = tmp_path / "db.yaml"
+    path.write_text(CLAIM)
+    manifests = read_manifests([str(path)])
+    found = {cause.name: cause for cause in static_causes(manifests, config_of(manifests)[0])}
+    assert "share the claim data" in found["a rollout waits for a volume"].story[0]
+    assert "'psql'" in found["a service names a port that nobody has"].story[0]
+    assert "a pod needs what is not there" not in found
+
+
+def test_all_reasons_are_told() -> None:
+    told = causes("one-reason-of-three-is-told")["not everything can be placed"]
+    assert [story.split(",")[0] for story in told] == [
+        "1 pod of Deployment a",
+        "1 pod of Deployment b",
+        "1 pod of Deployment c",
+    ]
+
+
+# -- what was not looked at is not called good ------------------------------------------------
+
+
+@pytest.mark.parametrize("name", ["01_empty", "02_only_comments"])
+@pytest.mark.parametrize("command", ["check", "feasible"])
+def test_nothing_at_all_is_bad_input(command: str, name: str) -> None:
+    assert main([command, str(FOUND / f"{name}.yaml")]) == 2
+
+
+def test_pods_that_only_a_statefulset_and_a_daemonset_ask_for_are_looked_at(capsys) -> None:
+    path = str(FOUND / "58_only_statefulset_and_daemonset.yaml")
+    nodes = str(FOUND.parents[2] / "examples" / "port" / "ships.yaml")
+    assert main(["feasible", path, nodes]) == 1
+    told = capsys.readouterr().out
+    assert "pods of DaemonSet ds" in told
+    assert "StatefulSet db" in told
+    assert main(["check", path, nodes, "--budget", "100", "--no-save"]) == 1
+    assert main(["check", path, "--budget", "100", "--no-save"]) == 3, "on nodes that are made up"
+
+
+@pytest.mark.parametrize(
+    ("name", "kind"),
+    [
+        ("refused-event-in-a-kubectl-list", "Event (1)"),
+        ("refused-knative-service", "Service.serving.knative.dev (1)"),
+        ("refused-custom-kind-that-ends-in-list", "AllowList.security.example.org (1)"),
+        ("53_only_configmap", "ConfigMap (1)"),
+        ("23_service_account", "ServiceAccount (1)"),
+    ],
+)
+def test_where_nothing_is_run_or_looked_at_nothing_is_called_good(capsys, name, kind) -> None:
+    path = str(FOUND / f"{name}.yaml")
+    assert main(["check", path, "--budget", "100", "--no-save"]) == 3
+    told = capsys.readouterr().out
+    assert f"nothing in it is run, or looked at by a check: {kind}" in told
+    assert told.splitlines()[-1].startswith("undecided, not all of it was run; nothing was run")
+    assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
+    assert f"nothing in it is run: {kind}" in capsys.readouterr().err
+
+
+def test_a_custom_resource_beside_its_operator_is_not_run_and_leaves_it_undecided(capsys) -> None:
+    path = str(FOUND / "report-custom-resource-and-operator.yaml")
+    assert main(["check", path, "--budget", "100", "--no-save"]) == 3
+    told = capsys.readouterr().out
+    assert "does not know these kinds: SearchCluster.search.example.org (1)" in told
+    assert told.splitlines()[-1].startswith("undecided, not all of it was run: no problem found in")
+    assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
+    assert "not know these kinds: SearchCluster.search.example.org (1)" in capsys.readouterr().err
+
+
+# -- one number too large ---------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("name", ["15_replicas_huge", "15b_replicas_huge_pdb"])
+def test_a_billion_replicas_are_answered_at_once_and_nothing_is_run(name: str) -> None:
+    began = time.monotonic()
+    checked = check([str(FOUND / f"{name}.yaml")], budget="20s")
+    assert time.monotonic() - began < 10
+    assert checked.result.steps == 0
+    assert "at most 3,000 are run" in checked.not_hunted
+    (cause,) = checked.causes
+    assert cause.name == "not everything can be placed, on the nodes that were made up"
+    assert cause.weight is Weight.UNDECIDED, "somebody may have a billion nodes"
+    assert checked.is_undecided
+
+
+def test_too_many_replicas_are_told_without_a_run_that_found_nothing(capsys, tmp_path) -> None:
+    huge = (FOUND / "15_replicas_huge.yaml").read_text().replace("1000000000", "100000")
+    huge = huge.replace("resources: {requests: {cpu: 100m, memory: 64Mi}}", "")
+    path = tmp_path / "huge.yaml"
+    path.write_text(huge)
+    assert main(["check", str(path), "--no-save"]) == 3
+    told = capsys.readouterr().out
+    assert "100,000 pods of Deployment web must be placed" in told
+    assert told.splitlines()[-1] == "undecided, 1 question left open; nothing was run, seed 0"
+
+
+OLD = "{apiVersion: v1beta3, kind: ReplicationController, metadata: {name: old}}"
+
+
+def test_a_hunt_of_a_billion_pods_is_refused_and_made_up_nodes_are_said(
+    tmp_path: Path, capsys
+) -> None:
+    assert main(["hunt", "--world", str(FOUND / "15_replicas_huge.yaml")]) == 2
+    assert "at most 3,000 are run" in capsys.readouterr().err
+    few = str(FOUND / "false-alarm-replicas-left-to-the-autoscaler.yaml")
+    assert main(["hunt", "--world", few, "--budget", "50", "--no-save"]) == 0
+    assert "made up three, n1, n2, n3" in capsys.readouterr().err
+    left_out = tmp_path / "old.yaml"
+    left_out.write_text(f"{Path(few).read_text()}\n---\n{OLD}")
+    assert main(["hunt", "--world", str(left_out), "--budget", "50", "--no-save"]) == 3
+    told = capsys.readouterr()
+    assert "no controller for these kinds: ReplicationController (1)" in told.err
+    assert "undecided, not all of it was run" in told.out
+
+
+def test_a_budget_bounds_the_whole_answer(tmp_path: Path) -> None:
+    large = (FOUND / "15_replicas_huge.yaml").read_text().replace("1000000000", "900")
+    path = tmp_path / "large.yaml"
+    path.write_text(large)
+    began = time.monotonic()
+    checked = check([str(path)], budget="2s")
+    assert time.monotonic() - began < 6
+    assert not checked.result.interrupted
+    assert checked.result.episodes or "the time was up" in checked.not_hunted
+
+
+def test_what_takes_too_long_is_interrupted() -> None:
+    with pytest.raises(TimeIsUp), deadline(0.05) as end:
+        while True:
+            pass
+    assert end.passed
+    with deadline(None) as never:
+        pass
+    assert not never.passed
+
+
+def test_replicas_beyond_what_the_api_can_hold_are_refused(capsys) -> None:
+    assert main(["check", str(FOUND / "15c_replicas_int32_overflow.yaml")]) == 2
+    assert "replicas" in capsys.readouterr().err

@@ -1,0 +1,86 @@
+"""Requests that fail while something is rolled out are told, once for all that are alike."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.checks.pairs import SERVICE, shop
+from wavetank.checks.causes import Weight
+from wavetank.checks.requests import NAME, request_causes
+from wavetank.checks.world import config_of
+from wavetank.manifests import read_manifests
+
+SERVED = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{name: {name}}}
+spec:
+  replicas: 2
+  selector: {{matchLabels: {{app: {name}}}}}
+  template:
+    metadata: {{labels: {{app: {name}}}}}
+    spec:
+      containers:
+        - name: main
+          image: shop/{name}:1
+          readinessProbe: {{tcpSocket: {{port: 8080}}}}
+---
+apiVersion: v1
+kind: Service
+metadata: {{name: {name}}}
+spec:
+  selector: {{app: {name}}}
+  ports: [{{port: 80, targetPort: 8080}}]
+---
+"""
+
+
+def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
+    path = tmp_path / "shop.yaml"
+    path.write_text(SERVED.format(name="web") + SERVED.format(name="api"))
+    manifests = read_manifests([str(path)])
+    (cause,) = request_causes(manifests, config_of(manifests)[0])
+    assert (cause.name, cause.weight, cause.about) == (NAME, Weight.WARNING, "Service default/web")
+    assert cause.story[-1] == "the same of Deployment api"
+    assert "preStop" in cause.suggestion
+    assert cause.shown is not None
+    told = list(cause.happened)
+    assert told[0].startswith("a user rolls Deployment default/web out")
+    assert "nobody has the address" in told[-1]
+
+
+@pytest.mark.parametrize(
+    ("container", "pod", "suggestion"),
+    [
+        ("lifecycle: {preStop: {exec: {command: [drain]}}}", "", None),
+        ("lifecycle: {preStop: {exec: {command: [a]}}}", "terminationGracePeriodSeconds: 0", "let"),
+        ("startupProbe: {tcpSocket: {port: 80}}", "", "let"),
+    ],
+)
+def test_what_helps_is_what_is_missing(tmp_path: Path, container, pod, suggestion) -> None:
+    path = tmp_path / "shop.yaml"
+    path.write_text(shop(container=container, pod=pod) + SERVICE)
+    manifests = read_manifests([str(path)])
+    causes = list(request_causes(manifests, config_of(manifests)[0]))
+    if suggestion is None:
+        assert not causes
+    else:
+        assert causes[0].suggestion.startswith(suggestion)
+
+
+def test_pods_that_are_ready_before_they_listen_cost_requests(tmp_path: Path) -> None:
+    path = tmp_path / "shop.yaml"
+    careful = shop(container="lifecycle: {preStop: {sleep: {seconds: 5}}}")
+    path.write_text(careful.replace("readinessProbe: {tcpSocket: {port: 80}}", "") + SERVICE)
+    manifests = read_manifests([str(path)])
+    (cause,) = request_causes(manifests, config_of(manifests)[0])
+    assert cause.suggestion.startswith("a readinessProbe")
+
+
+def test_a_rollout_that_is_an_outage_anyhow_is_not_told_here(tmp_path: Path) -> None:
+    path = tmp_path / "shop.yaml"
+    path.write_text(shop("strategy: {type: Recreate}") + SERVICE)
+    manifests = read_manifests([str(path)])
+    assert not list(request_causes(manifests, config_of(manifests)[0]))

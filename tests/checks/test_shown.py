@@ -1,0 +1,224 @@
+"""What a look at the manifests suggests is shown by a run, and what is harmless is not told."""
+
+import pytest
+
+from tests.checks.pairs import PAIRS, SERVICE, budget, doing, job, nodes, scaler, shop
+from tests.checks.test_found import CLAIM, FOUND
+from wavetank.checks.checks import static_causes
+from wavetank.checks.days import ordinary_days
+from wavetank.checks.linters import verdicts
+from wavetank.checks.outcomes import CHURN, joined
+from wavetank.checks.parts import parts
+from wavetank.checks.requests import request_causes
+from wavetank.checks.showing import shown
+from wavetank.checks.suspicions import suspicions
+from wavetank.checks.world import config_of
+from wavetank.cli import main
+from wavetank.manifests.read import read_manifests, read_manifests_text
+from wavetank.traces.replay import replay
+
+
+def read(text: str):
+    manifests = read_manifests_text([("shop.yaml", text)])
+    return manifests, config_of(manifests)[0]
+
+
+def small(kind: str, name: str, more: str = "", version: str = "v1") -> str:
+    return f"\n{{apiVersion: {version}, kind: {kind}, metadata: {{name: {name}}}, {more}}}\n---"
+
+
+def hook(more: str = "") -> str:
+    said = f"""webhooks: [{{name: pods.example.org, sideEffects: None, {more}
+      admissionReviewVersions: [v1], clientConfig: {{service: {{namespace: default, name: shop}}}},
+      rules: [{{apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE]}}]}}]"""
+    return small("ValidatingWebhookConfiguration", "g", said, "admissionregistration.k8s.io/v1")
+
+
+KEY = "env: [{name: A, valueFrom: {secretKeyRef: {name: keys, key: passwd}}}]"
+KEYS = small("Secret", "keys", "stringData: {password: hunter2}")
+LEAKING = nodes(4).replace("status:", "spec: {taints: [{key: leak, effect: NoExecute}]}\nstatus:")
+STANDS = "tolerations: [{key: leak, operator: Exists, effect: NoExecute, tolerationSeconds: 600}]"
+OTHER = shop().replace("{name: shop}", "{name: other}").replace("80", "90").replace("p:1", "p:2")
+SURGE = (FOUND / "report-autoscaler-and-rolling-update.yaml").read_text()
+ELSEWHERE = """namespaceSelector: {matchExpressions: [
+  {key: kubernetes.io/metadata.name, operator: NotIn, values: [default]}]},"""
+LOCAL = SERVICE.replace("spec: {", "spec: {internalTrafficPolicy: Local, ")
+LIMIT = small("LimitRange", "l", "spec: {limits: [{type: Container, max: {cpu: 50m}}]}")
+
+SHOWN = [
+    (
+        "containers do not stay up",
+        shop(container="resources: {limits: {memory: 512m}}"),
+        "killed again and again",
+    ),
+    ("a budget guards nothing", shop() + budget("minAvailable: 0"), "allows 2 disruptions of 2"),
+    (
+        "an autoscaler cannot measure",
+        shop(pod="initContainers: [{name: s, image: s, restartPolicy: Always}]") + scaler(),
+        "missing request",
+    ),
+    (
+        "a rollout never completes",
+        shop(
+            "updateStrategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}",
+            "hostNetwork: true",
+            kind="DaemonSet",
+        ),
+        "that it wants is taken",
+    ),
+    ("a service selects nobody", "", "knows of no pod that could answer"),
+    (
+        "a service names a port that nobody has",
+        shop() + SERVICE.replace("port: 80", "port: 80, protocol: UDP, targetPort: dns"),
+        "80/UDP: refused",
+    ),
+    ("an ingress leads nowhere", "", "(503)"),
+    ("an autoscaler scales nothing", "", "unable to get the target's current scale"),
+    ("an autoscaler never scales", "", "adds no pod under full load"),
+    ("an autoscaler cannot measure", "", "missing request for cpu"),
+    ("a quota refuses pods", "", "must specify requests.memory"),
+    ("pods cannot be found by name", "", "knows no shop-0.shop.default.svc"),
+    ("a probe asks a port that nobody lists", "", "killed again and again"),
+    ("a probe asks", shop(container="livenessProbe: {httpGet: {port: htp}}"), "is left running"),
+    ("a pod needs what is not there", "", 'serviceaccount "shop" not found'),
+    ("a pod needs what", shop(container=KEY), 'secret "keys" not found'),
+    ("a pod needs what", shop(pod="priorityClassName: high"), "no PriorityClass"),
+    ("a pod needs what", CLAIM.split("---")[1], "no PersistentVolumeClaim default/data"),
+    ("a pod needs a key", shop(container=KEY) + KEYS, "couldn't find key passwd"),
+    ("a rollout waits for a volume", CLAIM, "is not attached"),
+    ("a claim never", CLAIM.replace("{access", "{storageClassName: '', access"), "still pending"),
+    ("a service names a port", shop() + SERVICE.replace("80", "81"), "does not listen"),
+    ("a service sends requests to pods", shop() + OTHER + SERVICE, "does not listen"),
+    ("a workload selects", shop() + OTHER, "its selector finds 4"),
+    ("a budget guards nobody", budget("minAvailable: 1"), "counts 0 pods"),
+    ("a deployment is paused", shop("paused: true"), "0 of 1 pods"),
+    ("a namespace is never", (FOUND / "report-namespace-with-finalizer.yaml").read_text(), "held"),
+    ("a bad version", shop(kind="StatefulSet"), "shop-1 was started and is not ready"),
+    ("an autoscaler fights a rollout", SURGE, "the load is the same"),
+    ("a webhook keeps", shop() + SERVICE + hook(), "failed calling webhook"),
+    ("two autoscalers", shop() + scaler() + scaler().replace("{name: shop}", "{name: b}"), "HPAs"),
+    ("a budget blocks", shop("replicas: 3") + scaler() + budget("minAvailable: 2"), "still on"),
+    (
+        "a quota refuses man",
+        SERVICE + small("ResourceQuota", "q", "spec: {hard: {services: 0}}"),
+        "exceeded",
+    ),
+    ("a service has no pods", shop("replicas: 0") + SERVICE, "no pod"),
+    ("requests from some", shop() + LOCAL, "a client on n3"),
+    ("no node is for", nodes(4) + shop(" ", "nodeSelector: {a: b}", kind="DaemonSet"), "0 pods"),
+    (
+        "pods are refused",
+        job().replace("main,", "main, resources: {limits: {cpu: 1}},") + LIMIT,
+        "50m",
+    ),
+    ("a rollout is declared", doing("opens_after=700"), "ProgressDeadlineExceeded"),
+    ("containers do", doing("leaks=1Mi", "resources: {limits: {memory: 64Mi}}"), "OOMKilled"),
+    ("pods are replaced", LEAKING + shop("replicas: 1", STANDS), "makes pod after pod"),
+]
+
+
+@pytest.mark.parametrize(("name", "text", "ends"), SHOWN, ids=[each[2] for each in SHOWN])
+def test_a_finding_is_shown_by_a_run_that_can_be_replayed(name: str, text: str, ends: str) -> None:
+    manifests, config = read(text or PAIRS[name].bad)
+    found = (*static_causes(manifests, config), *suspicions(manifests))
+    cause = shown(next(each for each in found if each.name.startswith(name)), config)
+    assert ends in "\n".join(cause.happened)
+    assert replay(cause.shown).outcome == "same"
+
+
+OLD = shop().replace("apps/v1", "v1").replace("Deployment", "ReplicationController")
+HARMLESS = {
+    "requests of the pod as a whole": shop(
+        pod="resources: {requests: {cpu: 1}}", container="args: []"
+    )
+    + scaler(),
+    "replicas by a ScaledObject": shop("minReadySeconds: 0")
+    + budget("minAvailable: 1")
+    + small(
+        "ScaledObject",
+        "s",
+        "spec: {minReplicaCount: 3, scaleTargetRef: {name: shop}}",
+        "keda.sh/v1alpha1",
+    ),
+    "a ReplicationController": OLD.replace("selector: {matchLabels: {app: shop}}", "") + SERVICE,
+    "a Secret that a Job makes": shop(container=KEY)
+    + job().replace("main,", "main, args: [create, --secret-name=keys],"),
+    "a Secret that an operator makes": shop(container=KEY)
+    + small("Certificate", "c", "spec: {secretName: keys}", "cert-manager.io/v1"),
+    "a budget over daemons": shop("minReadySeconds: 0", kind="DaemonSet")
+    + budget("minAvailable: 1"),
+    "a Service of one stateful pod": shop(
+        "replicas: 2\n  podManagementPolicy: Parallel", kind="StatefulSet"
+    )
+    + SERVICE.replace("app: shop", "statefulset.kubernetes.io/pod-name: shop-1"),
+    "a port of the command line": shop(
+        container="args: ['--health=:8081']\n          livenessProbe: {httpGet: {port: 8081}}"
+    ),
+    "requests by a LimitRange": shop(container="args: []")
+    + scaler()
+    + small("LimitRange", "l", "spec: {limits: [{type: Container, default: {cpu: 100m}}]}"),
+    "a webhook that leaves itself out": shop() + SERVICE + hook(ELSEWHERE),
+    "an autoscaler that waits": SURGE + "  behavior: {scaleUp: {stabilizationWindowSeconds: 300}}",
+    "a quota of whole cpus": shop() + small("ResourceQuota", "q", "spec: {hard: {cpu: 4}}"),
+    "pools and devices without nodes": shop(pod="nodeSelector: {pool: a}")
+    + shop("", "nodeSelector: {pool: b}", "resources: {limits: {a.org/gpu: 1}}").replace(
+        "shop", "b"
+    ),
+    "many pods without nodes": shop("replicas: 400"),
+    "large pods without nodes": shop(container="resources: {requests: {memory: 8Gi}}"),
+}
+
+
+@pytest.mark.parametrize("what", HARMLESS)
+def test_what_does_no_harm_is_not_told(what: str) -> None:
+    manifests, config = read(HARMLESS[what])
+    assert not list(static_causes(manifests, config))
+    assert not any(shown(each, config).shown for each in suspicions(manifests))
+
+
+def test_clients_of_a_headless_service_choose_their_pod() -> None:
+    headless = SERVICE.replace("spec: {", "spec: {clusterIP: None, ")
+    assert not list(request_causes(*read(shop("minReadySeconds: 0", kind="DaemonSet") + headless)))
+
+
+def test_no_world_and_so_no_trace_has_the_values_of_secrets() -> None:
+    (secret,) = read(KEYS)[1].objects
+    assert (dict(secret.data), dict(secret.rest)) == ({"password": "e30="}, {})
+
+
+def test_churn_is_told_and_hides_nothing_of_the_others() -> None:
+    pinned = shop("replicas: 1", "nodeName: w1", "resources: {requests: {cpu: 5}}")
+    _, config = read(nodes(4, 4) + pinned.replace("shop", "big") + shop("replicas: 1") + SERVICE)
+    causes = list(joined((), ordinary_days(config, None, lambda progress: None).outcomes))
+    assert [each.name for each in causes[:2]] == [CHURN, "a drain is an outage"]
+    assert "fails (OutOfcpu) on node w1" in causes[0].story[1]
+
+
+def test_workloads_that_are_alike_are_one_part() -> None:
+    usual = "".join((shop() + SERVICE).replace("shop", name) for name in "abc")
+    found = parts(*read(usual + shop("strategy: {type: Recreate}") + SERVICE))
+    assert [each.others for each in found] == [("Deployment b", "Deployment c"), ()]
+    assert [obj.metadata.name for obj in found[1].config.objects] == ["shop", "shop"]
+
+
+def test_a_static_check_is_confirmed_or_harmless_only_where_all_was_run() -> None:
+    said = verdicts(static_causes(*read(shop("replicas: 1") + SERVICE)), is_whole=True)
+    assert said["polaris/hpaMinAvailability"] == "no harm in what was explored"
+    assert said["kube-score/deployment-replicas"] == "confirmed: a drain is an outage"
+    assert said["kube-linter/dangling-service"] == "no harm in what was explored"
+    assert set(verdicts([], is_whole=False).values()) == {"not explored"}
+
+
+def test_gated_pods_are_let_through() -> None:
+    (web,) = read(shop(pod="schedulingGates: [{name: example.org/quota}]"))[1].objects
+    assert "schedulingGates" not in web.spec.template.spec.rest
+
+
+def test_a_manifest_with_braces_in_a_text_is_no_template(tmp_path) -> None:
+    (tmp_path / "alerts.yaml").write_text(small("ConfigMap", "a", "data: {say: '{{ $value }}'}"))
+    assert len(read_manifests([str(tmp_path)]).objects) == 1
+
+
+def test_a_warning_is_a_problem_for_who_is_strict(tmp_path) -> None:
+    (tmp_path / "shop.yaml").write_text(shop("paused: true"))
+    assert main(["check", str(tmp_path), "--budget", "1", "--no-save", "--strict"]) == 1

@@ -1,0 +1,193 @@
+"""What users once lost in the terminal: findings to an interrupt, files to a page."""
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+import wavetank.cli.hunt
+from tests.cli.regressions.terminal import ROOT, Printed, Wavetank, saved
+from wavetank.cli import main
+from wavetank.hunts.hunt import Progress
+
+# Nothing that is found is lost.
+
+
+@contextmanager
+def interrupted_while_shrinking(hunted: str) -> Iterator[Callable[[Progress], None]]:
+    """Ctrl-C at the first thing that shrinking has to say."""
+
+    def update(now: Progress) -> None:
+        if now.doing.startswith("shrinking"):
+            raise KeyboardInterrupt
+
+    yield update
+
+
+def test_an_interrupt_while_shrinking_tells_and_saves(
+    folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(wavetank.cli.hunt, "progress", interrupted_while_shrinking)
+    assert main(["hunt", "--defect", "R6", "--budget", "20000"]) == 1
+    out = capsys.readouterr().out
+    assert "held" not in out
+    assert "no violation" not in out
+    assert "one_change_at_a_time is broken" in out
+    assert "not as short as it can be, interrupted while shrinking" in out
+    assert out.splitlines()[-1].endswith("1 saved, interrupted")
+    (path,) = (folder / "traces").iterdir()
+    assert main(["replay", str(path)]) == 1
+
+
+@contextmanager
+def terminated_while_shrinking(hunted: str) -> Iterator[Callable[[Progress], None]]:
+    """The time of a CI job is up at the first thing that shrinking has to say."""
+
+    def update(now: Progress) -> None:
+        if now.doing.startswith("shrinking"):
+            os.kill(os.getpid(), signal.SIGTERM)
+
+    yield update
+
+
+def test_the_end_of_a_job_while_shrinking_tells_and_saves(
+    folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    before = signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    try:
+        monkeypatch.setattr(wavetank.cli.hunt, "progress", terminated_while_shrinking)
+        assert main(["hunt", "--defect", "R6", "--budget", "20000"]) == 1
+        assert signal.getsignal(signal.SIGTERM) is signal.SIG_DFL
+    finally:
+        signal.signal(signal.SIGTERM, before)
+    assert capsys.readouterr().out.splitlines()[-1].endswith("1 saved, interrupted")
+
+
+@contextmanager
+def interrupted_at_once(hunted: str) -> Iterator[Callable[[Progress], None]]:
+    """Ctrl-C before anything is found."""
+
+    def update(now: Progress) -> None:
+        raise KeyboardInterrupt
+
+    yield update
+
+
+def test_an_interrupt_before_anything_is_found_is_no_verdict(
+    folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(wavetank.cli.hunt, "progress", interrupted_at_once)
+    assert main(["hunt", "--world", "raft", "--budget", "20000"]) == 130
+    out = capsys.readouterr().out
+    assert "held" not in out
+    assert "interrupted: " in out
+
+
+def test_a_counterexample_that_cannot_be_written_is_told_all_the_same(
+    folder: Path, capsys: Printed
+) -> None:
+    (folder / "traces").write_text("not a folder")
+    assert main(["hunt", "--defect", "R3", "--budget", "5000"]) == 1
+    told = capsys.readouterr()
+    assert "  1. " in told.out
+    assert told.out.splitlines()[-1].endswith("0 saved")
+    assert "traces: cannot be a folder of traces: traces is a file" in told.err
+    assert "not saved: " in told.err
+
+
+def test_where_to_save_is_tried_before_the_hunt(folder: Path, capsys: Printed) -> None:
+    (folder / "README.md").write_text("mine")
+    assert main(["hunt", "--world", "raft", "--budget", "10m", "--save", "README.md"]) == 2
+    assert "--save README.md: cannot be a folder of traces" in capsys.readouterr().err
+    assert main(["check", str(ROOT / "examples/port"), "--save", "README.md/x"]) == 2
+
+
+def test_a_budget_in_seconds_bounds_shrinking_too(folder: Path, capsys: Printed) -> None:
+    assert main(["hunt", "--defect", "E5", "--budget", "4s", "--json", "--no-save"]) in (1, 3)
+    assert json.loads(capsys.readouterr().out)["seconds"] < 12
+
+
+def test_the_command_that_is_printed_replays_from_any_folder(
+    wavetank: Wavetank, tmp_path: Path
+) -> None:
+    shutil.copy(ROOT / "examples/own_invariant.py", tmp_path / "mine of old.py")
+    found = wavetank("hunt", "--with", "mine of old.py", "--budget", "5000")
+    (line,) = [each for each in found.stdout.splitlines() if "replay it: " in each]
+    command = line.partition("replay it: wavetank ")[2]
+    elsewhere = tmp_path / "elsewhere"
+    elsewhere.mkdir()
+    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
+    typed = f"{sys.executable} -m wavetank {command}"
+    done = subprocess.run(
+        typed, shell=True, cwd=elsewhere, env=environment, capture_output=True, text=True
+    )
+    assert done.returncode == 1, done.stderr
+    assert "still broken" in done.stdout
+
+
+@pytest.mark.parametrize(
+    "given", ["./mine.py", "{here}/mine.py", "sub/../mine.py", "moved/mine.py"]
+)
+def test_a_users_file_is_known_again_however_it_is_written(
+    wavetank: Wavetank, tmp_path: Path, given: str
+) -> None:
+    shutil.copy(ROOT / "examples/own_invariant.py", tmp_path / "mine.py")
+    for name in ("sub", "moved"):
+        (tmp_path / name).mkdir()
+    shutil.copy(tmp_path / "mine.py", tmp_path / "moved/mine.py")
+    assert wavetank("hunt", "--with", "mine.py", "--budget", "5000").returncode == 1
+    (path,) = (tmp_path / "traces").iterdir()
+    again = wavetank("replay", str(path), "--with", given.format(here=tmp_path))
+    assert again.returncode == 1, again.stderr
+
+
+# A page replaces nothing.
+
+
+def test_a_page_is_never_written_over_its_trace(folder: Path, capsys: Printed) -> None:
+    path = saved(folder, capsys)
+    before = path.read_bytes()
+    assert main(["show", str(path), "-o", str(path)]) == 2
+    assert "is the trace itself" in capsys.readouterr().err
+    named_html = folder / "trace.html"
+    shutil.copy(path, named_html)
+    assert main(["show", str(named_html)]) == 2
+    linked = folder / "link.html"
+    linked.symlink_to(path)
+    assert main(["show", str(path), "-o", str(linked)]) == 2
+    assert path.read_bytes() == named_html.read_bytes() == before
+    assert linked.is_symlink()
+
+
+def test_a_page_replaces_a_page_and_no_other_file(folder: Path, capsys: Printed) -> None:
+    path = saved(folder, capsys)
+    notes = folder / "notes.txt"
+    notes.write_text("mine")
+    assert main(["show", str(path), "-o", str(notes)]) == 2
+    assert "no page that wavetank has written" in capsys.readouterr().err
+    assert notes.read_text() == "mine"
+    assert main(["show", str(path), "-o", "page.html"]) == 0
+    assert main(["show", str(path), "-o", "page.html"]) == 0
+
+
+def test_a_page_goes_through_a_link_into_a_folder_and_through_a_device(
+    folder: Path, capsys: Printed
+) -> None:
+    path = saved(folder, capsys)
+    (folder / "pages").mkdir()
+    link = folder / "link.html"
+    link.symlink_to(folder / "pages" / "target.html")
+    assert main(["show", str(path), "-o", str(link)]) == 0
+    assert link.is_symlink()
+    assert (folder / "pages" / "target.html").read_text().startswith("<!doctype html>")
+    assert main(["show", str(path), "-o", "pages"]) == 0
+    assert (folder / "pages" / path.with_suffix(".html").name).exists()
+    assert main(["show", str(path), "-o", "/dev/null"]) == 0
+    assert Path("/dev/null").is_char_device()

@@ -1,0 +1,79 @@
+"""The rules of the house that a linter does not know."""
+
+import ast
+
+from tests.conventions.sources import TEXTS, module, nodes
+
+LINES_MAX = 420
+
+
+def test_a_file_is_one_concept_of_at_most_about_400_lines() -> None:
+    lines = {name: len(text.splitlines()) for name, text in TEXTS.items()}
+    long = {name: count for name, count in lines.items() if count > LINES_MAX}
+    assert not long, f"split it by concept: {long}"
+
+
+def test_a_file_opens_with_what_it_is() -> None:
+    silent = [name for name in TEXTS if not ast.get_docstring(module(name))]
+    assert not silent, f"no docstring: {silent}"
+
+
+def test_no_room_is_called_utils() -> None:
+    assert not [name for name in TEXTS if any(w in name for w in ("util", "helper", "common"))]
+
+
+def test_the_model_never_iterates_over_an_unordered_set() -> None:
+    """A set literal or call as the iterable of a loop differs between hash seeds."""
+    found = []
+    for name in TEXTS:
+        if not name.startswith("model/"):
+            continue
+        for node in nodes(name):
+            if isinstance(node, ast.For | ast.comprehension):
+                over = node.iter
+                is_set = isinstance(over, ast.Set | ast.SetComp) or (
+                    isinstance(over, ast.Call)
+                    and isinstance(over.func, ast.Name)
+                    and over.func.id in ("set", "frozenset")
+                )
+                if is_set:
+                    found.append(f"{name}:{over.lineno}")
+    assert not found, f"sort it first: {found}"
+
+
+def test_private_names_stay_in_their_file() -> None:
+    """What begins with an underscore is nobody else's to import."""
+    found = [
+        f"{name}:{node.lineno}: {alias.name} of {node.module}"
+        for name in TEXTS
+        for node in nodes(name)
+        if isinstance(node, ast.ImportFrom) and node.module != "__future__"
+        for alias in node.names
+        if alias.name.startswith("_") and not alias.name.startswith("__")
+    ]
+    assert not found, f"give it a public name, or move it: {found}"
+
+
+def test_only_a_package_lists_its_names() -> None:
+    """Elsewhere what begins with an underscore is private, and all else is not."""
+    found = [
+        name
+        for name, text in TEXTS.items()
+        if not name.endswith("__init__.py") and "\n__all__ = " in text
+    ]
+    assert not found, f"no list of names: {found}"
+
+
+def test_only_the_command_line_prints() -> None:
+    """What is found is a value; only the command line writes it to a terminal."""
+    found = []
+    for name in TEXTS:
+        if name.startswith("wavetank/cli/"):
+            continue
+        for node in nodes(name):
+            named = isinstance(node, ast.Call) and isinstance(node.func, ast.Name)
+            if named and node.func.id == "print":
+                found.append(f"{name}:{node.lineno}: print")
+            if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("rich"):
+                found.append(f"{name}:{node.lineno}: rich")
+    assert not found

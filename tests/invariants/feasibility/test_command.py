@@ -1,0 +1,267 @@
+"""``wavetank feasible`` on manifests and dumps: its questions, what it assumes, what it refuses."""
+
+import json
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from tests.invariants.feasibility.clusters import HOST, REQUIRED, ZONE, problem
+from wavetank.cli import main
+from wavetank.invariants.feasibility.grouping import shape_of
+from wavetank.manifests import read_manifests
+from wavetank.manifests.dump import read_dump
+from wavetank.support.errors import BadInput
+
+Ask = Callable[..., tuple[int, str]]
+WEB = {"matchLabels": {"app": "web"}}
+APART = {"labelSelector": WEB, "topologyKey": HOST}
+DISK = {"accessModes": ["ReadWriteOnce"], "storageClassName": "disks"}
+CLAIM = {**DISK, "resources": {"requests": {"storage": "1Gi"}}}
+SIZELESS = {
+    "metadata": {"name": "d"},
+    "spec": CLAIM | {"resources": {"requests": {"storage": None}}},
+}
+
+
+@pytest.fixture
+def ask(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Ask:
+    def run(objects: list[Any], *options: str) -> tuple[int, str]:
+        path = tmp_path / "cluster.json"
+        path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+        code = main(["feasible", str(path), *options])
+        return code, " ".join(" ".join(capsys.readouterr()).split())
+
+    return run
+
+
+def obj(kind: str, name: str, version: str = "v1", labels: Any = None, **parts: Any) -> Any:
+    return {
+        "apiVersion": version,
+        "kind": kind,
+        "metadata": {"name": name, "labels": labels},
+        **parts,
+    }
+
+
+def nodes(zones: str = "abc", cpu: str = "4") -> list[Any]:
+    status = {"allocatable": {"cpu": cpu, "pods": "110"}}
+    return [
+        obj("Node", f"n{n}", labels={ZONE: zone}, status=status) for n, zone in enumerate(zones)
+    ]
+
+
+def spec(cpu: str = "1", said: str = "requests", **more: Any) -> dict[str, Any]:
+    return {"containers": [{"name": "c", "image": "i", "resources": {said: {"cpu": cpu}}}], **more}
+
+
+def pod(name: str, cpu: str = "1", **more: Any) -> Any:
+    return obj("Pod", name, labels={"app": name.partition("-")[0]}, spec=spec(cpu, **more))
+
+
+def web(of: Any, kind: str = "Deployment", **more: Any) -> Any:
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": of}
+    return obj(kind, "web", "apps/v1", spec={"selector": WEB, "template": template, **more})
+
+
+def says(done: tuple[int, str], code: int, words: str = "") -> None:
+    assert done[0] == code and words in done[1], done
+
+
+def test_losses(ask: Ask) -> None:
+    cluster = [*nodes("aab"), web(spec("2"), replicas=4)]
+    says(ask(cluster, "--lose", "1"), 0, "after losing any 1 node (3 cases")
+    says(ask(cluster, "--lose", "zone"), 1, f"after losing {ZONE}=a (2 nodes)")
+    assert json.loads(ask(cluster, "--lose", "2", "--json")[1])["without_nodes"] == ["n0", "n1"]
+
+
+def test_a_zone_that_is_not_ready_still_counts_for_a_spread(ask: Ask) -> None:
+    spread = APART | {"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
+    cluster = [*nodes(), web(spec(topologySpreadConstraints=[spread]), replicas=3)]
+    says(ask(cluster, "--lose", "zone"), 0, "assumed: lost nodes are deleted")
+    says(ask(cluster, "--lose", "zone", "--not-ready"), 1, "topology spread of Deployment web")
+
+
+def test_a_drain_within_a_budget(ask: Ask) -> None:
+    def cluster(least: int) -> list[Any]:
+        budget = obj(
+            "PodDisruptionBudget", "b", "policy/v1", spec={"selector": WEB, "minAvailable": least}
+        )
+        return [*nodes("ab"), pod("web-1", nodeName="n0"), pod("web-2", nodeName="n0"), budget]
+
+    says(ask(cluster(1), "--drain", "n0"), 0, "n0 loses pod web-1 - n1 gets 1 pod")
+    says(ask(cluster(2), "--drain", "n0"), 1, "PodDisruptionBudget b lets 0 pods go")
+
+
+def test_a_rollout_needs_a_node_more_unless_only_its_own_revision_repels(ask: Ask) -> None:
+    def cluster(**keys: Any) -> list[Any]:
+        return [
+            *nodes(),
+            web(spec(affinity={"podAntiAffinity": {REQUIRED: [APART | keys]}}), replicas=3),
+        ]
+
+    says(ask(cluster(), "--rollout"), 1, "no old pod goes before a new one has a node")
+    says(ask(cluster(matchLabelKeys=["pod-template-hash"]), "--rollout", "deployment/web"), 0)
+
+
+def test_a_daemon_set_that_surges_needs_room_for_two(ask: Ask) -> None:
+    surge = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    says(ask([*nodes(), web(spec("3"), "DaemonSet")], "--rollout"), 0)
+    says(
+        ask([*nodes(), web(spec("3"), "DaemonSet", updateStrategy=surge)], "--rollout"),
+        1,
+        "free cpu",
+    )
+
+
+def test_preemption_by_the_class_of_a_template(ask: Ask) -> None:
+    high = obj("PriorityClass", "high", "scheduling.k8s.io/v1", value=10)
+    cluster = [
+        *nodes("a"),
+        pod("batch", "3", nodeName="n0"),
+        web(spec("2", priorityClassName="high")),
+    ]
+    says(ask([*cluster, high]), 1, "--preempt lets them be pushed out")
+    says(ask([*cluster, high], "--preempt"), 0, "n0 loses pod batch")
+    says(ask([*cluster, high | {"preemptionPolicy": "Never"}], "--preempt"), 1)
+
+
+def test_what_admission_adds_counts(ask: Ask) -> None:
+    says(ask([*nodes(), web(spec("5", "limits"))]), 1, "requesting cpu 5")
+    limits = obj(
+        "LimitRange", "l", spec={"limits": [{"type": "Container", "default": {"cpu": "6"}}]}
+    )
+    says(ask([*nodes(), limits, web({"containers": [{"name": "c", "image": "i"}]})]), 1, "cpu 6")
+    vm = obj(
+        "RuntimeClass", "vm", "node.k8s.io/v1", handler="vm", overhead={"podFixed": {"cpu": "6"}}
+    )
+    says(ask([*nodes(), vm, web(spec(runtimeClassName="vm"))]), 1, "requesting cpu 7")
+
+
+def test_what_an_operator_owns_wants_pods_too(ask: Ask) -> None:
+    owned = web(spec("5"))
+    owner = {"apiVersion": "x.org/v1", "kind": "Shop", "name": "s", "uid": "1", "controller": True}
+    owned["metadata"]["ownerReferences"] = [owner]
+    says(ask([*nodes(), owned]), 1)
+
+
+def stateful(replicas: int, provisioner: str) -> list[Any]:
+    templates = [{"metadata": {"name": "data"}, "spec": CLAIM}]
+    waits = {"provisioner": provisioner, "volumeBindingMode": "WaitForFirstConsumer"}
+    return [
+        *nodes("ab"),
+        obj("StorageClass", "disks", "storage.k8s.io/v1", **waits),
+        web(spec(), "StatefulSet", replicas=replicas, volumeClaimTemplates=templates),
+    ]
+
+
+def local(name: str, node: str) -> Any:
+    terms = [{"matchExpressions": [{"key": HOST, "operator": "In", "values": [node]}]}]
+    where = {"local": {"path": "/d"}, "nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}
+    return obj("PersistentVolume", name, spec={**DISK, **where, "capacity": {"storage": "2Gi"}})
+
+
+def test_each_pod_of_a_stateful_set_needs_a_volume_and_stays_with_it(ask: Ask) -> None:
+    by_hand, volumes = "kubernetes.io/no-provisioner", [local("v0", "n0"), local("v1", "n1")]
+    says(ask([*stateful(2, by_hand), *volumes], "--rollout"), 0)
+    says(ask([*stateful(3, by_hand), *volumes]), 1, "find 2 free volumes to suit them: v0, v1")
+    bound = obj("PersistentVolumeClaim", "data-web-0", spec=CLAIM | {"volumeName": "v1"})
+    says(
+        ask([*stateful(1, by_hand), *volumes, bound], "--lose", "1"),
+        1,
+        "cannot have its volume on n0",
+    )
+
+
+def test_a_node_attaches_so_many_volumes(ask: Ask) -> None:
+    drivers = {"drivers": [{"name": "disk", "nodeID": "n", "allocatable": {"count": 2}}]}
+    limits = [obj("CSINode", name, "storage.k8s.io/v1", spec=drivers) for name in ("n0", "n1")]
+    says(ask([*stateful(4, "disk"), *limits]), 0)
+    says(ask([*stateful(5, "disk"), *limits]), 1, "free attachments for volumes of disk: 4 in all")
+    says(ask(stateful(5, "disk")), 0, "assumed: without CSINodes")
+
+
+@pytest.mark.parametrize(
+    ("more", "code", "words"),
+    [
+        (
+            [obj("Node", "bare")],
+            0,
+            "assumed: nodes without allocatable have no cpu and no memory: bare",
+        ),
+        ([pod("a", "5", nodeName="x"), pod("b", nodeName="x")], 1, "2 pods to be placed anew: x"),
+        ([pod("a", "5", nodeName="n0")], 0, "assumed: pods stay on nodes that have less"),
+        ([obj("Shop", "s", "x.org/v1")], 0, "assumed: kinds that are not known make no pods"),
+        ([pod("a", schedulerName="mine")], 3, "not looked at: the rules of other schedulers: mine"),
+        (
+            [pod("a", volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}])],
+            3,
+            "default/c",
+        ),
+        ([web(spec(), "StatefulSet", volumeClaimTemplates=[SIZELESS])], 2, "volumeClaimTemplates"),
+        ([pod("a", "1e30")], 2, "larger than the largest quantity"),
+        ([obj("Pod", "a")], 2, "(Pod a), line 1: spec.containers"),
+        ([pod(f"p{n}") for n in range(12)], 0, "12 pods in 1 group"),
+    ],
+)
+def test_what_is_odd_is_said_once(ask: Ask, more: list[Any], code: int, words: str) -> None:
+    done = ask([*nodes(), *more])
+    assert (done[0], done[1].count(words)) == (code, 1), done
+
+
+@pytest.mark.parametrize(
+    "options", ["--lose 0", "--lose 4", "--lose rack", "--drain n9", "--rollout db", "--not-ready"]
+)
+def test_a_question_about_what_is_not_there(ask: Ask, options: str) -> None:
+    says(ask(nodes(), *options.split()), 2, options)
+
+
+def test_the_limit_holds_for_reading_too(ask: Ask) -> None:
+    says(ask(nodes("a" * 500), "--timeout", "0.001"), 3, "were not read within 0.001 s")
+
+
+# -- large texts --------------------------------------------------------------------------------
+
+FORMS: dict[str, Callable[[list[Any]], str]] = {
+    "json": lambda items: json.dumps(
+        {"apiVersion": "v1", "items": items, "kind": "List"}, indent=1
+    ),
+    "json lines": lambda items: "\n".join(map(json.dumps, items)),
+    "yaml": lambda items: yaml.dump({"apiVersion": "v1", "items": items, "kind": "List"}),
+    "documents": yaml.dump_all,
+}
+
+
+def listed(cpu: str) -> list[Any]:
+    token = [{"name": "kube-api-access-abcde", "emptyDir": {}}]
+    apart = {"podAntiAffinity": {REQUIRED: [APART]}}
+    running = [pod(f"web-{n}", nodeName=f"n{n}", affinity=apart, volumes=token) for n in (0, 1)]
+    ended = pod("job", nodeName="n0") | {"status": {"phase": "Succeeded"}}
+    shops = [obj("Shop", name, "x.org/v1") for name in "st"]
+    every = [*nodes("ab"), *running, ended, *shops, web(spec(), replicas=3), pod("db", cpu)]
+    return json.loads(json.dumps(every))
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_a_dump_is_read_as_the_ordinary_reader_reads_it(form: str, tmp_path: Path) -> None:
+    def seen(manifests: Any) -> Any:
+        asked = problem(manifests.objects)
+        running = [
+            (r.node, r.free, p.name, shape_of(p.group)) for r in asked.nodes for p in r.running
+        ]
+        return asked.groups, running, manifests.skipped
+
+    path = tmp_path / "dump"
+    path.write_text(FORMS[form](listed("2")))
+    quick = read_dump([str(path)], large=0)
+    assert seen(quick) == seen(read_manifests([str(path)]))
+    assert quick.objects[2].spec.containers is quick.objects[3].spec.containers
+    for wrong in (FORMS[form](listed("two")), FORMS[form](listed("2")) + "\n: ]"):
+        path.write_text(wrong)
+        with pytest.raises(BadInput) as ordinary:
+            read_manifests([str(path)])
+        with pytest.raises(BadInput) as ours:
+            read_dump([str(path)], large=0)
+        assert str(ours.value) == str(ordinary.value)

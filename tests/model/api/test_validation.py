@@ -1,0 +1,268 @@
+"""Defaults and validation, one rule at a time: the field, the reason, what would be right."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from tests.model.api.examples import BUDGET, JOB, POD, POD_1, SERVICE, WEB, causes, put, stored
+from wavetank.model.api.kinds import causes_of_change
+from wavetank.model.api.schema import openapi
+
+
+@pytest.mark.parametrize("data", [POD, WEB, SERVICE, BUDGET, JOB], ids=lambda data: data["kind"])
+def test_what_is_good_has_no_causes(data: Any) -> None:
+    assert causes(data) == []
+    name = openapi.struct_of(data["apiVersion"], data["kind"])
+    assert name is not None and not list(openapi.check(data, name))
+
+
+CASES: list[tuple[Any, str, Any, str, str]] = [
+    (POD, "metadata.name", "UPPER", "metadata.name", "Invalid"),
+    (POD, "metadata.name", None, "metadata.name", "Required"),
+    (POD, "metadata.labels", {"a b": ""}, "metadata.labels", "Invalid"),
+    (POD, "metadata.labels", {"a": "x" * 64}, "metadata.labels", "Invalid"),
+    (POD, "metadata.finalizers", ["a/b/c"], "metadata.finalizers[0]", "Invalid"),
+    (POD, "spec.containers", [], "spec.containers", "Required"),
+    (POD, f"{POD_1}.name", "C", "spec.containers[0].name", "Invalid"),
+    (POD, f"{POD_1}.image", None, "spec.containers[0].image", "Required"),
+    (POD, f"{POD_1}.image", " web", "spec.containers[0].image", "Invalid"),
+    (
+        POD,
+        f"{POD_1}.ports",
+        [{"containerPort": 0}],
+        "spec.containers[0].ports[0].containerPort",
+        "Required",
+    ),
+    (
+        POD,
+        f"{POD_1}.ports",
+        [{"containerPort": 1, "name": "a--b"}],
+        "spec.containers[0].ports[0].name",
+        "Invalid",
+    ),
+    (
+        POD,
+        f"{POD_1}.resources",
+        {"limits": {"cpu": "1"}, "requests": {"cpu": "2"}},
+        "spec.containers[0].resources.requests",
+        "Invalid",
+    ),
+    (
+        POD,
+        f"{POD_1}.resources",
+        {"requests": {"memory": "-1"}},
+        "spec.containers[0].resources.requests[memory]",
+        "Invalid",
+    ),
+    (
+        POD,
+        f"{POD_1}.livenessProbe",
+        {"successThreshold": 2},
+        "spec.containers[0].livenessProbe.successThreshold",
+        "Invalid",
+    ),
+    (POD, "spec.tolerations", [{"operator": "Equal"}], "spec.tolerations[0].operator", "Invalid"),
+    (
+        POD,
+        "spec.tolerations",
+        [{"operator": "Exists", "tolerationSeconds": 3}],
+        "spec.tolerations[0].effect",
+        "Invalid",
+    ),
+    (
+        POD,
+        "spec.topologySpreadConstraints",
+        [{"maxSkew": 0, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule"}],
+        "spec.topologySpreadConstraints[0].maxSkew",
+        "Invalid",
+    ),
+    (
+        POD,
+        "spec.affinity",
+        {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": ""}]}},
+        "spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey",
+        "Required",
+    ),
+    (WEB, "spec.replicas", -1, "spec.replicas", "Invalid"),
+    (WEB, "spec.selector", {}, "spec.selector", "Invalid"),
+    (
+        WEB,
+        "spec.selector",
+        {"matchLabels": {"a": "b"}},
+        "spec.template.metadata.labels",
+        "Invalid",
+    ),
+    (
+        WEB,
+        "spec.template.spec.restartPolicy",
+        "Never",
+        "spec.template.spec.restartPolicy",
+        "NotSupported",
+    ),
+    (
+        WEB,
+        "spec.strategy",
+        {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": "0%"}},
+        "spec.strategy.rollingUpdate.maxUnavailable",
+        "Invalid",
+    ),
+    (
+        WEB,
+        "spec.strategy",
+        {"type": "Recreate", "rollingUpdate": {"maxSurge": 1}},
+        "spec.strategy.rollingUpdate",
+        "Forbidden",
+    ),
+    (WEB, "spec.progressDeadlineSeconds", 0, "spec.progressDeadlineSeconds", "Invalid"),
+    (BUDGET, "spec.minAvailable", 1, "spec", "Invalid"),
+    (BUDGET, "spec.maxUnavailable", "200%", "spec.maxUnavailable", "Invalid"),
+    (BUDGET, "spec.maxUnavailable", "many", "spec.maxUnavailable", "Invalid"),
+    (BUDGET, "metadata.name", "a/b", "metadata.name", "Invalid"),
+    (SERVICE, "metadata.name", "1web", "metadata.name", "Invalid"),
+    (SERVICE, "spec.ports", [], "spec.ports", "Required"),
+    (SERVICE, "spec.ports", [{"port": 70000}], "spec.ports[0].port", "Invalid"),
+    (
+        SERVICE,
+        "spec.ports",
+        [{"name": "a", "port": 1}, {"port": 2}],
+        "spec.ports[1].name",
+        "Required",
+    ),
+    (
+        JOB,
+        "spec.template.spec.restartPolicy",
+        "Always",
+        "spec.template.spec.restartPolicy",
+        "Required",
+    ),
+    (JOB, "spec.parallelism", -1, "spec.parallelism", "Invalid"),
+]
+
+
+@pytest.mark.parametrize(("data", "path", "value", "field", "reason"), CASES)
+def test_what_is_wrong_is_told_with_kubernetes_own_reason(
+    data: Any, path: str, value: Any, field: str, reason: str
+) -> None:
+    assert (field, reason) in causes(put(data, path, value))
+
+
+MADE_JOB = put(
+    put(
+        put(JOB, "spec.manualSelector", True), "spec.template.metadata", {"labels": {"app": "job"}}
+    ),
+    "spec.selector",
+    {"matchLabels": {"app": "job"}},
+)
+"""A Job as it is once the API server has made it: it selects its pods."""
+
+CHANGES = [
+    (POD, f"{POD_1}.image", "web:2", []),
+    (POD, "spec.nodeName", "n1", ["spec"]),
+    (POD, f"{POD_1}.env", [{"name": "A"}], ["spec"]),
+    (POD, "spec.tolerations", [{"operator": "Exists"}], []),
+    (WEB, "spec.replicas", 7, []),
+    (
+        WEB,
+        "spec.selector.matchExpressions",
+        [{"key": "app", "operator": "Exists"}],
+        ["spec.selector"],
+    ),
+    (MADE_JOB, "spec.completions", 3, ["spec.completions"]),
+]
+
+
+@pytest.mark.parametrize(("data", "path", "value", "fields"), CHANGES)
+def test_what_never_changes_is_named(data: Any, path: str, value: Any, fields: list[str]) -> None:
+    old, new = stored(data), stored(put(data, path, value))
+    assert [cause.field for cause in causes_of_change(old, new)] == fields
+
+
+def test_a_config_map_that_is_immutable_stays_so() -> None:
+    config = {
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": {"name": "a"},
+        "data": {"x": "1"},
+        "immutable": True,
+    }
+    old = stored(config)
+    assert [c.field for c in causes_of_change(old, stored(put(config, "data.x", "2")))] == ["data"]
+    assert [c.field for c in causes_of_change(old, evolve(old, immutable=False))] == ["immutable"]
+
+
+# -- defaults -------------------------------------------------------------------------------------
+
+
+def test_a_limit_is_also_the_request_and_the_class_follows() -> None:
+    limited = put(POD, f"{POD_1}.resources", {"limits": {"cpu": "1", "memory": "1Gi"}})
+    pod = stored(limited)
+    assert dict(pod.spec.containers[0].requests) == {"cpu": 1000, "memory": 2**30}
+    assert pod.status.rest["qosClass"] == "Guaranteed"
+    assert stored(POD).status.rest["qosClass"] == "BestEffort"
+    some = put(POD, f"{POD_1}.resources", {"requests": {"cpu": "1"}})
+    assert stored(some).status.rest["qosClass"] == "Burstable"
+
+
+def test_a_rolling_update_has_bounds_and_recreate_has_none() -> None:
+    assert stored(WEB).spec.strategy.rolling_update.max_surge == "25%"
+    recreate = stored(put(WEB, "spec.strategy", {"type": "Recreate"}))
+    assert recreate.spec.strategy.rolling_update is None
+
+
+def test_a_service_port_leads_to_the_same_number() -> None:
+    assert stored(SERVICE).spec.ports[0].target_port == 80
+    zero = put(SERVICE, "spec.ports.0.targetPort", 0)
+    assert stored(zero).spec.ports[0].target_port == 80
+
+
+def test_a_job_is_one_pod_unless_it_says_otherwise() -> None:
+    spec = stored(JOB).spec
+    assert (spec.completions, spec.parallelism, spec.backoff_limit) == (1, 1, 6)
+    assert stored(put(JOB, "spec.completions", 3)).spec.parallelism == 1
+    assert stored(put(JOB, "spec.parallelism", 3)).spec.completions is None
+
+
+# -- the published schema -------------------------------------------------------------------------
+
+
+def test_fields_know_their_keys_strategies_and_values() -> None:
+    containers = openapi.struct("core/v1/PodSpec")["containers"]
+    assert (containers.required, containers.type) == (True, "[]core/v1/Container")
+    assert (containers.list_keys, containers.merge_key) == (("name",), "name")
+    assert containers.strategy == ("merge",)
+    ports = openapi.struct("core/v1/Container")["ports"]
+    assert (ports.list_keys, ports.merge_key) == (("containerPort", "protocol"), "containerPort")
+    volumes = openapi.struct("core/v1/PodSpec")["volumes"]
+    assert volumes.strategy == ("merge", "retainKeys")
+    assert openapi.struct("core/v1/PodSpec")["restartPolicy"].values == (
+        "Always",
+        "OnFailure",
+        "Never",
+    )
+
+
+@pytest.mark.parametrize(
+    ("path", "value", "message"),
+    [
+        ("spec.replica", 3, "unknown field; did you mean 'replicas'?"),
+        ("spec.replicas", 2**31, "expected at most 2147483647, found 2147483648"),
+        ("spec.replicas", True, "expected a whole number, found true"),
+        ("spec.strategy", {"type": "Rolling"}, "expected one of RollingUpdate, Recreate"),
+        ("spec.selector", None, "the field is missing"),
+        ("spec.template.spec.containers.0.image", 1.5, "expected a string, found 1.5; quote it"),
+        ("spec.template.spec.containers", {}, "expected a list, found an object"),
+        ("metadata.labels", {"a": 1}, "expected a string, found 1; quote it"),
+        ("metadata.creationTimestamp", "noon", "expected a time like"),
+        ("status", {"replicas": "x"}, "expected a whole number, found 'x'"),
+        ("status", {"conditions": [{}]}, ""),
+    ],
+)
+def test_data_is_held_against_the_schema(path: str, value: Any, message: str) -> None:
+    found = list(openapi.check(put(WEB, path, value), "apps/v1/Deployment"))
+    if not message:
+        assert not found, "nothing is missing in a status"
+    else:
+        assert [message in cause.message for cause in found] == [True]

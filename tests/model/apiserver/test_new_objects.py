@@ -1,0 +1,159 @@
+"""What admission makes of new claims, volumes, Ingresses and nodes; and of a claim that grows."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tests.model.apiserver.conftest import Client
+
+CLAIMS = "/api/v1/namespaces/default/persistentvolumeclaims"
+STORAGE = "/apis/storage.k8s.io/v1/storageclasses"
+NETWORK = "/apis/networking.k8s.io/v1"
+MERGE = "application/merge-patch+json"
+
+
+def claim(name: str = "data", **spec: Any) -> dict[str, Any]:
+    asked = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    return {"metadata": {"name": name}, "spec": asked | spec}
+
+
+def of_class(name: str, default: str = "", **said: Any) -> dict[str, Any]:
+    annotations = {f"{default}.kubernetes.io/is-default-class": "true"} if default else {}
+    return {"metadata": {"name": name, "annotations": annotations}, **said}
+
+
+def test_a_claim_that_names_no_class_has_the_newest_default_one(client: Client) -> None:
+    _, made = client.ask("POST", CLAIMS, claim("early"))
+    assert "storageClassName" not in made["spec"]
+    for name in ("slow", "fast"):
+        client.server.now += 1
+        client.ask("POST", STORAGE, of_class(name, "storageclass", provisioner="a.example/b"))
+    for name, said, has in (("a", {}, "fast"), ("b", {"storageClassName": ""}, "")):
+        _, made = client.ask("POST", CLAIMS, claim(name, **said))
+        assert made["spec"]["storageClassName"] == has
+
+
+def test_claims_and_volumes_begin_with_a_finalizer(client: Client) -> None:
+    _, made = client.ask("POST", CLAIMS, claim())
+    assert made["metadata"]["finalizers"] == ["kubernetes.io/pvc-protection"]
+    volume = {
+        "metadata": {"name": "disk"},
+        "spec": {
+            "accessModes": ["ReadWriteOnce"],
+            "capacity": {"storage": "1Gi"},
+            "hostPath": {"path": "/data"},
+        },
+    }
+    _, made = client.ask("POST", "/api/v1/persistentvolumes", volume)
+    assert made["metadata"]["finalizers"] == ["kubernetes.io/pv-protection"]
+
+
+def test_a_claim_grows_where_its_class_lets_it(client: Client) -> None:
+    more = {"spec": {"resources": {"requests": {"storage": "2Gi"}}}}
+    for name, may in (("rigid", False), ("elastic", True)):
+        made = of_class(name, provisioner="a.example/b", allowVolumeExpansion=may)
+        client.ask("POST", STORAGE, made)
+        client.ask("POST", CLAIMS, claim(name, storageClassName=name, volumeName="disk"))
+        bound = {"status": {"phase": "Bound"}}
+        assert client.ask("PATCH", f"{CLAIMS}/{name}/status", bound, MERGE)[0] == 200
+        code, answer = client.ask("PATCH", f"{CLAIMS}/{name}", more, MERGE)
+        assert code == (200 if may else 403), answer
+
+
+def test_an_ingress_that_names_no_class_has_the_default_one(client: Client) -> None:
+    made = of_class("outer", "ingressclass", spec={"controller": "a.example/b"})
+    assert client.ask("POST", f"{NETWORK}/ingressclasses", made)[0] == 201
+    service = {"service": {"name": "web", "port": {"number": 80}}}
+    for name, said, has in (
+        ("new", {}, "outer"),
+        ("old", {"kubernetes.io/ingress.class": "own"}, None),
+    ):
+        ingress = {
+            "metadata": {"name": name, "annotations": said},
+            "spec": {"defaultBackend": service},
+        }
+        code, made = client.ask("POST", f"{NETWORK}/namespaces/default/ingresses", ingress)
+        assert (code, made["spec"].get("ingressClassName")) == (201, has)
+
+
+def test_a_new_node_takes_no_pods_yet(client: Client) -> None:
+    _, made = client.ask("POST", "/api/v1/nodes", {"metadata": {"name": "n9"}})
+    taint = {"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}
+    assert made["spec"]["taints"] == [taint]
+
+
+def test_a_status_keeps_the_qos_class(client: Client) -> None:
+    pod = {"metadata": {"name": "web"}, "spec": {"containers": [{"name": "c", "image": "web:1"}]}}
+    pods = "/api/v1/namespaces/default/pods"
+    client.ask("POST", pods, pod)
+    change = {"status": {"qosClass": "Guaranteed"}}
+    code, refused = client.ask("PATCH", f"{pods}/web/status", change, MERGE)
+    assert (code, refused["details"]["causes"][0]["field"]) == (422, "status.qosClass")
+    change = {"status": {"qosClass": None, "phase": "Running"}}
+    code, kept = client.ask("PATCH", f"{pods}/web/status", change, MERGE)
+    assert (code, kept["status"]["qosClass"]) == (200, "BestEffort")
+
+
+PODS = "/api/v1/namespaces/default/pods"
+
+
+def pod(name: str = "web", **spec: Any) -> dict[str, Any]:
+    return {
+        "metadata": {"name": name},
+        "spec": {"containers": [{"name": "c", "image": "web:1"}]} | spec,
+    }
+
+
+def test_a_pod_with_gates_waits_until_they_are_gone(client: Client) -> None:
+    _, made = client.ask("POST", PODS, pod(schedulingGates=[{"name": "example.com/quota"}]))
+    (condition,) = made["status"]["conditions"]
+    assert (condition["type"], condition["reason"]) == ("PodScheduled", "SchedulingGated")
+    to_node = {"metadata": {"name": "web"}, "target": {"kind": "Node", "name": "n1"}}
+    assert client.ask("POST", f"{PODS}/web/binding", to_node)[0] == 409
+    assert client.ask("PATCH", f"{PODS}/web", {"spec": {"schedulingGates": None}}, MERGE)[0] == 200
+    assert client.ask("POST", "/api/v1/namespaces/default/bindings", to_node)[0] == 201
+    _, bound = client.ask("GET", f"{PODS}/web")
+    assert bound["spec"]["nodeName"] == "n1"
+    assert [each["status"] for each in bound["status"]["conditions"]] == ["True"]
+
+
+def test_a_service_of_one_family_has_not_two(client: Client) -> None:
+    two = {"ports": [{"port": 80}], "ipFamilies": ["IPv4", "IPv6"]}
+    services = "/api/v1/namespaces/default/services"
+    _, refused = client.ask("POST", services, {"metadata": {"name": "web"}, "spec": two})
+    assert refused["details"]["causes"][0]["field"] == "spec.ipFamilyPolicy"
+    two["ipFamilyPolicy"] = "PreferDualStack"
+    assert client.ask("POST", services, {"metadata": {"name": "web"}, "spec": two})[0] == 201
+
+
+def test_what_is_hardly_meant_is_warned_of(client: Client) -> None:
+    env = [{"name": "A", "value": "1"}, {"name": "A", "value": "2"}]
+    made = pod("a.b", containers=[{"name": "c", "image": "web:1", "env": env}])
+    warning = client.answer("POST", PODS, made).headers["Warning"]
+    assert "metadata.name: hostnames are made of it" in warning
+    assert 'spec.containers[0].env[1]: hides previous definition of \\"A\\"' in warning
+
+
+def test_a_field_that_is_given_twice_is_told(client: Client) -> None:
+    maps = "/api/v1/namespaces/default/configmaps"
+    text = '{"metadata": {"name": "a"}, "data": {"k": "1", "k": "2"}}'
+    code, refused = client.ask("POST", f"{maps}?fieldValidation=Strict", text)
+    assert (code, refused["message"]) == (400, 'strict decoding error: duplicate field "data.k"')
+    assert 'duplicate field \\"data.k\\"' in client.answer("POST", maps, text).headers["Warning"]
+
+
+def test_a_pod_that_a_kubelet_has_is_told_with_all_its_conditions(client: Client) -> None:
+    client.ask("POST", PODS, pod())
+    running = {"name": "c", "ready": False, "state": {"running": {}}, "image": "web:1"}
+    told = {"startTime": "2026-01-01T00:00:00Z", "phase": "Running", "podIP": "10.0.1.2"}
+    said = {"status": {**told, "containerStatuses": [running | {"restartCount": 0}]}}
+    _, now = client.ask("PATCH", f"{PODS}/web/status", said, MERGE)
+    conditions = {each["type"]: each["status"] for each in now["status"]["conditions"]}
+    assert conditions == {
+        "PodReadyToStartContainers": "True",
+        "Initialized": "True",
+        "Ready": "False",
+        "ContainersReady": "False",
+        "PodScheduled": "True",
+    }
+    assert now["status"]["podIPs"] == [{"ip": "10.0.1.2"}]

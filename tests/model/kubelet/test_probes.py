@@ -1,0 +1,118 @@
+"""Probes: a threshold is reached when so many equal answers have come in a row, to the second."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from tests.model.kubelet.scenes import asking, container, pod, scene
+from wavetank.model.api.pod import ContainerPort, Probe
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.probes import Verdict, is_answered, turns_of, verdict
+from wavetank.model.machines.behaviour import Behaviour
+from wavetank.model.machines.container import UNPROBED, ContainerRun
+from wavetank.model.machines.life import living
+
+STARTUP = {"tcpSocket": {"port": 8080}, "periodSeconds": 5, "failureThreshold": 4}
+
+
+def run(behaviour: Behaviour, at: int = 100) -> ContainerRun:
+    return living(ContainerRun("main", state="running", started_at=at), behaviour, None, at)
+
+
+def asked_one_by_one(probe: Probe, of: ContainerRun, until: int) -> list[tuple[int, bool]]:
+    """The same turns, by asking at every period, as a kubelet does."""
+    turns: list[tuple[int, bool]] = []
+    in_a_row, last, known = 0, None, None
+    for now in range(100, until, probe.period_seconds):
+        if now - 100 < probe.initial_delay_seconds:
+            continue
+        good = sum(when <= now for when in of.answers) % 2 == 1
+        in_a_row = in_a_row + 1 if good == last else 1
+        last = good
+        if in_a_row >= (probe.success_threshold if good else probe.failure_threshold):
+            if good != known:
+                turns.append((now, good))
+            known = good
+    return turns
+
+
+@pytest.mark.parametrize("delay", [0, 7, 30])
+@pytest.mark.parametrize(("well", "unwell"), [(1, 3), (2, 1), (3, 2)])
+@pytest.mark.parametrize(
+    "answers", [(), (100,), (113, 160), (110, 120), (101, 124, 126, 180, 200)], ids=str
+)
+def test_what_is_computed_is_what_asking_every_time_finds(
+    answers: tuple[int, ...], well: int, unwell: int, delay: int
+) -> None:
+    probe = asking(
+        period_seconds=5,
+        initial_delay_seconds=delay,
+        success_threshold=well,
+        failure_threshold=unwell,
+    )
+    of = evolve(run(Behaviour()), answers=answers)
+    found = list(turns_of(probe, container(), of, 100, 100))
+    assert found == asked_one_by_one(probe, of, 400)
+
+
+def test_nobody_else_is_asked_before_the_startup_probe_has_succeeded() -> None:
+    slow = container(
+        startupProbe=STARTUP, readiness_probe=asking(), liveness_probe=asking(failure_threshold=1)
+    )
+    of = run(Behaviour(opens_after=12))
+    assert verdict(slow, of, 114) == Verdict(False, "", 115, UNPROBED)
+    assert verdict(slow, of, 115) == Verdict(True, "", None)
+
+
+def test_one_that_is_too_slow_has_failed_its_startup_probe() -> None:
+    of = run(Behaviour(opens_after=60))
+    assert verdict(container(startupProbe=STARTUP), of, 115) == Verdict(
+        False, "startup", None, UNPROBED
+    )
+
+
+@pytest.mark.parametrize(
+    ("asks", "behaviour", "answered"),
+    [
+        ({"tcpSocket": {"port": 80}}, Behaviour(ports=(80,)), True),
+        ({"tcpSocket": {"port": 81}}, Behaviour(ports=(80,)), False),
+        ({"httpGet": {"port": "web"}}, Behaviour(ports=(80,)), True),
+        ({"httpGet": {"port": "other"}}, Behaviour(ports=(80,)), False),
+        ({"httpGet": {"port": 80}}, Behaviour(answers_in=1), False),
+        ({"httpGet": {"port": 80}, "timeoutSeconds": 2}, Behaviour(answers_in=1), True),
+        ({"tcpSocket": {"port": 80}}, Behaviour(answers_in=9), True),
+        ({"grpc": {"port": 81}}, Behaviour(ports=(80,)), False),
+        ({"exec": {"command": ("ready",)}}, Behaviour(ports=(80,)), True),
+    ],
+)
+def test_a_probe_is_answered_on_an_open_port_and_in_time(
+    asks: dict[str, Any], behaviour: Behaviour, answered: bool
+) -> None:
+    rest = FrozenMap({k: FrozenMap(v) if isinstance(v, dict) else v for k, v in asks.items()})
+    of = container(ports=(ContainerPort(80, name="web"),))
+    assert is_answered(Probe(rest=rest), of, run(behaviour)) == answered
+
+
+def test_a_container_that_hangs_loses_its_requests_and_is_started_again() -> None:
+    hangs = Behaviour(opens_after=3, hangs_after=60, stops_in=None)
+    own = evolve(asking(), rest=asking().rest.set("terminationGracePeriodSeconds", 5))
+    now = scene(
+        pod(container(readiness_probe=asking(), liveness_probe=own)), {"app:1": hangs}
+    ).until(79)
+    assert now.status.ready
+    now = now.until(80)
+    assert not now.status.ready
+    assert now.status.restart_count == 0
+    now = now.until(85)
+    assert now.status.restart_count == 1
+    assert now.status.container_statuses[0].last_state.terminated.exit_code == 137
+    assert now.until(95).status.ready
+
+
+def test_a_probe_on_a_closed_port_never_lets_the_pod_be_ready() -> None:
+    asked = scene(pod(container(readiness_probe=asking(81))), {"app:1": Behaviour(ports=(80,))})
+    now = asked.until(600)
+    assert (now.status.phase, now.status.ready) == ("Running", False)

@@ -1,0 +1,49 @@
+"""Static pods: what a node runs because its own files say so."""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from tests.model.kubelet.scenes import Scene, container, pod, scene
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.apiserver.requests import Delete
+from wavetank.model.cluster.failures import CrashNode
+from wavetank.model.cluster.work import Restart
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.kubelet import kubelet_of
+
+PROXY = evolve(pod(container()), metadata=ObjectMeta("proxy", "kube-system"))
+KEY = "kube-system/proxy-n1"
+
+
+def started() -> Scene:
+    return scene(static_pods=(PROXY,), faults=FrozenMap({"crash node": 1})).passes(10)
+
+
+def runs(now: Scene) -> list[str]:
+    return [str(uid) for uid in now.plane.machines["n1"].pods]
+
+
+def test_it_runs_and_the_api_has_a_mirror_of_it() -> None:
+    now = started()
+    assert runs(now) == ["static-60000"]
+    mirror = now.plane.object("Pod", KEY)
+    assert (mirror.status.phase, mirror.status.ready) == ("Running", True)
+    assert mirror.metadata.uid != "static-60000"
+
+
+def test_who_deletes_the_mirror_stops_nothing() -> None:
+    before = started()
+    after = before.asks(Delete("Pod", KEY)).kubelet_looks()
+    assert after.plane.machines["n1"] == before.plane.machines["n1"]
+    mirror = after.plane.object("Pod", KEY)
+    assert mirror.metadata.uid != before.plane.object("Pod", KEY).metadata.uid
+    assert mirror.status.phase == "Running"
+
+
+def test_it_is_there_again_after_a_power_failure() -> None:
+    now = started().does(CrashNode("n1"))
+    assert runs(now) == []
+    now = now.does(Restart(kubelet_of("n1"))).kubelet_looks()
+    assert runs(now) == ["static-60000"]
+    assert now.plane.object("Pod", KEY).status.restart_count == 1

@@ -1,0 +1,52 @@
+"""Unusual configurations: refused with their reason, or harmless; and one true finding."""
+
+import pytest
+
+from tests.model.raft.group.driving import after, carried, led, node, settled
+from wavetank.invariants.raft.liveness import (
+    a_group_outlives_its_leaders_leaving,
+    a_leader_is_elected,
+)
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.raft.group.config import RaftConfig
+from wavetank.model.raft.group.group import RaftGroup
+from wavetank.model.raft.group.rules import Apply, ChangeMember, Drop, Propose, Sync
+from wavetank.model.raft.node import Role
+
+
+def test_an_election_timeout_must_be_above_the_heartbeat() -> None:
+    with pytest.raises(ValueError, match="must be greater than the heartbeat's 1 tick"):
+        RaftConfig(election_timeout=1)
+    assert RaftConfig(election_timeout=2).election_timeout == 2
+
+
+def test_a_link_must_have_room_for_a_heartbeat_and_an_append() -> None:
+    with pytest.raises(ValueError, match="must be at least 2"):
+        RaftConfig(link_capacity=1)
+
+
+def test_with_room_for_two_messages_a_group_comes_to_agree() -> None:
+    group = after(led(link_capacity=2, spares=0), Propose(1), Propose(1))
+    group = settled(group, rounds=20)
+    assert {node(group, i).log.last_index for i in (1, 2, 3)} == {3}
+
+
+def lost_to(group: RaftGroup, member: int) -> RaftGroup:
+    """What the other has sent to a member is lost."""
+    other = 3 - member
+    return after(group, *(Drop(other, member) for _ in group.network.waiting(other, member)))
+
+
+def test_a_leader_of_two_that_removes_itself_leaves_the_other_leaderless() -> None:
+    group = led(members=2, spares=0, changes=1, faults=FrozenMap({"drop": 5}))
+    group = after(group, ChangeMember(1, "remove", 1), Sync(1))
+    group = after(carried(group, 1, 2), Sync(2), Propose(1))
+    group = after(lost_to(group, 2), Sync(1))
+    group = lost_to(carried(group, 2, 1), 2)
+    assert node(group, 1).commit == 2, "the removal is committed, and only the leader knows"
+    group = settled(after(group, Apply(1)), rounds=40)
+    assert node(group, 1).role is Role.FOLLOWER
+    assert node(group, 2).role is Role.CANDIDATE
+    assert node(group, 2).configuration.voters == (1, 2)
+    assert list(a_group_outlives_its_leaders_leaving(group)) != []
+    assert list(a_leader_is_elected(group)) == [], "it is known, and not asked"

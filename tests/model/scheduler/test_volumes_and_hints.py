@@ -1,0 +1,94 @@
+"""What no recorded decision shows: the corners of the volume filters, and who is woken by what."""
+
+from typing import Any
+
+import pytest
+
+from tests.model.scheduler.test_profiles import chosen
+from tests.whatif.dumps import ZONE, apart, attaches, decoded, node, pods, spread, thing, with_disk
+from wavetank.model.api.meta import key_of
+from wavetank.model.client.controller import WatchEvent
+from wavetank.model.scheduler.decision import decide
+from wavetank.model.scheduler.profile import CURRENT
+from wavetank.model.scheduler.snapshot import snapshot_of_objects
+
+N1 = node("n1")
+
+
+def test_a_volume_that_is_attached_needs_no_room_on_a_node_beyond_its_limit() -> None:
+    assert chosen(N1, attaches("n1", 1), *with_disk("log", "n1"), *with_disk("db", "n1 -")) == "n1"
+
+
+@pytest.mark.parametrize("reads", [True, False])
+def test_a_reader_and_a_writer_share_no_disk(reads: bool) -> None:
+    def disk(only_reads: bool) -> list[Any]:
+        return [{"name": "d", "gcePersistentDisk": {"pdName": "d", "readOnly": only_reads}}]
+
+    there = pods("db", "n1", volumes=disk(not reads))
+    assert not chosen(N1, *there, *pods("web", "-", volumes=disk(reads)))
+
+
+def test_a_claim_that_is_being_deleted_takes_no_pod() -> None:
+    pod, claim, volume = with_disk("db", "-")
+    claim["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
+    assert not chosen(N1, pod, claim, volume)
+
+
+@pytest.mark.parametrize(
+    ("labels", "where"),
+    [
+        ({ZONE: "b__a"}, "n1"),
+        ({ZONE: "b"}, ""),
+        ({"failure-domain.beta.kubernetes.io/zone": "a"}, "n1"),
+        ({ZONE: "a", "topology.kubernetes.io/region": "r"}, ""),
+    ],
+)
+def test_each_label_of_a_volume_says_where_it_is(labels: Any, where: str) -> None:
+    pod, claim, volume = with_disk("db", "-")
+    volume["metadata"]["labels"] = labels
+    assert chosen(N1, pod, claim, volume) == where
+
+
+def test_two_claims_need_two_free_volumes() -> None:
+    how = {
+        "provisioner": "kubernetes.io/no-provisioner",
+        "volumeBindingMode": "WaitForFirstConsumer",
+    }
+    items, free = [N1, thing("StorageClass", "local", "storage.k8s.io", space="", **how)], []
+    for pod, claim, volume in (with_disk("db", "n1"), with_disk("log", "-")):
+        del claim["status"], claim["spec"]["volumeName"]
+        claim["spec"]["storageClassName"] = volume["spec"]["storageClassName"] = "local"
+        items += [pod, claim]
+        free.append(volume | {"status": {"phase": "Available"}})
+    assert (chosen(*items, free[0]), chosen(*items, *free)) == ("", "n1")
+
+
+TAINTED = N1 | {"spec": {"taints": [{"key": "k", "effect": "NoSchedule"}]}}
+NEAR = {"affinity": {"podAffinity": apart("db")["affinity"]["podAntiAffinity"]}}
+(DB,), (LARGE,) = pods("db", "n1"), pods("db", "n1", 4)
+USER, CLAIM, VOLUME = with_disk("web", "-")
+
+
+@pytest.mark.parametrize(
+    ("others", "before", "after"),
+    [
+        (pods("web", "-"), TAINTED, N1),
+        (pods("web", "-"), N1 | {"spec": {"unschedulable": True}}, N1),
+        (pods("web", "-", nodeSelector={ZONE: "a"}), node("n1", zone="b"), N1),
+        (pods("web", "-", 2), node("n1", 1), N1),
+        ([*pods("web", "-"), N1], LARGE, DB),
+        ([*pods("web", "-"), N1], LARGE, None),
+        ([*pods("web", "-"), N1], LARGE, LARGE | {"status": {"phase": "Succeeded"}}),
+        ([*pods("web", "-", **NEAR), N1], pods("db", "-")[0], DB),
+        ([*pods("web", "-", **apart("db")), N1], DB, None),
+        ([*pods("web", "- n1", **spread("web")), N1], node("n2", 0, "b"), None),
+        ([USER, VOLUME, N1], CLAIM | {"status": {}}, CLAIM),
+    ],
+)
+def test_a_change_that_lets_a_pod_in_wakes_it(others: list[Any], before: Any, after: Any) -> None:
+    pod, *rest, was = decoded(*others, before)
+    now = decoded(after) if after else ()
+    refused = decide(pod, snapshot_of_objects((*rest, was)))
+    assert not refused.node and decide(pod, snapshot_of_objects((*rest, *now))).node
+    event = WatchEvent("MODIFIED" if now else "DELETED", was.kind, key_of(was), (*now, was)[0], was)
+    assert any(CURRENT.plugins[name].hint(pod, event) for name in refused.plugins)

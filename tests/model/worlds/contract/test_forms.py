@@ -1,0 +1,66 @@
+"""Worlds of one shape go on alike: what makes a shape that comes again the proof of a livelock.
+
+Two ways to have two worlds of one shape: a world and its *twin*, the same with other terms, uids,
+revisions and times; and two worlds that random walks, and fair rounds after them, come to. (Among
+the latter two can part when pods are deleted whose ages are compared in powers of two, as
+``model/cluster/form.py`` says; those of this seed do not.)
+"""
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from tests.model.worlds.contract.twins import twin_of
+from tests.model.worlds.contract.worlds import LAYERS, random_worlds
+from wavetank.extensions import invariants_for
+from wavetank.invariants.checker import Checker
+from wavetank.model.world import Layer
+from wavetank.model.worlds.fair_round import fair_round
+
+ROUNDS = 12
+
+FEWER = {"kube": 2, "network": 3, "full": 3}
+"""Where a round takes ten times as long as one of Raft, fewer worlds go on."""
+
+
+@pytest.fixture(params=LAYERS)
+def layer(request: pytest.FixtureRequest) -> Layer[Any]:
+    return LAYERS[request.param]
+
+
+def fair_rounds(layer: Layer[Any], world: Any) -> Iterator[Any]:
+    for _ in range(ROUNDS):
+        yield world
+        world = fair_round(layer, world)
+
+
+def differing(one: tuple[Any, ...], two: tuple[Any, ...]) -> str:
+    """Where two shapes differ first, with what stands before it there."""
+    at = next((i for i, (a, b) in enumerate(zip(one, two, strict=False)) if a != b), -1)
+    return f"at {at}: {one[max(0, at - 12) : at + 3]} and {two[max(0, at - 12) : at + 3]}"
+
+
+def test_a_world_and_its_twin_go_on_alike(layer: Layer[Any]) -> None:
+    for world in random_worlds(layer, seed=1, walks=3, every=20 * FEWER.get(layer.name, 1)):
+        pairs = zip(
+            fair_rounds(layer, world), fair_rounds(layer, twin_of(layer, world)), strict=True
+        )
+        for rounds, (one, two) in enumerate(pairs):
+            here, there = layer.shape(one), layer.shape(two)
+            assert here == there, f"after {rounds} rounds, {differing(here, there)}"
+
+
+def test_worlds_of_one_shape_have_followers_of_one_shape(layer: Layer[Any]) -> None:
+    told_by_worlds = tuple(each for each in invariants_for(layer) if not each.ghosts)
+    checker = Checker.of(layer, told_by_worlds)
+    follower: dict[Any, tuple[Any, Any]] = {}
+    for world in random_worlds(layer, seed=3, walks=6, every=10 * FEWER.get(layer.name, 1)):
+        before = None
+        for now in fair_rounds(layer, world):
+            shape = layer.shape(now)
+            missing = tuple(r.invariant.name for r in checker.reached(now) if r.missing)
+            if before is not None:
+                known = follower.setdefault(before, (shape, missing))
+                assert known == (shape, missing), differing(known[0], shape)
+            before = shape

@@ -1,0 +1,57 @@
+"""The worlds that the contract is asked of: those of random walks, of every layer and of a user's.
+
+``random_worlds(layer, config)`` goes a few hundred random steps and gives the worlds on the way.
+A world of your own is asked too, when pytest has loaded it:
+``pytest tests/model/worlds/contract --tank-invariants your_world.py``.
+"""
+
+from collections.abc import Iterator
+from functools import cache
+from random import Random
+from typing import Any
+
+from wavetank.drivers.decode import STEP_BYTES, Menu
+from wavetank.drivers.random_walk import swarm
+from wavetank.model.world import Layer
+from wavetank.worlds import layer_named, world_names
+
+LAYERS: dict[str, Layer[Any]] = {name: layer_named(name) for name in world_names()}
+
+
+def random_worlds(
+    layer: Layer[Any],
+    *,
+    config: Any = None,
+    seed: int = 0,
+    walks: int = 4,
+    length: int = 60,
+    every: int = 10,
+) -> Iterator[Any]:
+    """The start, and the world after every so many steps of some random walks.
+
+    ``config``: the layer's default when None.
+    """
+    random = Random(seed)
+    start = layer.start(layer.config() if config is None else config)
+    yield start
+    for _ in range(walks):
+        menu = Menu.of(layer, swarm(layer, random, start))
+        world, taken = start, 0
+        for _ in range(length * 40):
+            chosen = menu.pick(
+                world, random.getrandbits(8 * STEP_BYTES).to_bytes(STEP_BYTES, "big")
+            )
+            if chosen is None or chosen[0].why_not(world, chosen[1]) is not None:
+                continue
+            world = layer.step(world, chosen[1]).world
+            taken += 1
+            if taken % every == 0:
+                yield world
+            if taken == length:
+                break
+
+
+@cache
+def usual_worlds(layer: Layer[Any]) -> tuple[Any, ...]:
+    """Those of four walks, made once for all who ask something of them."""
+    return tuple(random_worlds(layer))
