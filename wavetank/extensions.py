@@ -125,7 +125,9 @@ def _refuse_a_second_copy(name: str) -> None:
 
 def _import_shipped() -> None:
     """All that wavetank declares, so that a name that is taken is told at the user's own line."""
-    for module in dict.fromkeys(module for world in SHIPPED for module in world.invariants):
+    for module in dict.fromkeys(
+        module for world in SHIPPED for module in invariants_of(world.name)
+    ):
         importlib.import_module(module)
 
 

@@ -141,6 +141,7 @@ from wavetank.model.world import Steps as Steps
 from wavetank.model.world import Transition as Transition
 from wavetank.model.worlds.full_world import FullConfig as FullConfig
 from wavetank.model.worlds.full_world import FullWorld as FullWorld
+from wavetank.support.discovery import invariant_modules
 from wavetank.support.errors import BadInput
 from wavetank.views.scene import Arrow as Arrow
 from wavetank.views.scene import Card as Card
@@ -151,12 +152,7 @@ from wavetank.views.scene import Scene as Scene
 from wavetank.views.scene import Standing as Standing
 from wavetank.worlds import World, layer_named, put_controller, put_rule, put_world, world_names
 
-STOCK_CHECKS = (
-    "wavetank.invariants.own.stock",
-    "wavetank.invariants.own.statuses",
-    "wavetank.invariants.own.deletions",
-    "wavetank.invariants.own.pruning",
-)
+STOCK_CHECKS = invariant_modules("wavetank.invariants.own")
 """Declare what must hold of any controller, and are loaded with the first."""
 
 

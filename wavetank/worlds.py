@@ -16,6 +16,7 @@ from attrs import frozen
 
 from wavetank.model.client.controller import Controller
 from wavetank.model.world import Layer, Row
+from wavetank.support.discovery import invariant_modules
 from wavetank.support.errors import BadInput, nearest, shortened
 
 if TYPE_CHECKING:
@@ -79,116 +80,13 @@ def _served_with(place: str, controllers: tuple[Controller, ...]) -> Layer[Any]:
     return layer
 
 
-OF_RAFT = tuple(
-    f"wavetank.invariants.raft.{subject}"
-    for subject in (
-        "agreement",
-        "doorsteps",
-        "durability",
-        "elections",
-        "following",
-        "leading",
-        "flow_control",
-        "applying",
-        "liveness",
-        "logs",
-        "membership",
-        "read_steps",
-        "reads",
-        "situations",
-        "votes",
-    )
-)
-OF_ETCD = (
-    *OF_RAFT,
-    "wavetank.invariants.etcd.servers",
-    "wavetank.invariants.etcd.answers",
-    "wavetank.invariants.etcd.writes",
-    "wavetank.invariants.etcd.watches",
-    "wavetank.invariants.etcd.refinement",
-    "wavetank.invariants.etcd.leases",
-    "wavetank.invariants.etcd.administration",
-    "wavetank.invariants.etcd.operations",
-)
-OF_KUBE = (
-    "wavetank.invariants.kube.admission",
-    "wavetank.invariants.kube.objects",
-    "wavetank.invariants.kube.uids",
-    "wavetank.invariants.kube.decisions",
-    "wavetank.invariants.kube.scheduling",
-    "wavetank.invariants.kube.scheduling_queue",
-    "wavetank.invariants.kube.layouts",
-    "wavetank.invariants.kube.endpoints",
-    "wavetank.invariants.kube.silent_nodes",
-    "wavetank.invariants.kube.situations",
-    "wavetank.invariants.kube.namespaces",
-    "wavetank.invariants.kube.budgets",
-    "wavetank.invariants.kube.counts",
-    "wavetank.invariants.kube.replica_sets",
-    "wavetank.invariants.kube.manners",
-    "wavetank.invariants.kube.grounds",
-    "wavetank.invariants.kube.job_statuses",
-    "wavetank.invariants.kube.housekeeping",
-    "wavetank.invariants.kube.sweeps",
-    "wavetank.invariants.kube.waking",
-    "wavetank.invariants.kube.beliefs_of_workloads",
-    "wavetank.invariants.kube.beliefs_of_clusters",
-    "wavetank.invariants.kube.restarts",
-    "wavetank.invariants.kube.recommendations",
-    "wavetank.invariants.kube.machines",
-    "wavetank.invariants.kube.kubelets",
-    "wavetank.invariants.kube.owners",
-    "wavetank.invariants.kube.leader_election",
-    "wavetank.invariants.kube.placement",
-    "wavetank.invariants.kube.preemption",
-    "wavetank.invariants.kube.lost_writes",
-    "wavetank.invariants.kube.watches",
-    "wavetank.invariants.kube.pod_safety",
-    "wavetank.invariants.kube.stalls",
-    "wavetank.invariants.kube.reads",
-    "wavetank.invariants.kube.workloads",
-    "wavetank.invariants.kube.stateful_sets",
-    "wavetank.invariants.kube.daemon_sets",
-    "wavetank.invariants.kube.watch_caches",
-    "wavetank.invariants.kube.writes",
-    "wavetank.invariants.kube.jobs",
-    "wavetank.invariants.kube.cron_jobs",
-    "wavetank.invariants.kube.claims",
-    "wavetank.invariants.kube.configuration",
-    "wavetank.invariants.kube.autoscaling",
-    "wavetank.invariants.kube.overwritten",
-    "wavetank.invariants.kube.memories",
-    "wavetank.invariants.kube.notifications",
-    "wavetank.invariants.kube.databases",
-    "wavetank.invariants.kube.backlogs",
-    "wavetank.invariants.kube.services",
-    "wavetank.invariants.kube.back_offs",
-    "wavetank.invariants.kube.kubelet_work",
-    "wavetank.invariants.kube.needs",
-    "wavetank.invariants.kube.node_pressure",
-    "wavetank.invariants.kube.terminations",
-    "wavetank.invariants.kube.pod_statuses",
-    "wavetank.invariants.kube.offspring",
-    "wavetank.invariants.kube.progress",
-    "wavetank.invariants.kube.retries",
-    "wavetank.invariants.kube.statuses",
-    "wavetank.invariants.kube.volumes",
-    "wavetank.invariants.kube.schedules",
-    "wavetank.invariants.kube.orphans",
-    "wavetank.invariants.kube.versions",
-    "wavetank.invariants.kube.endings",
-    "wavetank.invariants.kube.job_policies",
-)
-OF_NETWORK = (
-    *OF_KUBE,
-    "wavetank.invariants.network.connections",
-    "wavetank.invariants.network.names",
-    "wavetank.invariants.network.nearness",
-    "wavetank.invariants.network.proxies",
-    "wavetank.invariants.network.requests",
-)
-OF_SERVED = (*OF_KUBE, "wavetank.invariants.served.operators")
-OF_FULL = (*OF_ETCD, *OF_KUBE, "wavetank.invariants.full.refinement")
+OF_RAFT = ("wavetank.invariants.raft",)
+OF_ETCD = (*OF_RAFT, "wavetank.invariants.etcd")
+OF_KUBE = ("wavetank.invariants.kube",)
+OF_NETWORK = (*OF_KUBE, "wavetank.invariants.network")
+OF_SERVED = (*OF_KUBE, "wavetank.invariants.served")
+OF_FULL = (*OF_ETCD, *OF_KUBE, "wavetank.invariants.full")
+OF_OPERATIONS = ("wavetank.invariants.operations",)
 
 SHIPPED = (
     World(
@@ -240,11 +138,7 @@ SHIPPED = (
     World(
         "operations",
         _run_by("wavetank.model.worlds.operations", "OPERATIONS", "operations_layer"),
-        (
-            "wavetank.invariants.operations.days",
-            "wavetank.invariants.operations.runs",
-            "wavetank.invariants.operations.purposes",
-        ),
+        OF_OPERATIONS,
         "wavetank.views.kube",
         has_controllers=True,
         is_hunted=False,
@@ -252,7 +146,7 @@ SHIPPED = (
     World(
         "traffic",
         _run_by("wavetank.model.worlds.traffic", "TRAFFIC", "traffic_layer"),
-        ("wavetank.invariants.operations.traffic", "wavetank.invariants.operations.purposes"),
+        OF_OPERATIONS,
         "wavetank.views.network",
         has_controllers=True,
         is_hunted=False,
@@ -312,9 +206,10 @@ def world_names() -> tuple[str, ...]:
 
 
 def invariants_of(name: str) -> tuple[str, ...]:
-    """The modules that declare what must hold of a world; none for a layer that is no world."""
+    """Return the modules that declare a model's invariants; none for an unregistered layer."""
     world = _worlds.get(name)
-    return () if world is None else world.invariants
+    places = () if world is None else world.invariants
+    return tuple(module for place in places for module in invariant_modules(place))
 
 
 def world_named(name: str) -> World:

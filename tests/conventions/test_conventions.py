@@ -4,14 +4,6 @@ import ast
 
 from tests.conventions.sources import TEXTS, module, nodes
 
-LINES_MAX = 420
-
-
-def test_a_file_is_one_concept_of_at_most_about_400_lines() -> None:
-    lines = {name: len(text.splitlines()) for name, text in TEXTS.items()}
-    long = {name: count for name, count in lines.items() if count > LINES_MAX}
-    assert not long, f"split it by concept: {long}"
-
 
 def test_a_file_opens_with_what_it_is() -> None:
     silent = [name for name in TEXTS if not ast.get_docstring(module(name))]

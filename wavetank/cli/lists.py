@@ -15,6 +15,9 @@ from wavetank.cli.terminal import say
 from wavetank.defects.bank import all_defects
 from wavetank.defects.defect import Anomaly
 from wavetank.extensions import invariants_for, load_extensions
+from wavetank.invariants.invariant import Invariant
+from wavetank.support.discovery import subcomponent_of
+from wavetank.support.errors import BadInput, nearest, shortened
 from wavetank.worlds import layer_named, world_names
 
 
@@ -29,6 +32,11 @@ def add_to(commands: Any) -> None:
         parser.add_argument("--json", action="store_true", help="print as JSON")
         if name == "invariants":
             parser.add_argument("--world", metavar="W", help="only those of this world")
+            parser.add_argument(
+                "--component",
+                metavar="NAME",
+                help="List only the invariants of this component, such as raft or scheduler",
+            )
         add_extensions(parser)
         parser.set_defaults(run=run)
 
@@ -55,17 +63,41 @@ def invariants(options: argparse.Namespace) -> int:
     load_extensions(options.extensions)
     names = world_names() if options.world is None else (options.world,)
     found = {inv.name: inv for name in names for inv in invariants_for(layer_named(name), None)}
+    selected = _of_component(list(found.values()), options.component)
     rows = [
         {
             "name": inv.name,
             "component": inv.component,
+            "subcomponent": subcomponent_of(inv),
             "kind": inv.kind.value,
             "says": inv.doc,
             "source": inv.source,
         }
-        for inv in sorted(found.values(), key=lambda inv: (inv.component, inv.kind.value, inv.name))
+        for inv in sorted(
+            selected,
+            key=lambda inv: (inv.component, subcomponent_of(inv), inv.kind.value, inv.name),
+        )
     ]
     return _print(rows, "invariants", as_json=options.json)
+
+
+def _of_component(candidates: list[Invariant], name: str | None) -> list[Invariant]:
+    """Return the invariants of a component or subcomponent; all of them for None."""
+    if name is None:
+        return candidates
+    known = sorted({each for inv in candidates for each in _component_names(inv)})
+    if name not in known:
+        raise BadInput(
+            f"--component: unknown component {shortened(name)!r}{nearest(name, known)}; "
+            f"choose from: {', '.join(each for each in known if '/' not in each)}"
+        )
+    return [inv for inv in candidates if name in _component_names(inv)]
+
+
+def _component_names(invariant: Invariant) -> tuple[str, ...]:
+    """Return the names that select an invariant: ``kube``, ``scheduler``, ``kube/scheduler``."""
+    component, folder = invariant.component, subcomponent_of(invariant)
+    return (component, folder, f"{component}/{folder}") if folder else (component,)
 
 
 def defects(options: argparse.Namespace) -> int:
