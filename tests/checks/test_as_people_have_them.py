@@ -4,14 +4,14 @@ import pytest
 
 from tests.checks.pairs import SERVICE, budget, doing, job, nodes, shop
 from tests.checks.test_shown import LIMIT, small
-from wavetank.checks.applied import as_installed
 from wavetank.checks.checks import static_causes
 from wavetank.checks.days import ordinary_days
 from wavetank.checks.outcomes import joined
 from wavetank.checks.suspicions import suspicions
 from wavetank.checks.trials import trials
-from wavetank.checks.world import config_of
 from wavetank.cli import main
+from wavetank.inventory.configuration import config_of
+from wavetank.inventory.installation import as_installed
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.model.evolve import evolve
 from wavetank.model.worlds.kube import KUBE

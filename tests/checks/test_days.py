@@ -9,7 +9,7 @@ from wavetank.checks.checks import judged, static_causes
 from wavetank.checks.days import Days, ordinary_days
 from wavetank.checks.outcomes import joined
 from wavetank.checks.plans import Kind
-from wavetank.checks.world import config_of
+from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
 from wavetank.traces.replay import replay
 

@@ -9,8 +9,8 @@ from tests.paths import TESTS
 from wavetank.checks.causes import Weight
 from wavetank.checks.checks import check, static_causes
 from wavetank.checks.placement import place
-from wavetank.checks.world import config_of
 from wavetank.cli import main
+from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
 from wavetank.support.deadlines import TimeIsUp, deadline
 

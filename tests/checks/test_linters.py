@@ -14,7 +14,7 @@ from wavetank.checks.requests import request_causes
 from wavetank.checks.showing import shown
 from wavetank.checks.suspicions import suspicions
 from wavetank.checks.trials import trials
-from wavetank.checks.world import config_of
+from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
 from wavetank.support.errors import BadInput
 

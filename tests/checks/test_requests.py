@@ -9,7 +9,7 @@ import pytest
 from tests.checks.pairs import SERVICE, shop
 from wavetank.checks.causes import Weight
 from wavetank.checks.requests import NAME, request_causes
-from wavetank.checks.world import config_of
+from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
 
 SERVED = """

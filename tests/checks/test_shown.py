@@ -12,8 +12,8 @@ from wavetank.checks.parts import parts
 from wavetank.checks.requests import request_causes
 from wavetank.checks.showing import shown
 from wavetank.checks.suspicions import suspicions
-from wavetank.checks.world import config_of
 from wavetank.cli import main
+from wavetank.inventory.configuration import config_of
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.traces.replay import replay
 

@@ -13,7 +13,7 @@ from attrs import evolve
 
 from tests.paths import ROOT
 from tests.shipped_traces import shipped_traces
-from wavetank.checks.world import config_of
+from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
 from wavetank.report.page import SCRIPTS, page, write_page
 from wavetank.report.story_data import story_data

@@ -8,7 +8,7 @@ import pytest
 
 from tests.paths import ROOT
 from tests.shipped_traces import shipped_traces
-from wavetank.checks.world import config_of
+from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.report.relevance import Relevance, drawn_first

@@ -9,20 +9,21 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, rounds
 from wavetank.checks.outcomes import NOT_LET_IN, WITHIN_LIMITS
 from wavetank.checks.ports import asked_at
-from wavetank.checks.workloads import (
-    Workload,
-    behind,
-    with_pods,
-)
 from wavetank.invariants.kube.pods import why_not_on
 from wavetank.invariants.operations.purposes import (
     a_daemon_runs_somewhere,
     pods_are_let_in,
     what_is_asked_for_runs,
+)
+from wavetank.inventory.workloads import (
+    Workload,
+    about,
+    behind,
+    with_pods,
 )
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import ObjectMeta, key_of

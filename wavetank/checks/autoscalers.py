@@ -7,11 +7,11 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment
-from wavetank.checks.workloads import Workload, with_at_most, workloads
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.purposes import more_load_brings_more_pods
+from wavetank.inventory.workloads import Workload, about, with_at_most, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.controllers.autoscaling.metrics import LOAD

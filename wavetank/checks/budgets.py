@@ -7,14 +7,14 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, drain
 from wavetank.checks.references import has_labels, nearest_to
-from wavetank.checks.workloads import Workload, behind, scaler_of, workloads
 from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.days import a_drain_ends
 from wavetank.invariants.operations.purposes import a_budget_guards_somebody, a_budget_keeps_a_pod
+from wavetank.inventory.workloads import Workload, about, behind, scaler_of, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.selectors import matches
 from wavetank.model.controllers.scaling import resolve_int_or_percent

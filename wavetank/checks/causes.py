@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from enum import Enum
-from typing import Any
 
 from attrs import field, frozen
 
 from wavetank.checks.experiment import Experiment
 from wavetank.invariants.counted import counted
-from wavetank.model.api.meta import key_of
 from wavetank.traces.trace import Trace
 
 
@@ -52,11 +50,6 @@ class Cause:
     def undecided(self) -> bool:
         """Whether it could not be decided."""
         return self.weight is Weight.UNDECIDED
-
-
-def about(obj: Any) -> str:
-    """What a cause says that it is about: ``Service default/web``."""
-    return f"{obj.kind} {key_of(obj)}"
 
 
 def the_same_of(others: Sequence[str], most: int = 3) -> tuple[str, ...]:

@@ -14,23 +14,16 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from attrs import evolve, frozen
 
-from wavetank.checks.applied import as_installed
 from wavetank.checks.autoscalers import TWO_SCALERS, autoscaler_causes
 from wavetank.checks.budgets import budget_causes
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.claims import NO_VOLUME, claim_causes
 from wavetank.checks.conditions import USUAL, Conditions
 from wavetank.checks.days import Days, ordinary_days
 from wavetank.checks.needs import need_causes
 from wavetank.checks.outcomes import ALL_AT_ONCE, CHURN, NOT_LET_IN, joined
 from wavetank.checks.parts import is_large, parts
-from wavetank.checks.placement import (
-    RUN,
-    unlooked,
-    unseen_workloads,
-)
 from wavetank.checks.placing.questions import Question, ask
-from wavetank.checks.placing.wanted import Wanted
 from wavetank.checks.ports import port_causes
 from wavetank.checks.quotas import quota_causes
 from wavetank.checks.references import reference_causes
@@ -42,12 +35,16 @@ from wavetank.checks.small import pods_in
 from wavetank.checks.suspicions import suspicions
 from wavetank.checks.trials import trials
 from wavetank.checks.troubles import trouble_causes
-from wavetank.checks.world import config_of, too_many_pods
 from wavetank.extensions import invariants_for
 from wavetank.hunts.budget import Budget as HuntBudget
 from wavetank.hunts.hunt import HuntResult, Progress, hunt
 from wavetank.invariants.feasibility import Infeasible, Undecided
 from wavetank.invariants.invariant import Kind
+from wavetank.inventory.configuration import config_of, too_many_pods
+from wavetank.inventory.demand import Wanted
+from wavetank.inventory.installation import as_installed
+from wavetank.inventory.kinds import RUN, unlooked, unseen_workloads
+from wavetank.inventory.workloads import about
 from wavetank.manifests import Manifests, read_manifests
 from wavetank.manifests.other_kinds import may_bring_pods
 from wavetank.model.cluster.config import KubeConfig

@@ -4,24 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, doing, rollout_of
-from wavetank.checks.workloads import Workload, with_at_most, workloads
 from wavetank.invariants.feasibility.problem import HOSTNAME, affinity_of
 from wavetank.invariants.operations.purposes import a_claim_gets_a_volume, what_is_asked_for_runs
+from wavetank.inventory.placeholders import ANY_CLASS
+from wavetank.inventory.workloads import Workload, about, with_at_most, workloads
 from wavetank.manifests import Manifests
-from wavetank.model.api.claims import CLASS, DEFAULT_CLASS, class_name
+from wavetank.model.api.claims import class_name
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import (
     PersistentVolumeClaim,
     PersistentVolumeClaimSpec,
-    StorageClass,
 )
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Cordon, Scale
 from wavetank.model.controllers.scaling import Strategy
-from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
 NO_VOLUME = "a claim never gets a volume"
@@ -33,39 +32,6 @@ ON_ONE_NODE = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
 
 NOBODY = "kubernetes.io/no-provisioner"
 """The provisioner of classes whose volumes people make by hand."""
-
-MADE_UP = "disks.example.com"
-"""The provisioner of classes that are not among the manifests."""
-
-
-ANY_CLASS = StorageClass(
-    ObjectMeta("default-of-the-cluster", "", annotations=FrozenMap({DEFAULT_CLASS: "true"})),
-    MADE_UP,
-)
-"""The class of claims that name none."""
-
-
-def made_up_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
-    """The classes that claims ask for and that the cluster of these manifests will have.
-
-    None where nobody looks after volumes, and none beside nodes: then all of the cluster is there.
-    """
-    volumes = manifests.of_kind("PersistentVolume")
-    classes = manifests.of_kind("StorageClass")
-    if manifests.of_kind("Node") or not (volumes or classes):
-        return ()
-    wanted = {class_name(each) for each in manifests.of_kind("PersistentVolumeClaim")}
-    for owner in manifests.of_kind("StatefulSet"):
-        for claim in owner.spec.volume_claim_templates:
-            notes = (claim.get("metadata") or {}).get("annotations") or {}
-            wanted.add(notes.get(CLASS, (claim.get("spec") or {}).get("storageClassName")))
-    has_default = any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes)
-    there = {each.metadata.name for each in classes} | {class_name(each) for each in volumes}
-    named = sorted(name for name in wanted if name and name not in there)
-    made = [StorageClass(ObjectMeta(name, ""), MADE_UP) for name in named]
-    if None in wanted and not has_default:
-        made.append(ANY_CLASS)
-    return tuple(made)
 
 
 def claim_causes(manifests: Manifests) -> Iterator[Cause]:

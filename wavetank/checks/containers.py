@@ -8,19 +8,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.checks.causes import Cause, about
+from wavetank.checks.causes import Cause
 from wavetank.checks.experiment import Experiment, rounds, waiting
-from wavetank.checks.workloads import (
-    Workload,
-    pod_of,
-    with_at_most,
-    with_pods,
-)
 from wavetank.invariants.counted import counted
 from wavetank.invariants.operations.purposes import (
     a_container_that_hangs_is_restarted,
     a_rollout_keeps_its_deadline,
     containers_keep_running,
+)
+from wavetank.inventory.workloads import (
+    Workload,
+    about,
+    pod_of,
+    with_at_most,
+    with_pods,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import behaviours_of

@@ -14,18 +14,17 @@ from typing import Any
 
 from attrs import define, evolve, field, frozen
 
-from wavetank.checks.causes import about
 from wavetank.checks.parts import Part
 from wavetank.checks.plans import NODES_MAX, Kind, Plan, lone_services, plans
 from wavetank.checks.stories import happened
 from wavetank.checks.trials import Trial
-from wavetank.checks.workloads import pod_of
 from wavetank.extensions import invariants_for
 from wavetank.hunts.hunt import Progress
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.counted import counted
 from wavetank.invariants.operations.days import LACKS_PODS
 from wavetank.invariants.operations.purposes import is_asked_alone
+from wavetank.inventory.workloads import about, pod_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import matches

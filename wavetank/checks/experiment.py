@@ -10,6 +10,7 @@ from typing import Any
 
 from attrs import field, frozen
 
+from wavetank.inventory.placeholders import next_of
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -68,11 +69,6 @@ def waiting(seconds: int) -> tuple[Step, ...]:
         yield from (CatchUp(kubelet_of(node)) for node in plane.nodes)
 
     return (heartbeats, *rounds(2))
-
-
-def next_of(image: str) -> str:
-    """The image that it is rolled out to."""
-    return f"{image.partition('@')[0]}-next"
 
 
 def rollout_of(owner: Any, image: str = "") -> RollOut:

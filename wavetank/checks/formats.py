@@ -10,9 +10,10 @@ from xml.etree import ElementTree as Xml
 
 from attrs import frozen
 
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.checks import Checked
 from wavetank.checks.linters import linted_as
+from wavetank.inventory.workloads import about
 from wavetank.manifests.source import Place
 from wavetank.traces.trace import Trace
 from wavetank.version import __version__

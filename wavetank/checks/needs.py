@@ -8,79 +8,34 @@ told to make is not missing.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.applied import HOOK
-from wavetank.checks.causes import Cause, Weight, about
-from wavetank.checks.claims import ANY_CLASS
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, rounds
-from wavetank.checks.workloads import Workload, pod_of, with_pods
 from wavetank.invariants.operations.purposes import pods_are_let_in, what_is_asked_for_runs
+from wavetank.inventory.installation import HOOK
+from wavetank.inventory.placeholders import ANY_CLASS, class_references, configuration_of
+from wavetank.inventory.workloads import Workload, about, with_pods
 from wavetank.manifests import Manifests
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quota import PriorityClass
-from wavetank.model.api.runtime_class import RuntimeClass
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
-from wavetank.model.kubelet.reporting import gates_of
+from wavetank.model.kubelet.references import Reference, in_volumes
 from wavetank.support.errors import nearest
 
 NOT_THERE = "a pod needs what is not there"
 NO_KEY = "a pod needs a key that is not there"
-
-CLASSES = {"priorityClassName": PriorityClass.kind, "runtimeClassName": RuntimeClass.kind}
-"""Fields of a pod that name an object of the whole cluster, and its kind."""
-
-
-def granted(objects: Sequence[Any]) -> tuple[str, ...]:
-    """ConfigMaps and Secrets that pods need and that are not among the objects; and readiness
-    gates, which a controller of their cluster opens.
-
-    As ``KubeConfig.granted`` has them: in a run pods find them.
-    """
-    pods = [pod for pod in map(pod_of, objects) if pod is not None]
-    needed = {each.name for pod in pods for each in configuration_of(pod)}
-    needed |= {f"ReadinessGate {each}" for pod in pods for each in gates_of(pod)}
-    return tuple(sorted(needed - set(map(about, objects))))
-
-
-def made_up_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
-    """The PriorityClasses and RuntimeClasses that pods name, and that their cluster will have."""
-    pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
-    there = set(map(about, manifests.objects))
-    return tuple(
-        PriorityClass(ObjectMeta(each.key, ""))
-        if each.kind == PriorityClass.kind
-        else RuntimeClass(ObjectMeta(each.key, ""), "made-up")
-        for each in dict.fromkeys(each for pod in pods for each in _classes(pod))
-        if each.name not in there
-    )
-
-
-def configuration_of(pod: Pod) -> Iterator[Reference]:
-    """The ConfigMaps and Secrets that a pod is given."""
-    yield from in_volumes(pod)
-    for container in (*pod.spec.init_containers, *pod.spec.containers):
-        yield from in_environment(pod, container)
-
-
-def _classes(pod: Pod) -> Iterator[Reference]:
-    for name, kind in CLASSES.items():
-        named = pod.spec.rest.get(name)
-        if named and not named.startswith("system-"):
-            yield Reference(kind, named)
 
 
 def _needed(workload: Workload) -> Iterator[Reference]:
     space = workload.namespace
     pod = Pod(ObjectMeta(workload.name, space), workload.spec)
     yield from (each for each in configuration_of(pod) if not each.optional)
-    yield from _classes(pod)
+    yield from class_references(pod)
     account = pod.spec.rest.get("serviceAccountName") or "default"
     if account != "default":
         yield Reference(ServiceAccount.kind, f"{space}/{account}")

@@ -11,14 +11,14 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.checks.causes import Cause, Weight, about, the_same_of
+from wavetank.checks.causes import Cause, Weight, the_same_of
 from wavetank.checks.claims import A_CLASS_OR_A_VOLUME, NO_VOLUME, SHARED_VOLUME
 from wavetank.checks.days import Outcome
 from wavetank.checks.needs import NO_KEY
 from wavetank.checks.plans import Kind
 from wavetank.checks.troubles import DO_NOT_RUN
-from wavetank.checks.workloads import behind
 from wavetank.invariants.operations.reasons import IS_REFUSED
+from wavetank.inventory.workloads import about, behind
 from wavetank.manifests import Manifests
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.stateful_set import StatefulSet

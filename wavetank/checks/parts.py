@@ -12,9 +12,8 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.checks.causes import about
 from wavetank.checks.small import alone, pods_in
-from wavetank.checks.workloads import Workload, behind, daemons, with_at_most, workloads
+from wavetank.inventory.workloads import Workload, about, behind, daemons, with_at_most, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import Service

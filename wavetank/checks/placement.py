@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Sequence
 
 from attrs import evolve, frozen
@@ -11,9 +10,6 @@ from wavetank.checks.placing.confirm import confirm
 from wavetank.checks.placing.cron_jobs import with_next_jobs
 from wavetank.checks.placing.questions import Question, ask
 from wavetank.checks.placing.remarks import assumptions, bound_elsewhere, not_looked_at
-from wavetank.checks.placing.wanted import Wanted
-from wavetank.checks.workloads import PLACED
-from wavetank.extensions import loaded_extensions
 from wavetank.invariants.feasibility import (
     Answer,
     Feasible,
@@ -26,46 +22,14 @@ from wavetank.invariants.feasibility.changes import cordoned
 from wavetank.invariants.feasibility.deadline import Left, share, within
 from wavetank.invariants.feasibility.preemption import possible_victims
 from wavetank.invariants.feasibility.words import some
+from wavetank.inventory.demand import Wanted
+from wavetank.inventory.kinds import RUN, unseen_workloads
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump import read_dump
 from wavetank.support.errors import BadInput
 
 CONFIRMED_MAX = 10_000
 """Pods up to which the model's scheduler goes over a placement too."""
-
-WITH_PODS = (*PLACED, "DaemonSet", "CronJob", "ReplicationController")
-"""All kinds that have pods."""
-
-RUN = (*PLACED, "DaemonSet", "CronJob")
-"""Kinds that the model's controllers run."""
-
-LOOKED_AT = (
-    *WITH_PODS,
-    *("Pod", "Node", "Service", "PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota"),
-    "Ingress",
-)
-"""Kinds that are run, or of which a check says what is wrong; others only serve these."""
-
-
-def unseen_workloads(manifests: Manifests, seen: Sequence[str]) -> tuple[str, ...]:
-    """Kinds with pods that were left out: ``StatefulSet (2)``."""
-    found = Counter({kind.rpartition("/")[2]: number for kind, number in manifests.skipped.items()})
-    found.update(obj.kind for obj in manifests.objects)
-    return tuple(
-        f"{kind} ({found[kind]})" for kind in WITH_PODS if found[kind] and kind not in seen
-    )
-
-
-def unlooked(manifests: Manifests) -> str:
-    """What the manifests hold, where nothing of it is run or looked at by a check; else "".
-
-    The user's own controllers and invariants may look at any kind.
-    """
-    if loaded_extensions() or any(obj.kind in LOOKED_AT for obj in manifests.objects):
-        return ""
-    found = Counter(obj.kind for obj in manifests.objects)
-    found.update(manifests.skipped)
-    return ", ".join(f"{kind} ({number})" for kind, number in sorted(found.items()))
 
 
 @frozen

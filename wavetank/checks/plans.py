@@ -8,8 +8,8 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.checks.causes import about
 from wavetank.checks.experiment import rollout_of
+from wavetank.inventory.workloads import about
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.node import Node

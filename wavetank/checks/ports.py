@@ -10,10 +10,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, asking, waiting
-from wavetank.checks.needs import configuration_of
-from wavetank.checks.workloads import Workload, behind, with_pods
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.purposes import (
     a_container_that_hangs_is_restarted,
@@ -21,6 +19,8 @@ from wavetank.invariants.operations.purposes import (
     what_is_asked_for_runs,
     whoever_asks_is_answered,
 )
+from wavetank.inventory.placeholders import configuration_of
+from wavetank.inventory.workloads import Workload, about, behind, with_pods
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, Probe

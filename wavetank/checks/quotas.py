@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.checks.applied import as_created
-from wavetank.checks.causes import Cause, about
+from wavetank.checks.causes import Cause
 from wavetank.checks.experiment import WHOLE_MOST, Experiment, doing, rounds
-from wavetank.checks.workloads import Workload, workloads
 from wavetank.invariants.feasibility.problem import named, requests_of
 from wavetank.invariants.operations.purposes import manifests_are_let_in, pods_are_let_in
+from wavetank.inventory.installation import as_created
+from wavetank.inventory.workloads import Workload, about, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.pod import Container

@@ -10,15 +10,15 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, asking, browsing
-from wavetank.checks.workloads import Workload, behind, with_pods
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.purposes import (
     a_stateful_pod_is_found_by_name,
     more_load_brings_more_pods,
     whoever_asks_is_answered,
 )
+from wavetank.inventory.workloads import Workload, about, behind, with_pods
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import LabelSelector, matches

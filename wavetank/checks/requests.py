@@ -13,13 +13,14 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight, about, the_same_of
+from wavetank.checks.causes import Cause, Weight, the_same_of
 from wavetank.checks.days import ordinary_checker
-from wavetank.checks.experiment import next_of, rollout_of
+from wavetank.checks.experiment import rollout_of
 from wavetank.checks.rollouts import services_of
 from wavetank.checks.small import alone
 from wavetank.checks.stories import happened
-from wavetank.checks.workloads import Workload, daemons, with_at_most, workloads
+from wavetank.inventory.placeholders import next_of
+from wavetank.inventory.workloads import Workload, about, daemons, with_at_most, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.pod import Container, PodSpec, Probe
 from wavetank.model.api.service import Service

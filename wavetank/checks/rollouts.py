@@ -7,10 +7,8 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment, Step, doing, drain, rollout_of, rounds
-from wavetank.checks.placing.wanted import Wanted
-from wavetank.checks.workloads import Workload, behind, daemons, workloads
 from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import (
     Feasible,
@@ -23,6 +21,8 @@ from wavetank.invariants.feasibility.problem import affinity_of, anti_affinity_o
 from wavetank.invariants.kube.patience import is_waited_for
 from wavetank.invariants.operations.days import a_service_keeps_a_ready_pod
 from wavetank.invariants.operations.purposes import what_is_asked_for_runs
+from wavetank.inventory.demand import Wanted
+from wavetank.inventory.workloads import Workload, about, behind, daemons, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.objects import encode_object
 from wavetank.model.api.service import Service

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.checks.causes import Cause, Weight, about
+from wavetank.checks.causes import Cause, Weight
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.ports import asked_at, lists
-from wavetank.checks.workloads import Workload, behind, workloads
 from wavetank.invariants.feasibility.problem import named
 from wavetank.invariants.operations.purposes import a_selector_finds_its_own_pods
+from wavetank.inventory.workloads import Workload, about, behind, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.selectors import LabelSelector
 

@@ -6,13 +6,13 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, about
+from wavetank.checks.causes import Cause
 from wavetank.checks.experiment import WHOLE_MOST, Experiment
 from wavetank.checks.small import NODES_MOST, alone, pods_in
 from wavetank.checks.stories import happened
-from wavetank.checks.workloads import with_at_most
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared
+from wavetank.inventory.workloads import about, with_at_most
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet

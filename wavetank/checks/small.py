@@ -12,12 +12,11 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.applied import as_created
-from wavetank.checks.causes import about
-from wavetank.checks.needs import granted
 from wavetank.checks.plans import ZONE
-from wavetank.checks.workloads import pod_of, with_pod_spec
 from wavetank.invariants.kube.pods import why_not_on
+from wavetank.inventory.installation import as_created
+from wavetank.inventory.placeholders import granted
+from wavetank.inventory.workloads import about, pod_of, with_pod_spec
 from wavetank.model.api.custom import CustomResource
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node

@@ -8,13 +8,12 @@ from collections.abc import Iterator, Sequence
 from attrs import evolve
 
 from wavetank.checks.absences import absences
-from wavetank.checks.causes import Cause, Weight, about, the_same_of
+from wavetank.checks.causes import Cause, Weight, the_same_of
 from wavetank.checks.containers import container_suspicions
 from wavetank.checks.experiment import Experiment, doing, rollout_of, rounds, waiting
 from wavetank.checks.outcomes import CHURN
 from wavetank.checks.rollouts import surging_daemons
 from wavetank.checks.trials import sorts
-from wavetank.checks.workloads import Workload, behind, scaler_of, with_pods, workloads
 from wavetank.invariants.operations.purposes import (
     a_deletion_ends,
     pods_are_let_in,
@@ -22,6 +21,7 @@ from wavetank.invariants.operations.purposes import (
     what_is_asked_for_runs,
 )
 from wavetank.invariants.operations.runs import GENERATIONS_MOST, pods_are_not_replaced_without_end
+from wavetank.inventory.workloads import Workload, about, behind, scaler_of, with_pods, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of

@@ -11,11 +11,10 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.checks.causes import about
 from wavetank.checks.experiment import Step, drain
 from wavetank.checks.plans import Kind, Plan
 from wavetank.checks.small import alone
-from wavetank.checks.workloads import Workload, behind, scaler_of, with_at_most, workloads
+from wavetank.inventory.workloads import Workload, about, behind, scaler_of, with_at_most, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job

@@ -11,20 +11,21 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import Cause, Weight, about, the_same_of
+from wavetank.checks.causes import Cause, Weight, the_same_of
 from wavetank.checks.checks import SECONDS_A_POD, Checked, check
 from wavetank.checks.conditions import Conditions, parse_faults
 from wavetank.checks.formats import as_junit, as_sarif
 from wavetank.checks.linters import confirmed_by, verdicts
-from wavetank.checks.nodes import nodes_remark
-from wavetank.checks.placement import unlooked
 from wavetank.checks.small import pods_in
-from wavetank.checks.world import not_run_remark
 from wavetank.cli.shared import add_extensions, add_saving, complain, folder_of, skipped_lines
 from wavetank.cli.terminal import progress, say
 from wavetank.extensions import load_extensions
 from wavetank.invariants.counted import counted
 from wavetank.invariants.invariant import Kind
+from wavetank.inventory.configuration import not_run_remark
+from wavetank.inventory.kinds import unlooked
+from wavetank.inventory.nodes import nodes_remark
+from wavetank.inventory.workloads import about
 from wavetank.report.words import replay_command, tell
 from wavetank.support.errors import nearest
 from wavetank.traces.keep import Kept, keep

@@ -39,7 +39,7 @@ from wavetank.worlds import (
 )
 
 if TYPE_CHECKING:
-    from wavetank.checks.world import ManifestWorld
+    from wavetank.inventory.configuration import ManifestWorld
 
 
 @frozen
@@ -262,6 +262,6 @@ def _looks_like_a_path(world: str) -> bool:
 
 
 def _from_manifests(path: str) -> ManifestWorld:
-    from wavetank.checks.world import world_of
+    from wavetank.inventory.configuration import world_of
 
     return world_of([path])

@@ -65,7 +65,7 @@ def config_of(paths: Sequence[str]) -> KubeConfig:
     """The cluster of these manifests, an empty one for none. Raises ``BadInput``."""
     if not paths:
         return empty_cluster()
-    from wavetank.checks.world import world_of
+    from wavetank.inventory.configuration import world_of
 
     return with_namespaces(world_of(paths).config)
 

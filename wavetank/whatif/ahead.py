@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection
 from time import monotonic
 
-from wavetank.checks.placing.gaps import is_replaced_by_another
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
@@ -15,13 +14,14 @@ from wavetank.invariants.feasibility import (
     feasible,
     problem_of,
 )
+from wavetank.inventory.assumptions import is_replaced_by_another
+from wavetank.inventory.quotas import overdrawn
 from wavetank.model.api.meta import key_of
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.spread import HARD
 from wavetank.whatif.answer import some
 from wavetank.whatif.cluster import Cluster
 from wavetank.whatif.inquiry import Inquiry
-from wavetank.whatif.quotas import overdrawn
 from wavetank.worlds import own_plugins
 
 SECONDS_MOST = 10.0

@@ -13,6 +13,10 @@ from copy import copy
 from itertools import chain, islice
 from typing import Any, Self
 
+from wavetank.inventory.new_pods import successor
+from wavetank.inventory.pod_index import Facts, Owner
+from wavetank.inventory.quotas import not_made_anew
+from wavetank.inventory.volumes import bound
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.node import Node
@@ -38,10 +42,6 @@ from wavetank.model.scheduler.snapshot import (
 )
 from wavetank.model.scheduler.tally import Nodes, changed
 from wavetank.whatif.answer import Step
-from wavetank.whatif.claims import bound
-from wavetank.whatif.facts import Facts, Owner
-from wavetank.whatif.making import successor
-from wavetank.whatif.quotas import not_made_anew
 
 RUNS, FAILS, WAITS = PodStatus("Running", (Condition(READY),)), PodStatus("Running"), PodStatus()
 

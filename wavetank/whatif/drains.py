@@ -11,12 +11,12 @@ from random import Random
 from attrs import define, evolve, field
 
 from wavetank.invariants.counted import counted
+from wavetank.inventory.pod_index import Owner
 from wavetank.model.api.meta import key_of
 from wavetank.whatif import events
 from wavetank.whatif.ahead import look_ahead
 from wavetank.whatif.answer import Step, some
 from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.facts import Owner
 from wavetank.whatif.inquiry import AGAIN_MOST, LONG, Event, Inquiry, played
 from wavetank.whatif.pace import Pace
 from wavetank.whatif.problems import goes_well, problems, stranded, unmanaged

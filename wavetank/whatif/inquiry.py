@@ -8,12 +8,12 @@ from typing import TypeAlias
 
 from attrs import define, evolve, field
 
-from wavetank.checks.placing.gaps import MADE_BY_HAND
 from wavetank.invariants.counted import counted
+from wavetank.inventory.assumptions import MADE_BY_HAND
+from wavetank.inventory.pod_index import Owner
 from wavetank.whatif import events
 from wavetank.whatif.answer import Answer, Problem, Ran, Step, some
 from wavetank.whatif.cluster import ORDERS, Cluster
-from wavetank.whatif.facts import Owner
 from wavetank.whatif.problems import goes_well, problems, stranded, unmanaged, warnings
 from wavetank.whatif.recording import record
 from wavetank.whatif.running import Running

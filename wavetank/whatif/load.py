@@ -12,10 +12,13 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.nodes import PODS, nodes_of, nodes_remark
-from wavetank.checks.placing.admitted import Admission
-from wavetank.checks.placing.gaps import GONE_IN_TIME, STAYS_UNREADY, gaps
-from wavetank.checks.workloads import workloads
+from wavetank.inventory.admission import Admission
+from wavetank.inventory.assumptions import GONE_IN_TIME, STAYS_UNREADY, gaps
+from wavetank.inventory.new_pods import admitted, daemon_pods, more_pods, node_of_daemon
+from wavetank.inventory.nodes import PODS, nodes_of, nodes_remark
+from wavetank.inventory.pod_index import STAY, Facts, Owner
+from wavetank.inventory.volumes import with_claims_of
+from wavetank.inventory.workloads import workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.carried import items_of
 from wavetank.model.api.meta import ObjectMeta, condition, controller_of, is_deleting, key_of
@@ -32,10 +35,7 @@ from wavetank.model.scheduler.queue import profiles
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 from wavetank.model.scheduler.spread import HOSTNAME
 from wavetank.support.errors import BadInput
-from wavetank.whatif.claims import with_claims_of
 from wavetank.whatif.cluster import FAILS, RUNS, SAMPLE, WAITS, Cluster
-from wavetank.whatif.facts import STAY, Facts, Owner
-from wavetank.whatif.making import admitted, daemon_pods, more_pods, node_of_daemon
 from wavetank.worlds import own_plugins
 
 WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job")

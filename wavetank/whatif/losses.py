@@ -9,13 +9,13 @@ from itertools import combinations, islice, takewhile
 from math import comb
 
 from wavetank.invariants.counted import counted
+from wavetank.inventory.pod_index import Owner
 from wavetank.model.scheduler.volumes import TOPOLOGY
 from wavetank.support.errors import BadInput
 from wavetank.whatif import events
 from wavetank.whatif.ahead import any_loss, beyond_feasibility, look_ahead
 from wavetank.whatif.answer import Step, some
 from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.facts import Owner
 from wavetank.whatif.inquiry import Inquiry, played
 from wavetank.whatif.problems import goes_well, stranded
 

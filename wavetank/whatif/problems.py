@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from wavetank.invariants.counted import counted
+from wavetank.inventory.pod_index import Facts, Owner
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.carried import items_of
 from wavetank.model.api.claims import modes_of
@@ -17,7 +18,6 @@ from wavetank.model.cluster.taken_over import is_silent
 from wavetank.model.scheduler.snapshot import pod_requests
 from wavetank.whatif.answer import Problem, Step, some
 from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.facts import Facts, Owner
 
 ADVICE = (
     ("exceeded quota", "raise the quota: the pods that run use more than it lets in"),

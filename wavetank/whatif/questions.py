@@ -9,7 +9,9 @@ from functools import partial
 
 from attrs import frozen
 
-from wavetank.checks.placing.budgets import WITHOUT_SCALE
+from wavetank.inventory.budgets import WITHOUT_SCALE
+from wavetank.inventory.new_pods import PODS_MOST
+from wavetank.inventory.pod_index import Owner
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.selecting import BadSelector, parse_labels
 from wavetank.model.controllers.scaling import resolve_int_or_percent
@@ -17,9 +19,7 @@ from wavetank.support.errors import BadInput, nearest, shortened
 from wavetank.whatif import drains, losses, sizes
 from wavetank.whatif.answer import some
 from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.facts import Owner
 from wavetank.whatif.inquiry import Inquiry
-from wavetank.whatif.making import PODS_MOST
 
 VERBS = ("drain", "upgrade", "lose", "scale", "add", "remove")
 SHORT = {"deploy": "deployment", "sts": "statefulset", "rs": "replicaset"}

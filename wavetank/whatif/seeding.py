@@ -13,6 +13,8 @@ from collections.abc import Hashable, Iterator, Sequence
 from itertools import count
 from typing import Any
 
+from wavetank.inventory.new_pods import admitted, successor
+from wavetank.inventory.pod_index import STAY, Owner
 from wavetank.model.api.batch import Job, JobSpec
 from wavetank.model.api.claims import class_of, with_claim
 from wavetank.model.api.kinds import owner_of
@@ -46,9 +48,7 @@ from wavetank.model.machines.machine import Machine
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.sorts import Uid
 from wavetank.whatif.cluster import FAILS, RUNS, WAITS, Cluster
-from wavetank.whatif.facts import STAY, Owner
 from wavetank.whatif.lean import lean, pinned
-from wavetank.whatif.making import admitted, successor
 from wavetank.worlds import own_plugins
 
 GROUP = "wavetank.example/workload"

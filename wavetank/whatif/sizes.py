@@ -6,6 +6,10 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 
 from wavetank.invariants.counted import counted
+from wavetank.inventory.new_pods import more_pods
+from wavetank.inventory.pod_index import Owner
+from wavetank.inventory.quotas import over_quota
+from wavetank.inventory.volumes import with_claims_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.controllers.deletion_ranking import ranked
@@ -14,13 +18,9 @@ from wavetank.model.scheduler.snapshot import NodeInfo, with_node
 from wavetank.whatif import events
 from wavetank.whatif.ahead import look_ahead
 from wavetank.whatif.answer import Problem
-from wavetank.whatif.claims import with_claims_of
 from wavetank.whatif.cluster import Cluster
-from wavetank.whatif.facts import Owner
 from wavetank.whatif.inquiry import Inquiry, fewest, played
-from wavetank.whatif.making import more_pods
 from wavetank.whatif.problems import unschedulable
-from wavetank.whatif.quotas import over_quota
 
 
 def scale(inquiry: Inquiry, wanted: Mapping[Owner, int]) -> None:

@@ -4,8 +4,8 @@ from collections.abc import Collection, Iterator
 from random import Random
 from typing import Any
 
-from wavetank.checks.placing.wanted import Wanted
 from wavetank.invariants.feasibility import Problem
+from wavetank.inventory.demand import Wanted
 from wavetank.manifests import Manifests
 from wavetank.model.api.objects import decode_object
 from wavetank.model.api.pod import Pod

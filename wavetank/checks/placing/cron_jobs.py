@@ -9,9 +9,9 @@ from copy import copy
 
 from attrs import evolve
 
-from wavetank.checks.placing.wanted import Wanted
-from wavetank.checks.workloads import workloads
 from wavetank.invariants.feasibility.problem import named
+from wavetank.inventory.demand import Wanted
+from wavetank.inventory.workloads import workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta

@@ -7,9 +7,6 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.checks.placing.budgets import budgets
-from wavetank.checks.placing.wanted import REVISIONS, Wanted
-from wavetank.checks.workloads import Workload
 from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import (
     ZONE,
@@ -26,6 +23,9 @@ from wavetank.invariants.feasibility import (
 from wavetank.invariants.feasibility.changes import in_a_while
 from wavetank.invariants.feasibility.deadline import Left
 from wavetank.invariants.feasibility.problem import domain
+from wavetank.inventory.budgets import budgets
+from wavetank.inventory.demand import REVISIONS, Wanted
+from wavetank.inventory.workloads import Workload
 from wavetank.model.api.causes import nearest
 from wavetank.model.controllers.scaling import Strategy
 from wavetank.support.errors import BadInput

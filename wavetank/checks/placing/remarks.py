@@ -10,22 +10,22 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 
-from wavetank.checks.placing.budgets import is_unready
-from wavetank.checks.placing.gaps import (
-    GONE_IN_TIME,
-    MADE_BY_HAND,
-    STAYS_UNREADY,
-    gaps,
-    is_replaced_by_another,
-)
 from wavetank.checks.placing.questions import Question, rolled_out
-from wavetank.checks.placing.wanted import Wanted
 from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.changes import moves
 from wavetank.invariants.feasibility.grouping import PODS_A_NODE, is_tied
 from wavetank.invariants.feasibility.problem import domain, node_terms_of, spreads_of
 from wavetank.invariants.feasibility.words import some
+from wavetank.inventory.assumptions import (
+    GONE_IN_TIME,
+    MADE_BY_HAND,
+    STAYS_UNREADY,
+    gaps,
+    is_replaced_by_another,
+)
+from wavetank.inventory.budgets import is_unready
+from wavetank.inventory.demand import Wanted
 from wavetank.model.api.container_validation import may_be_overcommitted
 from wavetank.model.api.pod import Pod, PodSpec, is_active
 

@@ -12,9 +12,9 @@ from attrs import evolve
 
 from tests.model.worlds.contract.worlds import random_worlds
 from tests.paths import ROOT
-from wavetank.checks.world import config_of
 from wavetank.extensions import invariants_for
 from wavetank.invariants.checker import Checker
+from wavetank.inventory.configuration import config_of
 from wavetank.manifests import read_manifests
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.meta import ObjectMeta

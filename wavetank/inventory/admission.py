@@ -6,8 +6,8 @@ from collections import defaultdict
 
 from attrs import evolve
 
-from wavetank.checks.workloads import namespace_labels, near_by_name
 from wavetank.invariants.feasibility import PodGroup
+from wavetank.inventory.workloads import namespace_labels, near_by_name
 from wavetank.manifests import Manifests
 from wavetank.model.api.affinity import PodAffinity, PodAffinityTerm
 from wavetank.model.api.carried import items_of, text_of, within

@@ -265,3 +265,8 @@ def _term_by_name(term: PodAffinityTerm, spaces: dict[str, FrozenMap[str, str]])
 
 NO_NAMESPACE = "/"
 """Stands for a selection of no namespace, for an empty one means a pod's own."""
+
+
+def about(obj: Any) -> str:
+    """What a cause says that it is about: ``Service default/web``."""
+    return f"{obj.kind} {key_of(obj)}"

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from attrs import evolve
 
-from wavetank.checks.workloads import Workload, with_pods
 from wavetank.invariants.feasibility.problem import HOSTNAME, node_terms_of, requests_of, spreads_of
+from wavetank.inventory.workloads import Workload, with_pods
 from wavetank.manifests import Manifests
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec

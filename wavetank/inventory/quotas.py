@@ -6,13 +6,13 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
+from wavetank.inventory.pod_index import Facts
 from wavetank.model.api.carried import within
 from wavetank.model.api.kinds import kind_named
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import format_amount
 from wavetank.model.apiserver.admission import usage
-from wavetank.whatif.facts import Facts
 
 
 def _quotas(facts: Facts, space: str) -> Iterator[tuple[Any, Mapping[str, int], Counter[str]]]:

@@ -8,8 +8,8 @@ from typing import Any, NamedTuple
 
 from attrs import define, evolve, field
 
-from wavetank.checks.placing.admitted import Admission
-from wavetank.checks.placing.budgets import WITHOUT_SCALE, Owned, needs
+from wavetank.inventory.admission import Admission
+from wavetank.inventory.budgets import WITHOUT_SCALE, Owned, needs
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus

@@ -10,8 +10,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.causes import about
-from wavetank.checks.workloads import pod_of, with_pod_spec
+from wavetank.inventory.workloads import about, pod_of, with_pod_spec
 from wavetank.manifests import Manifests
 from wavetank.model.api.batch import Job
 from wavetank.model.api.config import Secret

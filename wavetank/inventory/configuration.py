@@ -6,20 +6,13 @@ from collections.abc import Sequence
 
 from attrs import frozen
 
-from wavetank.checks.applied import as_created, as_installed, is_created
-from wavetank.checks.causes import about
-from wavetank.checks.claims import made_up_classes
-from wavetank.checks.experiment import next_of
-from wavetank.checks.needs import granted, made_up_pod_classes
-from wavetank.checks.nodes import nodes_of, nodes_remark, schedulers_for
-from wavetank.checks.placement import (
-    RUN,
-    unlooked,
-    unseen_workloads,
-)
-from wavetank.checks.troubles import failing_images
-from wavetank.checks.workloads import workloads
 from wavetank.invariants.counted import counted
+from wavetank.inventory.failing_containers import failing_images
+from wavetank.inventory.installation import as_created, as_installed, is_created
+from wavetank.inventory.kinds import RUN, unlooked, unseen_workloads
+from wavetank.inventory.nodes import nodes_of, nodes_remark, schedulers_for
+from wavetank.inventory.placeholders import granted, made_up_classes, made_up_pod_classes, next_of
+from wavetank.inventory.workloads import about, workloads
 from wavetank.manifests import Manifests, read_manifests
 from wavetank.manifests.changes import other_versions
 from wavetank.model.cluster.config import KubeConfig

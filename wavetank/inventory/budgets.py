@@ -11,9 +11,9 @@ from typing import NamedTuple
 
 from attrs import evolve
 
-from wavetank.checks.placing.wanted import Wanted
 from wavetank.invariants.feasibility import Budget
 from wavetank.invariants.feasibility.problem import named
+from wavetank.inventory.demand import Wanted
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import READY, Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from attrs import evolve
 
+from wavetank.inventory.pod_index import Facts
 from wavetank.model.api.attachment import claims_of
 from wavetank.model.api.claims import (
     BY_HAND,
@@ -22,7 +23,6 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import Snapshot
 from wavetank.model.scheduler.storage import Storage
 from wavetank.model.sorts import Uid
-from wavetank.whatif.facts import Facts
 
 ANYWHERE = "a claim whose volume is not known can be had on every node (add pvc,pv,storageclasses)"
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import count, islice
 
-from wavetank.checks.placing.gaps import asks_for_more, is_replaced_by_another
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.problem import node_terms_of
+from wavetank.inventory.assumptions import asks_for_more, is_replaced_by_another
+from wavetank.inventory.pod_index import Facts, Owner
 from wavetank.model.api import defaults
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.node import Node
@@ -17,7 +18,6 @@ from wavetank.model.controllers.stateful_set import claims, members
 from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Uid
 from wavetank.support.errors import BadInput
-from wavetank.whatif.facts import Facts, Owner
 
 PODS_MOST = 150_000
 """Of one workload: as many as Kubernetes supports in a cluster."""

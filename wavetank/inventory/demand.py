@@ -13,8 +13,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.placing.admitted import Admission
-from wavetank.checks.workloads import PLACED, Workload, daemons, workloads
 from wavetank.invariants.feasibility import PodGroup, Step, Storage, problem_of
 from wavetank.invariants.feasibility.changes import after
 from wavetank.invariants.feasibility.check import Placing
@@ -30,6 +28,8 @@ from wavetank.invariants.feasibility.problem import (
     taint_against,
 )
 from wavetank.invariants.feasibility.words import some
+from wavetank.inventory.admission import Admission
+from wavetank.inventory.workloads import PLACED, Workload, daemons, workloads
 from wavetank.manifests import Manifests
 from wavetank.model.api.meta import Condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node

@@ -1,0 +1,98 @@
+"""Placeholder objects for what manifests refer to but leave to their cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from wavetank.inventory.workloads import about, pod_of
+from wavetank.manifests import Manifests
+from wavetank.model.api.claims import CLASS, DEFAULT_CLASS, class_name
+from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.pod import Pod
+from wavetank.model.api.quota import PriorityClass
+from wavetank.model.api.runtime_class import RuntimeClass
+from wavetank.model.api.storage import StorageClass
+from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
+from wavetank.model.kubelet.reporting import gates_of
+
+MADE_UP = "disks.example.com"
+"""The provisioner of classes that are not among the manifests."""
+
+ANY_CLASS = StorageClass(
+    ObjectMeta("default-of-the-cluster", "", annotations=FrozenMap({DEFAULT_CLASS: "true"})),
+    MADE_UP,
+)
+"""The class of claims that name none."""
+
+
+def made_up_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
+    """The classes that claims ask for and that the cluster of these manifests will have.
+
+    None where nobody looks after volumes, and none beside nodes: then all of the cluster is there.
+    """
+    volumes = manifests.of_kind("PersistentVolume")
+    classes = manifests.of_kind("StorageClass")
+    if manifests.of_kind("Node") or not (volumes or classes):
+        return ()
+    wanted = {class_name(each) for each in manifests.of_kind("PersistentVolumeClaim")}
+    for owner in manifests.of_kind("StatefulSet"):
+        for claim in owner.spec.volume_claim_templates:
+            notes = (claim.get("metadata") or {}).get("annotations") or {}
+            wanted.add(notes.get(CLASS, (claim.get("spec") or {}).get("storageClassName")))
+    has_default = any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes)
+    there = {each.metadata.name for each in classes} | {class_name(each) for each in volumes}
+    named = sorted(name for name in wanted if name and name not in there)
+    made = [StorageClass(ObjectMeta(name, ""), MADE_UP) for name in named]
+    if None in wanted and not has_default:
+        made.append(ANY_CLASS)
+    return tuple(made)
+
+
+CLASSES = {"priorityClassName": PriorityClass.kind, "runtimeClassName": RuntimeClass.kind}
+"""Fields of a pod that name an object of the whole cluster, and its kind."""
+
+
+def granted(objects: Sequence[Any]) -> tuple[str, ...]:
+    """ConfigMaps and Secrets that pods need and that are not among the objects; and readiness
+    gates, which a controller of their cluster opens.
+
+    As ``KubeConfig.granted`` has them: in a run pods find them.
+    """
+    pods = [pod for pod in map(pod_of, objects) if pod is not None]
+    needed = {each.name for pod in pods for each in configuration_of(pod)}
+    needed |= {f"ReadinessGate {each}" for pod in pods for each in gates_of(pod)}
+    return tuple(sorted(needed - set(map(about, objects))))
+
+
+def made_up_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
+    """The PriorityClasses and RuntimeClasses that pods name, and that their cluster will have."""
+    pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
+    there = set(map(about, manifests.objects))
+    return tuple(
+        PriorityClass(ObjectMeta(each.key, ""))
+        if each.kind == PriorityClass.kind
+        else RuntimeClass(ObjectMeta(each.key, ""), "made-up")
+        for each in dict.fromkeys(each for pod in pods for each in class_references(pod))
+        if each.name not in there
+    )
+
+
+def configuration_of(pod: Pod) -> Iterator[Reference]:
+    """The ConfigMaps and Secrets that a pod is given."""
+    yield from in_volumes(pod)
+    for container in (*pod.spec.init_containers, *pod.spec.containers):
+        yield from in_environment(pod, container)
+
+
+def class_references(pod: Pod) -> Iterator[Reference]:
+    for name, kind in CLASSES.items():
+        named = pod.spec.rest.get(name)
+        if named and not named.startswith("system-"):
+            yield Reference(kind, named)
+
+
+def next_of(image: str) -> str:
+    """The image that it is rolled out to."""
+    return f"{image.partition('@')[0]}-next"
