@@ -1,1 +1,1 @@
-"""One API server: requests, what it checks and defaults, and the transactions it asks etcd for."""
+"""API server model: request handling, defaulting, validation and etcd transactions."""

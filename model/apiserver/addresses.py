@@ -1,8 +1,8 @@
-"""What a Service has of the server's ranges: an address of each of its families, ports of nodes.
+"""Allocation of cluster IPs (one per IP family) and node ports to Services.
 
-Models ``alloc.go`` of pkg/registry/core/service/storage. Rules of this file: the cluster has both
-families, IPv4 first. A Service has one unless its ``ipFamilyPolicy`` says otherwise. What is leaked
-is repaired in ``controllers/address_repair.py``.
+Models ``alloc.go`` of pkg/registry/core/service/storage. The cluster is dual-stack with IPv4 as the
+primary family. A Service gets one family unless its ``ipFamilyPolicy`` says otherwise.
+``controllers/address_repair.py`` repairs leaked allocations.
 """
 
 from __future__ import annotations
@@ -36,29 +36,29 @@ from wavetank.model.evolve import evolve
 
 
 def has_address(spec: ServiceSpec) -> bool:
-    """Whether the Service is of a type that has an address of its own, or wants none."""
+    """Return whether the Service type uses ``clusterIP``; true for headless Services too."""
     return spec.type != "ExternalName"
 
 
 def has_node_ports(spec: ServiceSpec) -> bool:
-    """Whether it is reached through a port of every node."""
+    """Return whether the Service type is exposed on a port of every node."""
     return spec.type in ("NodePort", "LoadBalancer")
 
 
 def node_port(port: ServicePort) -> int:
-    """The port of every node that leads to it, 0 for none."""
-    said: int = port.rest.get("nodePort", 0)
-    return said
+    """Return the port's ``nodePort``, or 0 if it has none."""
+    number: int = port.rest.get("nodePort", 0)
+    return number
 
 
 def health_check_port(spec: ServiceSpec) -> int:
-    """The port on which each node tells load balancers whether it has pods of it, 0 for none."""
-    said: int = spec.rest.get("healthCheckNodePort", 0)
-    return said
+    """Return the ``healthCheckNodePort`` (probed by load balancers), or 0 if there is none."""
+    number: int = spec.rest.get("healthCheckNodePort", 0)
+    return number
 
 
 def node_ports(spec: ServiceSpec) -> tuple[int, ...]:
-    """All that the Service has of the ports of the nodes."""
+    """Return all node ports that the Service holds, including its health check port."""
     if not has_node_ports(spec):
         return ()
     checked = (health_check_port(spec),) if is_health_checked(spec) else ()
@@ -66,28 +66,28 @@ def node_ports(spec: ServiceSpec) -> tuple[int, ...]:
 
 
 def _named_ports(spec: ServiceSpec) -> set[int]:
-    """An update takes these for the Service's own, even where its type was never given them."""
+    """Return the node ports in the spec. An update treats them as allocated, whatever the type."""
     return set(filter(None, map(node_port, spec.ports)))
 
 
 def _own(service: Service | None) -> tuple[str, ...]:
-    """The addresses that a Service has got."""
+    """Return the cluster IPs allocated to the Service."""
     if service is None or not has_address(service.spec):
         return ()
     return tuple(each for each in addresses_of(service.spec) if each != "None")
 
 
 def _holder(service: Service, family: str, release: Release) -> Holder | None:
-    about = service.metadata
-    holder = Holder(family, about.namespace, about.name, about.creation_timestamp)
+    metadata = service.metadata
+    holder = Holder(family, metadata.namespace, metadata.name, metadata.creation_timestamp)
     return holder if release.keeps_ip_addresses else None
 
 
 def give_to(service: Service, before: Service | None, terms: Terms) -> Part:
-    """The Service with all the addresses and ports that it has to have, or why it gets none.
+    """Allocate the Service's cluster IPs and node ports; return it, or an error response.
 
-    ``before``: as it was, None for a new one. What it has already is not taken again. The rest of
-    it is not yet known to be valid.
+    ``before`` is the stored Service, or None on create. Its allocations are not repeated. The rest
+    of the Service has not been validated yet.
     """
     if has_address(service.spec):
         given = yield from _with_addresses(service, before, terms)
@@ -104,7 +104,7 @@ def give_to(service: Service, before: Service | None, terms: Terms) -> Part:
 
 
 def _with_addresses(service: Service, before: Service | None, terms: Terms) -> Part:
-    """With one of each family. Where the second is refused the first leaks, as it really does."""
+    """Allocate one cluster IP per family. If the second fails, the first leaks, as upstream."""
     spec, own = service.spec, _own(before)
     if terms.release.says_ip_families:
         settled = with_families(spec, ServiceSpec() if before is None else before.spec)
@@ -114,40 +114,40 @@ def _with_addresses(service: Service, before: Service | None, terms: Terms) -> P
     addresses = list(addresses_of(spec))
     is_headless = "None" in (spec.cluster_ip, before and before.spec.cluster_ip)
     families = () if is_headless else spec.rest.get(FAMILIES_AT, ("IPv4",))
-    for place in range(len(own), len(families)):
-        family, said = families[place], "".join(addresses[place : place + 1])
-        number = yield from _address_taken(service, family, said, terms)
+    for index in range(len(own), len(families)):
+        family, requested = families[index], "".join(addresses[index : index + 1])
+        number = yield from _address_taken(service, family, requested, terms)
         if number is None:
-            what = f"failed to allocate {said}: it is taken, or not in {NETWORKS[family]}"
-            if not said:
+            message = f"failed to allocate {requested}: it is taken, or not in {NETWORKS[family]}"
+            if not requested:
                 return _internal("failed to allocate a serviceIP: range is full")
-            return invalid(service.kind, key_of(service), (Cause(f"spec.{IPS}", INVALID, what),))
-        addresses[place : place + 1] = [address_at(number, family)]
+            return invalid(service.kind, key_of(service), (Cause(f"spec.{IPS}", INVALID, message),))
+        addresses[index : index + 1] = [address_at(number, family)]
     spec = evolve(spec, cluster_ip=addresses[0])
     return evolve(service, spec=saying(spec, IPS, tuple(addresses)))
 
 
-def _address_taken(service: Service, family: str, said: str, terms: Terms) -> Part:
-    """The number of that address, or of any for ""; None if it cannot be had."""
-    number = number_of(said, family)
-    if said and number is None:
+def _address_taken(service: Service, family: str, requested: str, terms: Terms) -> Part:
+    """Allocate the given address (any for "") and return its offset, or None if unavailable."""
+    number = number_of(requested, family)
+    if requested and number is None:
         return None
     if terms.dry_run:
         return number or 0
-    if not service.metadata.name:  # no IPAddress can refer to it
+    if not service.metadata.name:  # an IPAddress cannot refer to an unnamed Service
         return None
     return (yield from take(ADDRESSES[family], number, _holder(service, family, terms.release)))
 
 
 def _with_ports(service: Service, before: Service | None, fresh: list[int], terms: Terms) -> Part:
-    """With its node ports; ``fresh`` gets those that are taken, one by one.
+    """Allocate the Service's node ports, appending each new allocation to ``fresh``.
 
-    Of a new Service, ports that differ in their protocol alone share one.
+    On create, ports that differ only in protocol share one node port.
     """
     spec, ports = service.spec, list(service.spec.ports)
     own = () if before is None else _named_ports(before.spec)
     shared: dict[int, int] = {}
-    for place, port in enumerate(spec.ports):
+    for index, port in enumerate(spec.ports):
         number = node_port(port)
         if not number and not wants_node_ports(spec):
             continue
@@ -155,17 +155,19 @@ def _with_ports(service: Service, before: Service | None, fresh: list[int], term
             alike = (node_port(each) for each in ports if each.port == port.port)
             number = number or next(filter(None, alike), 0)
         if number not in ((shared.get(port.port),) if before is None else (*own, *fresh)):
-            what = f"{number} is already allocated, or not in {NODE_PORTS[0]} to {NODE_PORTS[-1]}"
+            message = (
+                f"{number} is already allocated, or not in {NODE_PORTS[0]} to {NODE_PORTS[-1]}"
+            )
             number = yield from _port_taken(number, fresh, terms)
             if number is None:
-                cause = Cause(f"spec.ports[{place}].nodePort", INVALID, what)
+                cause = Cause(f"spec.ports[{index}].nodePort", INVALID, message)
                 return invalid(service.kind, key_of(service), (cause,))
         if (port.protocol, number) in (
-            (each.protocol, node_port(each)) for each in ports[:place]
+            (each.protocol, node_port(each)) for each in ports[:index]
         ) and before:
             return Response(500, "", f"duplicate nodePort: {{{port.protocol} {number}}}")
         shared.setdefault(port.port, number)
-        ports[place] = evolve(port, rest=port.rest.set("nodePort", number))
+        ports[index] = evolve(port, rest=port.rest.set("nodePort", number))
     spec = evolve(spec, ports=tuple(ports))
     if is_health_checked(spec) and not (before and is_health_checked(before.spec)):
         number = yield from _port_taken(health_check_port(spec), fresh, terms)
@@ -175,14 +177,17 @@ def _with_ports(service: Service, before: Service | None, fresh: list[int], term
     return evolve(service, spec=spec)
 
 
-def _port_taken(said: int, fresh: list[int], terms: Terms) -> Part:
-    """That port, or any for 0; None if it cannot be had. A dry run counts on, beyond the range."""
+def _port_taken(requested: int, fresh: list[int], terms: Terms) -> Part:
+    """Allocate the given node port (any for 0) and return it, or None if it is unavailable.
+
+    A dry run generates consecutive port numbers beyond the end of the range.
+    """
     number = None
     if terms.dry_run:
-        if said not in fresh and not (yield from is_taken(PORTS, said)):
-            number = said or max(fresh[-1] if fresh else NODE_PORTS.stop, 0) + 1
-    elif not said or said in NODE_PORTS:
-        number = yield from take(PORTS, said or None)
+        if requested not in fresh and not (yield from is_taken(PORTS, requested)):
+            number = requested or max(fresh[-1] if fresh else NODE_PORTS.stop, 0) + 1
+    elif not requested or requested in NODE_PORTS:
+        number = yield from take(PORTS, requested or None)
     if number is not None:
         fresh.append(number)
     return number
@@ -195,21 +200,22 @@ def _internal(why: str) -> Response:
 
 
 def wants_node_ports(spec: ServiceSpec) -> bool:
-    """Whether it is given those that it does not name."""
+    """Return whether node ports are allocated for ports that do not specify one."""
     if spec.type == "LoadBalancer":
         return spec.rest.get("allocateLoadBalancerNodePorts") is not False
     return spec.type == "NodePort"
 
 
 def is_health_checked(spec: ServiceSpec) -> bool:
-    """Whether load balancers ask each node if it has pods of the Service."""
+    """Return whether load balancers probe each node for local endpoints of the Service."""
     return spec.type == "LoadBalancer" and spec.rest.get("externalTrafficPolicy") == "Local"
 
 
 def give_back(service: Service, terms: Terms, after: Service | None = None) -> Part:
-    """Give back what the Service has; ``after``: but what it goes on to have.
+    """Release the Service's allocations, except those that its next version, ``after``, keeps.
 
-    What cannot change is known by its place: another number there was never taken.
+    Immutable allocations are matched by position, not by value: a different value in that position
+    was never allocated.
     """
     ports = set(node_ports(service.spec))
     if after is not None:
@@ -220,7 +226,7 @@ def give_back(service: Service, terms: Terms, after: Service | None = None) -> P
 
 
 def _give_back(service: Service, after: Service | None, ports: list[int], terms: Terms) -> Part:
-    """These ports, and its addresses beyond as many as it has ``after``."""
+    """Release ``ports``, and the cluster IPs beyond the number that ``after`` has."""
     if terms.dry_run:
         return
     kept = addresses_of(after.spec) if after else ()

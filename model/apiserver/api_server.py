@@ -1,8 +1,7 @@
-"""One API server: a client of etcd, with a watch cache that follows it, and the requests in hand.
+"""State of one API server: its etcd connection, watch cache and in-flight requests.
 
-Rules of this file: an API server has nothing on disk; what it forgets when it dies it asks etcd for
-when it starts. There can be several: each follows etcd on its own, and a process is connected to
-one of them.
+An API server has no persistent state; after a restart it rebuilds its cache from etcd. There can be
+several API servers. Each watches etcd independently, and each process is connected to one of them.
 """
 
 from __future__ import annotations
@@ -23,10 +22,11 @@ from wavetank.model.sorts import MemberId, ProcessName
 
 @frozen
 class Handling:
-    """A request that the server is working on.
+    """An in-flight request.
 
-    ``request``: what was asked; ``waiting``: where its handler stands, between two asks; ``call``:
-    the id of its call of etcd whose answer it waits for, "" over the atomic store.
+    - ``request``: the client's request.
+    - ``waiting``: the suspended handler.
+    - ``call``: the id of the etcd call that the handler awaits; "" with the atomic store.
     """
 
     request: Request
@@ -36,12 +36,13 @@ class Handling:
 
 @frozen(slots=False)
 class ApiServer:
-    """One API server.
+    """The state of one API server.
 
-    ``name``: ``api-1``, ``api-2``...; ``cache``: what it has seen of etcd, None while it is down;
-    ``handling``: the requests that it is working on, by process and number of its program.
-    ``member``: the member of etcd that it is connected to, 0 over the atomic store; ``listing``:
-    the id of the call by which it lists everything, "" when it does not.
+    - ``name``: ``api-1``, ``api-2`` and so on.
+    - ``cache``: the watch cache, or None while the server is down.
+    - ``handling``: the in-flight requests, by client process and the number of its program.
+    - ``member``: the etcd member that the server is connected to; 0 with the atomic store.
+    - ``listing``: the id of the pending etcd call that lists all keys, or "" if there is none.
     """
 
     name: str
@@ -52,30 +53,30 @@ class ApiServer:
 
 
 def start_api_server(server: ApiServer, store: Store) -> ApiServer:
-    """The server up, its cache filled by a list of all that etcd has."""
+    """Return the server started, with its watch cache filled from a full list of etcd."""
     return evolve(server, cache=fill(store.revision, store.keys.values()))
 
 
 def has_missed_changes(cache: WatchCache, store: Store) -> bool:
-    """Whether the cache's next change was compacted away, so that its watch of etcd is cancelled.
+    """Return whether the cache's next revision was compacted, which cancels its etcd watch.
 
-    A watch may begin at the very revision of the compaction.
+    A watch may start exactly at the compaction revision.
     """
     return cache.revision < store.compact_revision - 1
 
 
 def follow(server: ApiServer, store: Store, capacity: int) -> ApiServer:
-    """The server receives etcd's next events, those of one revision.
+    """Deliver the events of etcd's next revision to the server's watch cache.
 
-    Where etcd has compacted them away it lists again, and all its watchers with it. ``capacity``:
-    how many changes a window of the cache holds.
+    If they have been compacted, the server relists, which forces all its watchers to relist.
+    ``capacity`` is the maximum number of changes in one window of the cache.
     """
     cache = server.cache
     assert cache is not None
     if has_missed_changes(cache, store):
         return start_api_server(server, store)
     events = store.events_after(cache.revision, cache.revision + 1)
-    events = events or store.events_after(cache.revision)  # where a revision has no event
+    events = events or store.events_after(cache.revision)  # a revision may have no events
     for event in events:
         if event.revision != events[0].revision:
             break

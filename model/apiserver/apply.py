@@ -1,10 +1,10 @@
-"""Server-side apply: a manager says what it wants of an object, and owns that.
+"""Server-side apply: merges an applied configuration and tracks field ownership.
 
-Models the page "Server-Side Apply" of Kubernetes' documentation, merge.Updater of
-structured-merge-diff and apimachinery/pkg/util/managedfields. Rules of this file: what is applied
-goes over the live object, part by part, by the shape of the kind. What the manager owned and says
-no longer goes, unless somebody else owns it. A value that somebody else owns is not changed: that
-is a conflict, unless the manager insists (``force``).
+Models the "Server-Side Apply" page of the Kubernetes documentation, merge.Updater of
+structured-merge-diff and apimachinery/pkg/util/managedfields. The configuration is merged into the
+live object field by field, according to the kind's schema. A field that the manager owned and now
+omits is removed, unless another manager owns it. Changing a value that another manager owns is a
+conflict, unless ``force`` is set.
 """
 
 from __future__ import annotations
@@ -42,14 +42,14 @@ from wavetank.model.apiserver.patch import without_nulls
 from wavetank.model.apiserver.unpatchable import malformed, unexpected
 
 BEFORE_FIRST_APPLY = "before-first-apply"
-"""The manager of what stood in an object that had no managers when somebody first applied."""
+"""The manager assigned to the existing fields when an object without managers is first applied."""
 
 
 @frozen
 class Conflicts:
-    """Why an apply changed nothing: others own fields that it would change.
+    """A rejected apply: it would change fields that other managers own.
 
-    ``fields``: each with its owner, in order.
+    ``fields`` holds the conflicting (owner, path) pairs, in order.
     """
 
     fields: tuple[tuple[Owner, Path], ...]
@@ -59,7 +59,7 @@ class Conflicts:
 
     @property
     def causes(self) -> tuple[Cause, ...]:
-        """One a field."""
+        """Return one cause per conflicting field."""
         return tuple(
             Cause(text_of(path), "FieldManagerConflict", f"conflict with {_named(owner)}")
             for owner, path in self.fields
@@ -67,7 +67,7 @@ class Conflicts:
 
     @property
     def message(self) -> str:
-        """As the API server says it."""
+        """Return the error message, in the API server's wording."""
         if len(self.fields) == 1:
             ((owner, path),) = self.fields
             return f"Apply failed with 1 conflict: conflict with {_named(owner)}: {text_of(path)}"
@@ -96,12 +96,14 @@ def apply(
     *,
     resets: bool = True,
 ) -> dict[str, Any] | Conflicts:
-    """The object after the manager has applied its configuration, with ``managedFields``.
+    """Apply a manager's configuration; return the object with ``managedFields``, or the conflicts.
 
-    ``live``: the object before, None when there is none. ``force``: take fields from others. The
-    result is still to be decoded: it has nulls, and no defaults for what is new.
-    Raises ``Unpatchable`` where the configuration is none.
-    ``resets``: false for a kind whose status is written with the rest.
+    - ``live``: the stored object, or None if it does not exist.
+    - ``force``: take ownership of conflicting fields.
+    - ``resets``: false for a kind whose status is written together with the rest of the object.
+
+    The result has yet to be decoded: it may contain nulls, and new parts have no defaults. Raises
+    ``Unpatchable`` if the configuration is malformed.
     """
     part = subresource if resets else None
     undecodable = _check(live, applied, schema)
@@ -126,33 +128,33 @@ def _apply(
     managed = _managed_before(live, schema, now, subresource or "")
     owner = owner_of(applied, APPLY, manager, subresource or "")
     before = managed.get(owner)
-    last = NO_FIELDS if before is None else before.fields
-    wants = without_reset(fields_of(applied, shape), subresource, schema)
+    last_fields = NO_FIELDS if before is None else before.fields
+    applied_fields = without_reset(fields_of(applied, shape), subresource, schema)
     version = str(applied.get("apiVersion", ""))
-    managed[owner] = Owned(wants, version, now)
+    managed[owner] = Owned(applied_fields, version, now)
     new = applied if live is None else merged(_bare(live), applied, shape)
-    new = _pruned(new, last, managed, shape)
+    new = _pruned(new, last_fields, managed, shape)
     comparison = changes(live, new, schema, subresource)
-    its_own = still_as_applied(live or {}, schema) if manager == KUBECTL else NO_FIELDS
-    conflicts = _conflicts(managed, comparison.written - its_own, owner)
+    client_applied = still_as_applied(live or {}, schema) if manager == KUBECTL else NO_FIELDS
+    conflicts = _conflicts(managed, comparison.written - client_applied, owner)
     if conflicts and not force:
         return Conflicts(conflicts)
     managed = disowned(managed, comparison.written | comparison.removed)
     if live is not None and same_json(_bare(live), new):
         now = "" if before is None else before.time
-    managed[owner] = Owned(wants - UNOWNED, version, now)
+    managed[owner] = Owned(applied_fields - UNOWNED, version, now)
     if not managed[owner].fields:
         del managed[owner]
     return with_managed(new, managed)
 
 
 def _check(live: dict[str, Any] | None, applied: dict[str, Any], schema: Schema) -> str:
-    """Refuse what is no configuration. Gives what of it can be merged and not decoded, or ""."""
+    """Raise for a malformed configuration. Return any error that only affects decoding, or ""."""
     if not isinstance(applied, dict):
         raise malformed("expected an object")
     check_depth(applied)
-    said = without_nulls(applied)
-    metadata = said.get("metadata", {})
+    stripped = without_nulls(applied)
+    metadata = stripped.get("metadata", {})
     if isinstance(metadata, dict) and "managedFields" in metadata:
         raise malformed("metadata.managedFields must be nil")
     version = applied.get("apiVersion")
@@ -164,21 +166,21 @@ def _check(live: dict[str, Any] | None, applied: dict[str, Any], schema: Schema)
             f"Specified patch version: {version}, expected: {live.get('apiVersion')}"
         )
     if isinstance(schema, str):
-        causes = openapi.check(said, schema, strict=False)
+        causes = openapi.check(stripped, schema, strict=False)
     else:
         causes = openapi.check(metadata, "meta/v1/ObjectMeta", "metadata", strict=False)
         for path in undeclared(applied, schema or {}):
-            what = f".{path}: field not declared in schema"
-            raise unexpected(f"failed to create typed patch object: {what}")
+            message = f".{path}: field not declared in schema"
+            raise unexpected(f"failed to create typed patch object: {message}")
     undecodable = ""
     for cause in causes:
         if cause.message.startswith(openapi.NO_BASE64):
             undecodable = f".{cause.field}: {cause.message}"
             continue
-        what = "field not declared in schema" if cause.reason == UNKNOWN else cause.message
-        raise unexpected(f"failed to create typed patch object: .{cause.field}: {what}")
-    for why in indistinct(applied, shape_of(schema)):
-        raise unexpected(f"failed to create typed patch object: {why}")
+        message = "field not declared in schema" if cause.reason == UNKNOWN else cause.message
+        raise unexpected(f"failed to create typed patch object: .{cause.field}: {message}")
+    for problem in indistinct(applied, shape_of(schema)):
+        raise unexpected(f"failed to create typed patch object: {problem}")
     return undecodable
 
 
@@ -193,26 +195,30 @@ def _managed_before(
 
 
 def _pruned(new: Any, last: Fields, managed: Managed, shape: Shape) -> Any:
-    """Without what the manager owned and nobody owns any longer."""
+    """Remove the fields that the manager previously owned and that no manager owns now."""
     owned = frozenset[Path]().union(*(each.fields for each in managed.values()))
     if last <= owned:
         return new
-    last, owned, has = (with_named(each, shape) for each in (last, owned, fields_of(new, shape)))
-    left = without(new, tree_of(last), shape)
-    left = without(new, tree_of(has - with_named(fields_of(left, shape), shape) - owned), shape)
-    gone = (has - with_named(fields_of(left, shape), shape)) & last
-    return without(new, tree_of(gone), shape)
+    last, owned, present = (
+        with_named(each, shape) for each in (last, owned, fields_of(new, shape))
+    )
+    remaining = without(new, tree_of(last), shape)
+    remaining = without(
+        new, tree_of(present - with_named(fields_of(remaining, shape), shape) - owned), shape
+    )
+    removed = (present - with_named(fields_of(remaining, shape), shape)) & last
+    return without(new, tree_of(removed), shape)
 
 
-def _conflicts(managed: Managed, written: Fields, but: Owner) -> tuple[tuple[Owner, Path], ...]:
+def _conflicts(managed: Managed, written: Fields, applier: Owner) -> tuple[tuple[Owner, Path], ...]:
     return tuple(
         (owner, path)
         for owner in sorted(managed, key=lambda each: (each.manager, each))
-        if owner != but
+        if owner != applier
         for path in in_order(managed[owner].fields & written)
     )
 
 
 def _bare(obj: dict[str, Any]) -> dict[str, Any]:
-    """Without its managers."""
+    """Return the object without ``managedFields``."""
     return with_managed(obj, {})

@@ -1,7 +1,7 @@
-"""Server-side apply over HTTP: a PATCH that says what its manager wants, and may make the object.
+"""HTTP handler for server-side apply: a PATCH that updates the object or creates it.
 
-Models ``applyPatcher`` (apiserver/pkg/endpoints/handlers/patch.go). Rules of this file: who owns
-what, and how the two are merged, is in ``apply``; the body is JSON, which is YAML too.
+Models ``applyPatcher`` (apiserver/pkg/endpoints/handlers/patch.go). Field ownership and merging are
+in ``apply``. The body must be JSON, which is a subset of YAML.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from wavetank.model.etcd.requests import KeyValue
 
 
 def apply_object(call: Call) -> Part:
-    """PATCH of an object or its status with an applied configuration."""
+    """Handle a PATCH of an object or its status with an applied configuration."""
     route, applied = call.route, parse(call.body)
 
     def make(found: KeyValue) -> Wanted | Response:
@@ -42,14 +42,14 @@ def apply_object(call: Call) -> Part:
             return wanted
         return Wanted(to_store(_read(call, wanted)), said_version(wanted))
 
-    answer, warnings = yield from rewrite_object(call, make)
-    if answer.code != 404 or route.subresource:
-        return answered(call, answer, warnings)
+    response, warnings = yield from rewrite_object(call, make)
+    if response.code != 404 or route.subresource:
+        return answered(call, response, warnings)
     return (yield from _apply_to_nothing(call, applied))
 
 
 def _apply_to_nothing(call: Call, applied: Any) -> Part:
-    """There is no such object, so this makes one."""
+    """Create the object from the applied configuration, because it does not exist."""
     missing = yield from no_namespace(call.route.namespace)
     if missing is not None:
         return missing
@@ -64,7 +64,7 @@ def _apply_to_nothing(call: Call, applied: Any) -> Part:
 
 
 def _applied(call: Call, live: dict[str, Any] | None, applied: Any) -> dict[str, Any] | Response:
-    """What the manager makes of the object, or whose fields it would take."""
+    """Return the object after the apply, or the response for a conflict or invalid nulls."""
     row = call.route.row
     force = flag_in(call.query, "force")
     schema = merged_by(row, call.route.api_version)

@@ -1,8 +1,8 @@
-"""What a handler of the API server asks while it works on a request, and of whom.
+"""Operations that an API server handler yields to etcd or to its own server.
 
-The port between the API server and etcd. Rules of this file: an ask is a value, and its answer
-arrives; a handler cannot tell an atomic store from a replicated one.
-Nothing that etcd does is done here a second time.
+This is the interface between the API server and etcd. Each operation (``Ask``) is a value and
+always gets a result, so a handler cannot distinguish the atomic store from replicated etcd. No etcd
+logic is duplicated here.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ from wavetank.model.sorts import ObjectKey
 
 @frozen
 class FromCache:
-    """The object as the server's own watch cache has it, which may be old.
+    """A read of one object from the server's watch cache, which may be stale.
 
-    ``kind``, ``key``: which object. Answered with a ``Cached``, or None.
+    ``kind`` and ``key`` identify the object. The result is a ``Cached``, or None.
     """
 
     kind: str
@@ -30,14 +30,15 @@ class FromCache:
 
 @frozen
 class AllFromCache:
-    """The server's whole watch cache. Answered with a ``WatchCache``."""
+    """A read of the server's entire watch cache. The result is a ``WatchCache``."""
 
 
 @frozen
 class SomeFromCache:
-    """Objects of one kind as the server's own watch cache has them, which may be old, by key.
+    """A read of the objects of one ``kind`` from the server's watch cache, which may be stale.
 
-    ``kind``: which. ``namespace``: of which namespace, "" for all. Answered with a tuple of them.
+    ``namespace`` restricts the read; "" means all namespaces. The result is a tuple of objects,
+    sorted by key.
     """
 
     kind: str
@@ -46,38 +47,38 @@ class SomeFromCache:
 
 @frozen
 class NewUid:
-    """A uid that was never given before. Answered with a str."""
+    """A request for a unique UID. The result is a str."""
 
 
 @frozen
 class NewName:
-    """A name that was never given before. ``prefix``: its beginning. Answered with a str."""
+    """A request for a unique name that starts with ``prefix``. The result is a str."""
 
     prefix: str
 
 
 AskOfEtcd: TypeAlias = Range | Txn
-"""Asks that travel to etcd, and are answered with a ``RangeReply`` or a ``TxnReply``."""
+"""Operations sent to etcd. The result is a ``RangeReply`` or a ``TxnReply``."""
 
 AskOfItself: TypeAlias = FromCache | SomeFromCache | AllFromCache | NewUid | NewName
-"""Asks that the server answers itself, at once."""
+"""Operations that the API server completes locally and immediately."""
 
 Ask: TypeAlias = AskOfEtcd | AskOfItself
 
 Handler: TypeAlias = Program[Ask, Any, Response]
-"""A handler: it asks, is answered, and ends with the response to its client."""
+"""A request handler: a program that yields operations and returns the response to the client."""
 
 Part: TypeAlias = Program[Ask, Any, Any]
-"""A part of a handler, with a result of its own."""
+"""A subroutine of a handler, with its own return value."""
 
 
 def read(key: str) -> Part:
-    """A linearizable read of one key of etcd: its ``KeyValue``, or None."""
+    """Read one etcd key linearizably; return its ``KeyValue``, or None."""
     reply: RangeReply = yield Range(key)
     return reply.kvs[0] if reply.kvs else None
 
 
 def read_all(prefix: str) -> Part:
-    """A linearizable read of the keys of etcd that begin with ``prefix``, ascending."""
+    """Read all etcd keys that start with ``prefix`` linearizably, in ascending order."""
     reply: RangeReply = yield Range(*prefixed(prefix))
     return reply.kvs

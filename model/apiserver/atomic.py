@@ -1,8 +1,8 @@
-"""The API server over an atomic store: every ask is answered at once.
+"""Runs API server handlers against the atomic store, where every operation completes at once.
 
-The specification of what handlers do over a replicated etcd. Rules of this file: a store is one
-transaction at a time; reads and transactions that write nothing are seen by nobody, so a handler
-goes straight on to its next write.
+This is the specification of how handlers behave on replicated etcd. The store executes one
+transaction at a time. Reads, and transactions that write nothing, are invisible to other clients,
+so a handler runs straight on to its next write.
 """
 
 from __future__ import annotations
@@ -29,14 +29,15 @@ from wavetank.model.program import Finished, Waiting, resume
 from wavetank.model.sorts import Moment
 
 Running: TypeAlias = Waiting[Ask, Any, Any] | Finished[Any]
-"""A handler that waits for an answer, or has come to its response."""
+"""A handler that is waiting for a result or has returned its response."""
 
 
 @frozen
 class Handled:
-    """How far a handler has come.
+    """The progress of a handler.
 
-    ``running``: where it stands; ``mint``: what is left to be given out after it.
+    ``running`` is the handler's state, and ``mint`` the UID and name generator after its steps so
+    far.
     """
 
     running: Running
@@ -44,7 +45,7 @@ class Handled:
 
 
 def ask_itself(handled: Handled, cache: WatchCache) -> Handled:
-    """The handler, gone on for as long as its own server can answer what it asks."""
+    """Advance the handler for as long as its own server can complete its operations locally."""
     running, mint = handled.running, handled.mint
     while isinstance(running, Waiting):
         match running.asked:
@@ -66,20 +67,20 @@ def ask_itself(handled: Handled, cache: WatchCache) -> Handled:
 
 
 def to_next_write(store: Store, cache: WatchCache, handled: Handled) -> tuple[Store, Handled]:
-    """The handler, gone on until it has written, or has come to its end."""
+    """Advance the handler until it has written to the store or finished."""
     handled = ask_itself(handled, cache)
     while isinstance(handled.running, Waiting):
-        asked = handled.running.asked
-        assert not isinstance(asked, AskOfItself)
-        after, answer = store.do(asked)
-        handled = ask_itself(Handled(resume(handled.running, answer), handled.mint), cache)
+        operation = handled.running.asked
+        assert not isinstance(operation, AskOfItself)
+        after, result = store.do(operation)
+        handled = ask_itself(Handled(resume(handled.running, result), handled.mint), cache)
         if after is not store:
             return after, handled
     return store, handled
 
 
 def to_the_end(store: Store, cache: WatchCache, handled: Handled) -> tuple[Store, Mint, Any]:
-    """The handler, gone on to its response, all its writes in one go."""
+    """Run the handler to its response, with no interleaving between its writes."""
     while not isinstance(handled.running, Finished):
         store, handled = to_next_write(store, cache, handled)
     return store, handled.mint, handled.running.result
@@ -88,9 +89,10 @@ def to_the_end(store: Store, cache: WatchCache, handled: Handled) -> tuple[Store
 def handle(
     store: Store, mint: Mint, request: Request, now: Moment, cache: WatchCache | None = None
 ) -> tuple[Store, Mint, Response]:
-    """The whole of a request, all its writes in one go, by a server with this cache.
+    """Handle a whole request without interleaving, on a server with the given watch cache.
 
-    Without one it has seen everything. For tests, and for objects that exist from the start.
+    If ``cache`` is None, the cache is up to date. Intended for tests and for creating the objects
+    of the initial state.
     """
     if cache is None:
         cache = fill(store.revision, store.keys.values())
@@ -98,7 +100,10 @@ def handle(
 
 
 def _unlike_ordinals(prefix: str, cache: WatchCache) -> str:
-    """Random names never are those of a StatefulSet's pods, and counted ones must not be."""
+    """Adjust a name prefix so that counter-based names cannot collide with StatefulSet pod names.
+
+    The random names of a real API server never collide with them.
+    """
     for key in cache.objects.get("StatefulSet", ()):
         if f"{key}-".endswith(f"/{prefix}"):
             return f"{prefix}x"

@@ -1,8 +1,8 @@
-"""Objects taken apart by the shape of their kind: which fields one has, what changed, both merged.
+"""Schema-aware operations on JSON objects: field sets, comparison, merging and removal.
 
-Models the typed values of structured-merge-diff. Rules of this file: JSON data in, JSON data out,
-which may share parts with what went in; null is a value like others. An item of a list whose keys
-nobody can tell has no element, and stays with the list.
+Models the typed values of structured-merge-diff. Functions take and return JSON data, and a result
+may share parts with its input. Null is an ordinary value. A list item whose keys cannot be
+determined has no path element and is treated as part of the list itself.
 """
 
 from __future__ import annotations
@@ -25,25 +25,25 @@ from wavetank.model.apiserver.field_paths import (
 )
 
 ABSENT = object()
-"""In a comparison: one of the objects has no such part."""
+"""Sentinel for a part that one of two compared objects lacks."""
 
 
 def element_of(item: Any, shape: Shape) -> str | None:
-    """What tells an item of a list of this shape from the others, None when nothing does."""
+    """Return the path element that identifies a list item, or None if it has none."""
     if not shape.list_keys:
         return None if isinstance(item, dict | list | None) else element_of_value(item)
     if not isinstance(item, dict):
         return None
-    of = shape.inside()
-    keys = {key: item.get(key, of.default_of(key)) for key in shape.list_keys}
-    said = {key: value for key, value in keys.items() if value is not None}
-    return element_of_keys(said) if said else None
+    item_shape = shape.inside()
+    keys = {key: item.get(key, item_shape.default_of(key)) for key in shape.list_keys}
+    present = {key: value for key, value in keys.items() if value is not None}
+    return element_of_keys(present) if present else None
 
 
 def parts(value: Any, shape: Shape) -> dict[str, Any] | None:
-    """The value's parts by element; None when it is one itself.
+    """Return the value's children by path element, or None if the value is a leaf or atomic.
 
-    Items with the same element are one part, a tuple.
+    List items with the same element are grouped into one tuple.
     """
     if isinstance(value, dict):
         return None if shape.is_atomic else {f"f:{name}": item for name, item in value.items()}
@@ -56,7 +56,7 @@ def parts(value: Any, shape: Shape) -> dict[str, Any] | None:
 
 
 def indistinct(value: Any, shape: Shape, path: Path = ()) -> Iterator[str]:
-    """Why the items of lists in the value cannot be told apart, with the path of the list."""
+    """Yield an error, with the list's path, for each list item with missing or duplicate keys."""
     if isinstance(value, list) and shape.list_keys is not None:
         seen = set()
         for number, item in enumerate(value):
@@ -72,20 +72,20 @@ def indistinct(value: Any, shape: Shape, path: Path = ()) -> Iterator[str]:
 
 
 def shape_at(shape: Shape, element: str) -> Shape:
-    """The shape of a part."""
+    """Return the shape of the child at a path element."""
     return shape.inside(element[2:] if element.startswith("f:") else "")
 
 
 def is_named(shape: Shape, element: str) -> bool:
-    """Whether the part is a struct's field; a map's entry and a list's item are not."""
+    """Return whether the element is a struct field, as opposed to a map entry or a list item."""
     return shape.has_field(element.removeprefix("f:"))
 
 
-# -- the fields of an object ----------------------------------------------------------------------
+# -- field sets -----------------------------------------------------------------------------------
 
 
 def fields_of(value: Any, shape: Shape) -> Fields:
-    """The fields that whoever applies this value owns."""
+    """Return the fields that a manager owns after applying this value."""
     return frozenset(_fields_of(value, shape, ()))
 
 
@@ -102,7 +102,9 @@ def _fields_of(value: Any, shape: Shape, path: Path) -> Iterator[Path]:
 
 
 def with_named(fields: Fields, shape: Shape) -> Fields:
-    """With the fields of structs that others of the set are in; by themselves nobody owns those."""
+    """Return the set plus the struct fields that enclose its members, which are not owned as
+    such.
+    """
     found = set(fields)
     for path in fields:
         at = shape
@@ -113,20 +115,21 @@ def with_named(fields: Fields, shape: Shape) -> Fields:
     return frozenset(found)
 
 
-# -- what changed ---------------------------------------------------------------------------------
+# -- comparison -----------------------------------------------------------------------------------
 
 
 @frozen
 class Comparison:
-    """What is between two objects: fields that were ``written`` (added or modified),
-    and those that were ``removed``."""
+    """The difference between two objects: fields ``written`` (added or modified) and
+    ``removed``.
+    """
 
     written: Fields
     removed: Fields
 
 
 def compare(old: Any, new: Any, shape: Shape) -> Comparison:
-    """What changed from one object to the other."""
+    """Return the fields that differ between ``old`` and ``new``."""
     found: dict[str, set[Path]] = {"written": set(), "removed": set()}
     for what, path in _compare(old, new, shape, ()):
         found[what].add(path)
@@ -136,61 +139,66 @@ def compare(old: Any, new: Any, shape: Shape) -> Comparison:
 def _compare(old: Any, new: Any, shape: Shape, path: Path) -> Iterator[tuple[str, Path]]:
     if same_json(old, new):
         return
-    were, are = ({} if each is None else parts(each, shape) for each in (old, new))
+    old_parts, new_parts = ({} if each is None else parts(each, shape) for each in (old, new))
     if new is ABSENT:
         yield "removed", path
-    elif None in (were, are) or not (were or are):
+    elif None in (old_parts, new_parts) or not (old_parts or new_parts):
         yield "written", path
-    were, are = were or {}, are or {}
-    for element in were | are:
-        pair = were.get(element, ABSENT), are.get(element, ABSENT)
+    old_parts, new_parts = old_parts or {}, new_parts or {}
+    for element in old_parts | new_parts:
+        pair = old_parts.get(element, ABSENT), new_parts.get(element, ABSENT)
         yield from _compare(*pair, shape_at(shape, element), (*path, element))
 
 
-# -- both merged ----------------------------------------------------------------------------------
+# -- merging --------------------------------------------------------------------------------------
 
 
 def merged(live: Any, applied: Any, shape: Shape) -> Any:
-    """The live value with the applied one over it."""
-    were, are = parts(live, shape), parts(applied, shape)
-    if applied is None and were:
+    """Return the live value with the applied value merged into it."""
+    live_parts, applied_parts = parts(live, shape), parts(applied, shape)
+    if applied is None and live_parts:
         return live
-    if were is None or are is None or type(live) is not type(applied):
+    if live_parts is None or applied_parts is None or type(live) is not type(applied):
         return applied
     if isinstance(live, dict):
         out = dict(live)
         for name, value in applied.items():
             out[name] = merged(live.get(name), value, shape.inside(name))
         return out
-    return _merged_lists(live, were, are, shape)
+    return _merged_lists(live, live_parts, applied_parts, shape)
 
 
-def _merged_lists(live: list[Any], were: dict[str, Any], are: dict[str, Any], shape: Shape) -> Any:
-    """The items in the order of the applied list; those of the live one stay where they were."""
-    of = shape.inside()
-    both = {key: merged(were.get(key), item, of) for key, item in are.items()}
-    waiting = list(are)[::-1]
-    shared = [element for element in waiting if element in were]
+def _merged_lists(
+    live: list[Any], live_parts: dict[str, Any], applied_parts: dict[str, Any], shape: Shape
+) -> Any:
+    """Merge two lists: applied items take the applied order, other live items keep their places."""
+    item_shape = shape.inside()
+    merged_items = {
+        key: merged(live_parts.get(key), item, item_shape) for key, item in applied_parts.items()
+    }
+    waiting = list(applied_parts)[::-1]
+    shared = [element for element in waiting if element in live_parts]
     out: list[Any] = []
     for item in live:
         element = element_of(item, shape)
-        if element not in are:
+        if element not in applied_parts:
             out.append(item)
         elif shared and shared[-1] == element:
             shared.pop()
             before = waiting.index(element)
-            out.extend(both[each] for each in waiting[before:][::-1])
+            out.extend(merged_items[each] for each in waiting[before:][::-1])
             del waiting[before:]
-    return out + [both[each] for each in waiting[::-1]]
+    return out + [merged_items[each] for each in waiting[::-1]]
 
 
-# -- parts taken away -----------------------------------------------------------------------------
+# -- removal --------------------------------------------------------------------------------------
 
 
 def without(value: Any, tree: Tree, shape: Shape) -> Any:
-    """The value without the fields of a ``fieldsV1``.
+    """Return the value without the fields in a ``fieldsV1`` tree.
 
-    An object or a list of which only the parts go becomes null, whoever has applied it empty.
+    An object or list that loses all its children becomes null, even if a manager applied it as
+    empty.
     """
     if parts(value, shape) is None:
         return value
@@ -208,5 +216,5 @@ def without(value: Any, tree: Tree, shape: Shape) -> Any:
 
 
 def _goes(node: Tree | None) -> bool:
-    """Whether the part itself is in the set, and not only parts of it."""
+    """Return whether the node itself is in the set, and not only its descendants."""
     return node is not None and (not node or MEMBER in node)

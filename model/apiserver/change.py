@@ -1,9 +1,9 @@
-"""Changing objects: updates, status updates, bindings; optimistic concurrency.
+"""Updates, status updates and pod bindings, with optimistic concurrency.
 
 Models ``Store.Update`` (apiserver/pkg/registry/generic/registry/store.go), ``BeforeUpdate`` and the
-``binding`` subresource (pkg/registry/core/pod/storage/storage.go). Rules of this file: an update
-replaces spec and metadata, a status update the status, neither touches the other's part. What does
-not change anything writes nothing. Each decision is a small function of its own.
+``binding`` subresource (pkg/registry/core/pod/storage/storage.go). An update replaces the spec and
+metadata, and a status update replaces the status; neither changes the other's part. A no-op update
+writes nothing. Each decision is a separate small function.
 """
 
 from __future__ import annotations
@@ -36,20 +36,20 @@ from wavetank.model.sorts import Moment
 
 
 def update(request: Update, terms: Terms = IN_WORLDS) -> Handler:
-    """Write the object's spec and metadata."""
+    """Update the object's spec and metadata."""
     obj = as_stored(request.obj)
     version = request.resource_version
 
     def decide(found: KeyValue) -> Prepared | Response | Part:
         if terms is IN_WORLDS:
             return updated(found, obj, version)
-        return weighed(found, obj, lambda let_in: updated(found, let_in, version, terms), terms)
+        return weighed(found, obj, lambda mutated: updated(found, mutated, version, terms), terms)
 
     return guaranteed_update(obj.kind, key_of(obj), decide)
 
 
 def update_status(request: UpdateStatus, terms: Terms = IN_WORLDS) -> Handler:
-    """Write the object's status."""
+    """Update the object's status."""
     obj = request.obj
 
     def decide(found: KeyValue) -> Prepared | Response | Part:
@@ -65,14 +65,14 @@ def update_status(request: UpdateStatus, terms: Terms = IN_WORLDS) -> Handler:
 
 
 def bind(request: Bind, now: Moment) -> Handler:
-    """Give a pod its node. Only the pod is looked at."""
+    """Bind a pod to a node. Only the pod is checked."""
     return guaranteed_update(Pod.kind, request.key, lambda found: bound(found, request, now))
 
 
 def updated(
     found: KeyValue, obj: Any, resource_version: int | None, terms: Terms = IN_WORLDS
 ) -> Prepared | Response:
-    """The transaction that writes the object's spec and metadata, or why it cannot."""
+    """Return the transaction that updates the object's spec and metadata, or a response."""
     why = why_not_expected(found, obj.metadata.uid, resource_version)
     if why is not None:
         return conflict(obj.kind, key_of(obj), why)
@@ -80,7 +80,7 @@ def updated(
 
 
 def replaced(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:
-    """The transaction that writes the object as it is to be, if it may become that."""
+    """Validate the update to ``changed``; return the transaction that writes it, or a response."""
     stored = found.value
     causes = (
         *metadata_refused(stored, changed),
@@ -98,7 +98,7 @@ def replaced(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepare
 
 
 def _written(found: KeyValue, changed: Any, terms: Terms) -> Prepared | Response:
-    """The transaction that writes a valid object, if there is anything to write."""
+    """Return the transaction that writes a valid object, or a response if the update is a no-op."""
     stored = found.value
     if terms.in_full:
         changed = as_in_storage(changed, terms)
@@ -112,7 +112,7 @@ def _written(found: KeyValue, changed: Any, terms: Terms) -> Prepared | Response
 def status_updated(
     found: KeyValue, request: UpdateStatus, terms: Terms = IN_WORLDS
 ) -> Prepared | Response:
-    """The transaction that writes the object's status, or why it cannot."""
+    """Return the transaction that updates the object's status, or a response."""
     obj = request.obj
     why = why_not_expected(found, obj.metadata.uid, request.resource_version)
     if why is not None:
@@ -121,7 +121,7 @@ def status_updated(
 
 
 def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:
-    """The transaction that writes the object with another status, if it may have that."""
+    """Validate the status update; return the transaction that writes it, or a response."""
     stored = found.value
     guards = terms.release.guards_statuses
     if terms.in_full:
@@ -131,17 +131,17 @@ def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prep
         and stored.kind == "Pod"
         and "qosClass" in stored.status.rest.keys() - changed.status.rest
     ):
-        # Not to name the class is not to change it (podStatusStrategy.PrepareForUpdate).
+        # Omitting the QoS class leaves it unchanged (podStatusStrategy.PrepareForUpdate).
         rest = changed.status.rest.set("qosClass", stored.status.rest["qosClass"])
         changed = evolve(changed, status=evolve(changed.status, rest=rest))
     if stored == changed:
         return Response(obj=stored, resource_version=found.mod_revision)
     row = kind_named(stored.kind)
-    about = (
+    metadata_causes = (
         () if changed.metadata is stored.metadata else metadata_is_good(changed, row.validate_name)
     )
     causes = (
-        *_as_often(tuple(about), stored.kind not in _STATUS_LOOKED_AT_ONCE),
+        *_as_often(tuple(metadata_causes), stored.kind not in _STATUS_LOOKED_AT_ONCE),
         *metadata_refused(stored, changed, status=True),
         *(status_refused(stored, changed, of_jobs=guards) if terms.in_full else ()),
         *row.validate_status(stored, changed),
@@ -155,7 +155,7 @@ def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prep
 def bound(
     found: KeyValue, request: Bind, now: Moment, terms: Terms = IN_WORLDS
 ) -> Prepared | Response:
-    """The transaction that gives a pod its node, or why it cannot."""
+    """Return the transaction that binds a pod to its node, or a conflict."""
     pod: Pod = found.value
     why = binding_refused(pod, request.uid)
     if why is not None:
@@ -166,7 +166,7 @@ def bound(
         status = evolve(status, nominated_node_name="")
     if terms.in_full:
         conditions = with_pod_condition(status.conditions, Condition("PodScheduled", "True", now))
-    else:  # that it was held back is over
+    else:  # only drop PodScheduled=False, which no longer applies
         conditions = tuple(
             c for c in status.conditions if (c.type, c.status) != ("PodScheduled", "False")
         )
@@ -174,17 +174,17 @@ def bound(
 
 
 def with_pod_condition(conditions: tuple[Condition, ...], told: Condition) -> tuple[Condition, ...]:
-    """With this one in the place of its type, whose time stays if its status does."""
-    was = condition(conditions, told.type)
-    if was is None:
+    """Set a condition by type, keeping the transition time if its status is unchanged."""
+    existing = condition(conditions, told.type)
+    if existing is None:
         return (*conditions, told)
-    if was.status == told.status:
-        told = evolve(told, last_transition_time=was.last_transition_time)
-    return tuple(told if each is was else each for each in conditions)
+    if existing.status == told.status:
+        told = evolve(told, last_transition_time=existing.last_transition_time)
+    return tuple(told if each is existing else each for each in conditions)
 
 
 def binding_refused(pod: Pod, uid: str | None) -> str | None:
-    """Why the pod cannot be bound, None when it can."""
+    """Return the reason why the pod cannot be bound, or None if it can."""
     if uid is not None and uid != pod.metadata.uid:
         return f"its uid is {pod.metadata.uid}, not {uid}"
     if pod.metadata.deletion_timestamp is not None:
@@ -197,12 +197,12 @@ def binding_refused(pod: Pod, uid: str | None) -> str | None:
 
 
 def is_stale(found: KeyValue, resource_version: int | None) -> bool:
-    """True when the request was computed from another version than the one in the store."""
+    """Return whether the request is based on a resourceVersion other than the stored one."""
     return resource_version is not None and resource_version != found.mod_revision
 
 
 def why_not_expected(found: KeyValue, uid: str, resource_version: int | None) -> str | None:
-    """Why what was found is not what the request expects, None when it is."""
+    """Return the reason why the UID or resourceVersion precondition fails, or None."""
     if uid and uid != found.value.metadata.uid:
         return f"its uid is {found.value.metadata.uid}, not {uid}"
     if is_stale(found, resource_version):
@@ -211,10 +211,10 @@ def why_not_expected(found: KeyValue, uid: str, resource_version: int | None) ->
 
 
 def metadata_refused(old: Any, new: Any, *, status: bool = False) -> Iterator[Cause]:
-    """What of an object's metadata may not become what is wanted; ``status``: by way of that.
+    """Yield the validation errors of a metadata change; ``status`` is true for a status update.
 
-    The real server looks twice, for every kind and then for most kinds themselves, and tells each
-    cause twice; so does this one.
+    The real API server validates metadata twice, once generically and again in the validation of
+    most kinds, and reports each cause twice. The model does the same.
     """
     stored, wanted = old.metadata, new.metadata
     found = (*finalizers_refused(stored, wanted), *_identity_refused(stored, wanted))
@@ -224,12 +224,12 @@ def metadata_refused(old: Any, new: Any, *, status: bool = False) -> Iterator[Ca
 
 
 def _as_often(causes: tuple[Cause, ...], looks: int) -> tuple[Cause, ...]:
-    """Each as often as it is told, where a kind's own validation ``looks`` so often at metadata."""
-    told: list[Cause] = []
+    """Repeat each cause as upstream does for a kind that validates metadata ``looks`` times."""
+    repeated: list[Cause] = []
     for each in causes:
         times = looks if each.field.startswith("metadata.finalizers[") else 1
-        told += [each] * (2 + looks if each.field.startswith(_LOOKED_AT_AGAIN) else times)
-    return tuple(told)
+        repeated += [each] * (2 + looks if each.field.startswith(_LOOKED_AT_AGAIN) else times)
+    return tuple(repeated)
 
 
 _NOT_AS_NEW = (
@@ -237,7 +237,7 @@ _NOT_AS_NEW = (
     *("NetworkPolicy", "Node", "PodDisruptionBudget", "PriorityClass", "ReplicaSet"),
     *("ReplicationController", "ResourceQuota", "Service", "StatefulSet"),
 )
-"""Kinds that do not also validate a changed object's metadata as that of a new one."""
+"""Kinds whose update validation does not also run the create validation of the metadata."""
 _LOOKED_AT_AGAIN = ("metadata.labels", "metadata.annotations", "metadata.ownerReferences")
 _STATUS_LOOKED_AT_ONCE = ("CronJob", "PodDisruptionBudget")
 _LOOKED_AT_ONCE = (
@@ -247,18 +247,18 @@ _LOOKED_AT_ONCE = (
 
 
 def finalizers_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
-    """Once deletion was asked for, finalizers can go but not come."""
+    """Yield an error if a finalizer is added to an object that is being deleted."""
     if stored.deletion_timestamp is None:
         return
     added = [name for name in wanted.finalizers if name not in stored.finalizers]
     if added:
-        what = f"no new finalizers can be added if the object is being deleted, found {added[0]}"
-        yield Cause("metadata.finalizers", FORBIDDEN, what)
+        message = f"no new finalizers can be added if the object is being deleted, found {added[0]}"
+        yield Cause("metadata.finalizers", FORBIDDEN, message)
 
 
 def _identity_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
-    """Who an object is, and by when it has to be gone, no update changes."""
-    for field, was, now in (
+    """Yield an error for each change to the immutable identity and deletion fields."""
+    for field, old, new in (
         ("name", stored.name, wanted.name),
         ("namespace", stored.namespace, wanted.namespace),
         ("uid", stored.uid, wanted.uid),
@@ -269,51 +269,51 @@ def _identity_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]
             wanted.deletion_grace_period_seconds,
         ),
     ):
-        if was != now:
+        if old != new:
             yield Cause(f"metadata.{field}", INVALID, "field is immutable")
 
 
 def with_servers_metadata(stored: Any, obj: Any) -> Any:
-    """``obj`` with the metadata that no client writes, and with those that it has left out."""
-    was, said = stored.metadata, obj.metadata
-    grace = said.deletion_grace_period_seconds
+    """Return ``obj`` with server-managed metadata, and omitted values, taken from ``stored``."""
+    old, sent = stored.metadata, obj.metadata
+    grace = sent.deletion_grace_period_seconds
     metadata = evolve(
-        said,
-        uid=said.uid or was.uid,
-        creation_timestamp=was.creation_timestamp,
-        generation=was.generation,
+        sent,
+        uid=sent.uid or old.uid,
+        creation_timestamp=old.creation_timestamp,
+        generation=old.generation,
         deletion_timestamp=(
-            said.deletion_timestamp if was.deletion_timestamp is None else was.deletion_timestamp
+            sent.deletion_timestamp if old.deletion_timestamp is None else old.deletion_timestamp
         ),
         deletion_grace_period_seconds=(
-            was.deletion_grace_period_seconds if grace is None else grace
+            old.deletion_grace_period_seconds if grace is None else grace
         ),
     )
     return evolve(obj, metadata=metadata)
 
 
 def with_servers_part(stored: Any, obj: Any, terms: Terms = IN_WORLDS) -> Any:
-    """``obj`` with what only the server decides: status, identity, generation, deletion."""
-    was: ObjectMeta = stored.metadata
+    """Return ``obj`` with the server-managed parts: status, identity, generation and deletion."""
+    old: ObjectMeta = stored.metadata
     row = kind_named(stored.kind)
-    is_apart = row.has_status and not terms.whole
-    changed = evolve(obj, status=stored.status) if is_apart else obj
+    has_status_subresource = row.has_status and not terms.whole
+    changed = evolve(obj, status=stored.status) if has_status_subresource else obj
     changed = with_servers_metadata(stored, changed)
-    same = evolve(changed, metadata=was) == stored
+    same = evolve(changed, metadata=old) == stored
     if same and terms.in_full and row.counts_annotations:
-        same = changed.metadata.annotations == was.annotations
+        same = changed.metadata.annotations == old.annotations
     if terms.in_full:
         changed = prepared_for_update(stored, changed)
         if stored.kind == "EndpointSlice":
-            same = same and changed.metadata.labels == was.labels
+            same = same and changed.metadata.labels == old.labels
         same = same or stored.kind == "PriorityClass" or not row.has_generation
-    if same or not was.generation:
+    if same or not old.generation:
         return changed
-    return evolve(changed, metadata=evolve(changed.metadata, generation=was.generation + 1))
+    return evolve(changed, metadata=evolve(changed.metadata, generation=old.generation + 1))
 
 
 def may_be_removed(metadata: ObjectMeta) -> bool:
-    """True when deletion was asked for and nothing holds the object any longer."""
+    """Return whether deletion was requested and no finalizer or grace period remains."""
     return (
         metadata.deletion_timestamp is not None
         and not metadata.finalizers
@@ -322,5 +322,5 @@ def may_be_removed(metadata: ObjectMeta) -> bool:
 
 
 def is_held(obj: Any) -> bool:
-    """True for a namespace in which somebody has still to clean up (``spec.finalizers``)."""
+    """Return whether the object is a namespace that still has ``spec.finalizers``."""
     return isinstance(obj, Namespace) and bool(obj.spec.finalizers)

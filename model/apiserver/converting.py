@@ -1,11 +1,10 @@
-"""Conversion webhooks: who turns custom objects of one version into another.
+"""Conversion webhooks for custom resources.
 
-Models ``pkg/apiserver/conversion`` of apiextensions-apiserver. Rules of this file: an object is
-kept in the storage version of its definition; in another one it can neither be read nor written
-without the webhook. One that answers changes nothing but the ``apiVersion``. How it behaves says
-the definition's annotation ``webhook.wavetank/conversion``, as for other webhooks. A watch in
-another version has a cache of its own behind it, which converts: without the webhook it does not
-begin, and with the first event that cannot be converted it ends.
+Models ``pkg/apiserver/conversion`` of apiextensions-apiserver. Objects are stored in the CRD's
+storage version; reading or writing another version requires the webhook. A working webhook changes
+only ``apiVersion``. The CRD annotation ``webhook.wavetank/conversion`` sets its behaviour, as for
+other webhooks. A watch on another version is served by a separate, converting cache: it cannot
+start without the webhook, and it ends at the first event that cannot be converted.
 """
 
 from __future__ import annotations
@@ -26,42 +25,42 @@ from wavetank.model.apiserver.routes import Route
 from wavetank.model.frozen_map import FrozenMap
 
 _SECONDS = 30
-"""So long the API server waits for an answer."""
+"""The API server's timeout for a conversion webhook call, in seconds."""
 
 
 def unconverted(route: Route, method: str, admission: Admission) -> Part:
-    """The refusal of a request for objects that nobody converts; None where none is needed."""
+    """Return an error response if the request needs a conversion that fails, otherwise None."""
     row = route.row
-    found = (yield from definition_of(row)) if row.cls is CustomResource else None
-    if found is None:
+    definition = (yield from definition_of(row)) if row.cls is CustomResource else None
+    if definition is None:
         return None
-    why = why_unconverted(found, row.version, admission)
+    why = why_unconverted(definition, row.version, admission)
     if why is None or not (yield from _is_any(route, method)):
         return None
-    stored = f"{row.group}/{stored_version(found)}, Kind={row.kind}"
+    stored = f"{row.group}/{stored_version(definition)}, Kind={row.kind}"
     return failure(500, f"conversion webhook for {stored} failed: {why}")
 
 
 def why_unconverted(
     definition: CustomResourceDefinition, version: str, admission: Admission
 ) -> str | None:
-    """Why objects cannot be had in this version, None when they can."""
+    """Return the reason why objects cannot be converted to this version, or None if they can."""
     conversion = within(definition.spec.rest, "conversion")
     if version == stored_version(definition) or text_of(conversion, "strategy") != "Webhook":
         return None
-    said = behaviour_in(definition.metadata.annotations, "conversion")
-    webhook = said or admission.webhooks.get(definition.metadata.name, admission.others)
-    answer = webhook.answer(FrozenMap())
-    if isinstance(answer, Unanswered):
-        if answer.after is None or answer.after >= _SECONDS:
+    annotated = behaviour_in(definition.metadata.annotations, "conversion")
+    webhook = annotated or admission.webhooks.get(definition.metadata.name, admission.others)
+    result = webhook.answer(FrozenMap())
+    if isinstance(result, Unanswered):
+        if result.after is None or result.after >= _SECONDS:
             address = address_of(within(conversion, "webhook"))
-            return f'Post "{address}?timeout={_SECONDS}s": {why_unanswered(answer)}'
-        answer = answer.late
-    return None if answer.allowed else answer.message
+            return f'Post "{address}?timeout={_SECONDS}s": {why_unanswered(result)}'
+        result = result.late
+    return None if result.allowed else result.message
 
 
 def _is_any(route: Route, method: str) -> Part:
-    """Whether there is anything to convert: what is sent, or what is there."""
+    """Return whether the request involves an object to convert, either sent or stored."""
     if method == "POST":
         return True
     if route.name:

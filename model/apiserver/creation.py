@@ -1,9 +1,9 @@
-"""Creating objects: names, uids, defaults, validation.
+"""Object creation: name generation, UIDs, defaulting and validation.
 
-Models ``Store.Create`` (apiserver/pkg/registry/generic/registry/store.go) and ``BeforeCreate``.
-Rules of this file: what is refused is an answer; what is created starts with an empty status
-(a node's excepted: its kubelet registers it with one). Admission comes first, and once more when
-the object is known to be good.
+Models ``Store.Create`` (apiserver/pkg/registry/generic/registry/store.go) and ``BeforeCreate``. A
+rejection is returned as a response. A new object starts with an empty status, except for a Node,
+which its kubelet registers with one. Mutating admission runs first; validating admission runs once
+the object is known to be valid.
 """
 
 from __future__ import annotations
@@ -38,10 +38,10 @@ from wavetank.model.sorts import Moment, Revision
 def create(
     request: Create, now: Moment, terms: Terms = IN_WORLDS, version: Revision = 0
 ) -> Handler:
-    """Create the object, if it is good and its name is free.
+    """Create the object if it is valid and its name is free.
 
-    ``version``: the resourceVersion that the client says it has, which a new object has not; the
-    store refuses that, after all others.
+    ``version`` is the resourceVersion that the client sent, which a new object must not have. The
+    storage layer rejects it, after all other checks.
     """
     given = request.obj if terms.whole else kind_named(request.obj.kind).new(request.obj)
     obj = as_stored(given)
@@ -49,7 +49,7 @@ def create(
     obj = yield from admitted(about, terms)
     if isinstance(obj, Response):
         return obj
-    if terms.in_full:  # else what is refused uses up no name
+    if terms.in_full:  # otherwise a rejected object does not consume a generated name
         obj = yield from _named(obj)
     if isinstance(obj, Service) and terms.in_full:
         return (yield from _with_addresses(evolve(about, obj=obj), now, terms, version))
@@ -57,53 +57,61 @@ def create(
     if isinstance(obj, Response):
         return obj
     is_definition = isinstance(obj, CustomResourceDefinition) and terms.in_full
-    answer: Response = yield from _stored(unaccepted(obj) if is_definition else obj, terms, version)
-    if is_definition and answer.ok and not terms.dry_run:
+    response: Response = yield from _stored(
+        unaccepted(obj) if is_definition else obj, terms, version
+    )
+    if is_definition and response.ok and not terms.dry_run:
         yield from establish(key_of(obj), now, terms)
-    return answer
+    return response
 
 
 def _named(obj: Any) -> Part:
-    said = obj.metadata
-    if said.name or not said.generate_name:
+    metadata = obj.metadata
+    if metadata.name or not metadata.generate_name:
         return obj
-    name = yield NewName(said.generate_name[:LONGEST_PREFIX])
-    return evolve(obj, metadata=evolve(said, name=name))
+    name = yield NewName(metadata.generate_name[:LONGEST_PREFIX])
+    return evolve(obj, metadata=evolve(metadata, name=name))
 
 
 LONGEST_PREFIX = 58
-"""Characters of ``generateName`` that a name begins with."""
+"""Maximum number of characters of ``generateName`` used in a generated name."""
 
 
 def _with_addresses(about: About, now: Moment, terms: Terms, version: int) -> Handler:
-    """A Service is given its addresses, of late even one that is then refused, for that moment."""
+    """Create a Service. Recent releases allocate before validating, and release on rejection."""
     causes = tuple(causes_of_new(about.obj)) if terms.release.looks_at_services_first else ()
     if causes:
         return invalid(Service.kind, key_of(about.obj), causes)
-    asking = evolve(about.obj, metadata=evolve(about.obj.metadata, creation_timestamp=now))
-    given = yield from give_to(asking, None, terms)
-    if isinstance(given, Response):
-        return given
-    good = yield from _found_good(about, given, now, terms)
-    answer = good if isinstance(good, Response) else (yield from _stored(good, terms, version))
-    if not answer.ok:
-        yield from give_back(given, terms)
-    return answer
+    service = evolve(about.obj, metadata=evolve(about.obj.metadata, creation_timestamp=now))
+    allocated = yield from give_to(service, None, terms)
+    if isinstance(allocated, Response):
+        return allocated
+    validated = yield from _found_good(about, allocated, now, terms)
+    response = (
+        validated
+        if isinstance(validated, Response)
+        else (yield from _stored(validated, terms, version))
+    )
+    if not response.ok:
+        yield from give_back(allocated, terms)
+    return response
 
 
 def _found_good(about: About, obj: Any, now: Moment, terms: Terms) -> Part:
-    """The object as it begins, if it is valid and nobody refuses it; else the refusal."""
+    """Validate and admit the object; return it ready to store, or the rejection."""
     causes = (*causes_of_sent(obj, terms.api_version), *custom_causes(obj, None, terms))
-    said = obj.metadata
+    metadata = obj.metadata
     if causes:
-        return invalid(obj.kind, key_of(obj) + ("" if said.name else said.generate_name), causes)
+        return invalid(
+            obj.kind, key_of(obj) + ("" if metadata.name else metadata.generate_name), causes
+        )
     obj = as_created((yield from _named(obj)), (yield NewUid()), now, terms)
     causes = tuple(new_selector_is_good(obj)) if isinstance(obj, Job) else ()
     if causes:
         return invalid(obj.kind, key_of(obj), causes)
-    why: Response | None = yield from refused(evolve(about, obj=obj), terms)
-    if why is not None:
-        return why
+    rejection: Response | None = yield from refused(evolve(about, obj=obj), terms)
+    if rejection is not None:
+        return rejection
     return as_in_storage(prepared_for_create(obj, now), terms) if terms.in_full else obj
 
 
@@ -111,13 +119,13 @@ HAS_VERSION = "resourceVersion should not be set on objects to be created"
 
 
 def _stored(obj: Any, terms: Terms, version: Revision) -> Handler:
-    """Put the object where nothing is yet."""
+    """Write the object to etcd if its key does not exist."""
     if terms.dry_run:
-        there = yield from read(store_key_of(obj))
+        existing = yield from read(store_key_of(obj))
         return (
             Response(201, obj=obj, resource_version=version)
-            if there is None
-            else exists(obj, there.value)
+            if existing is None
+            else exists(obj, existing.value)
         )
     if version:
         return Response(500, "", HAS_VERSION)
@@ -138,13 +146,13 @@ GATED = Condition(
 
 
 def exists(obj: Any, there: Any) -> Response:
-    """The name is taken; ``there``: by what."""
-    is_going = there.metadata.deletion_timestamp is not None
-    return already_exists(obj.kind, key_of(obj), is_going)
+    """Return the AlreadyExists response; ``there`` is the existing object."""
+    is_terminating = there.metadata.deletion_timestamp is not None
+    return already_exists(obj.kind, key_of(obj), is_terminating)
 
 
 def as_created(obj: Any, uid: str, now: Moment, terms: Terms = IN_WORLDS) -> Any:
-    """The object as it begins: with what only the server gives."""
+    """Return the new object with the fields that the server sets on creation."""
     row = kind_named(obj.kind)
     counted = row.has_generation and obj.kind not in terms.release.uncounted
     metadata = evolve(

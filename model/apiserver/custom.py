@@ -1,7 +1,7 @@
-"""Custom resources at the API server: what their definition makes of them, and refuses.
+"""Pruning, defaulting and validation of custom resources according to their CRD.
 
-Models ``customresource/strategy.go`` of apiextensions-apiserver. Rules of this file: the definition
-comes with the terms of a request (``Terms.row``); without one an object is taken as it is.
+Models ``customresource/strategy.go`` of apiextensions-apiserver. The CRD's kind and schema come
+with the request (``Terms.row``); without them the object is accepted unchanged.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ NOT_CHECKED = (
 
 
 def struct_of_row(row: Kind, api_version: str = "") -> str | None:
-    """The name of a kind's struct in the published schema, None for custom kinds."""
+    """Return the name of the kind's struct in the published schema, or None for a custom kind."""
     return (
         None
         if row.cls is CustomResource
@@ -41,7 +41,7 @@ def struct_of_row(row: Kind, api_version: str = "") -> str | None:
 
 
 def merged_by(row: Kind, api_version: str = "") -> MergeSchema:
-    """What says how objects of a kind are merged when they are applied."""
+    """Return the schema by which server-side apply merges objects of this kind."""
     schema = row.schema
     if schema is None or not schema.root:
         return struct_of_row(row, api_version)
@@ -49,7 +49,7 @@ def merged_by(row: Kind, api_version: str = "") -> MergeSchema:
 
 
 def row_of_kind(kind: str) -> Part:
-    """The row of a custom kind as its definition has it, by the kind's name in a world, or None."""
+    """Return the :class:`Kind` that a cached CRD defines under this internal kind name, or None."""
     definitions: tuple[CustomResourceDefinition, ...] = yield SomeFromCache(
         CustomResourceDefinition.kind
     )
@@ -62,21 +62,21 @@ def row_of_kind(kind: str) -> Part:
 
 
 def stored_version(definition: CustomResourceDefinition) -> str:
-    """In which its objects are kept."""
+    """Return the CRD's storage version."""
     return next((each.name for each in definition.spec.versions if each.storage), "")
 
 
 def as_defined(obj: CustomResource, row: Kind) -> CustomResource:
-    """The object with the fields that its kind has, and their defaults."""
+    """Return the object pruned and defaulted according to its kind's schema."""
     if row.schema is None:
         return obj
     data, _ = read(encode_object(obj), row.schema)
-    made: CustomResource = decode_object({**data, "apiVersion": row.api_version}, row=row)
-    return evolve(made, api_version=obj.api_version)
+    decoded: CustomResource = decode_object({**data, "apiVersion": row.api_version}, row=row)
+    return evolve(decoded, api_version=obj.api_version)
 
 
 def as_in_storage(obj: Any, terms: Terms) -> Any:
-    """A custom resource as the schema of the version that is stored leaves it."""
+    """Return a custom resource pruned and defaulted by the schema of the storage version."""
     row = terms.row
     if row is None or row.schema is None:
         return obj
@@ -84,22 +84,24 @@ def as_in_storage(obj: Any, terms: Terms) -> Any:
 
 
 def custom_causes(obj: Any, old: Any, terms: Terms, *, status: bool = False) -> tuple[Cause, ...]:
-    """What the schema has against an object; ``old``: None for a new one. ``status``: only that
-    is written."""
+    """Validate a custom resource against its schema and return the errors.
+
+    ``old`` is None on create. ``status`` is true if only the status is written.
+    """
     schema = None if terms.row is None else terms.row.schema
     if schema is None:
         return ()
     data = encode_object(obj)
-    was: Any = ABSENT if old is None else read(encode_object(old), schema)[0]
+    old_data: Any = ABSENT if old is None else read(encode_object(old), schema)[0]
     if status:
         part = {"status": data["status"]} if "status" in data else {}
-        found = check(part, {**schema.root, "required": ()}, "", was)
+        found = check(part, {**schema.root, "required": ()}, "", old_data)
     else:
-        found = check(data, schema.root, "", was)
+        found = check(data, schema.root, "", old_data)
     causes = tuple(found)
     for key in ("specReplicasPath", "statusReplicasPath") if schema.scale else ():
-        *way, name = schema.scale[key].removeprefix(".").split(".")
-        count = within(freeze(data), *way).get(name, 0)
+        *parents, name = schema.scale[key].removeprefix(".").split(".")
+        count = within(freeze(data), *parents).get(name, 0)
         if type(count) is not int or count < 0:
             causes = (*causes, Cause(schema.scale[key], INVALID, "expected a number, at least 0"))
     if not schema.has_rules:
@@ -108,18 +110,18 @@ def custom_causes(obj: Any, old: Any, terms: Terms, *, status: bool = False) -> 
         return (*causes, Cause(NOWHERE, INVALID, NOT_CHECKED))
     if terms.admission.rules is None:
         return causes
-    return (*causes, *broken(data, schema.root, terms.admission.rules, "", was))
+    return (*causes, *broken(data, schema.root, terms.admission.rules, "", old_data))
 
 
 def applied_nulls(data: Any, schema: Schema, subresource: str) -> tuple[Cause, ...]:
-    """Nulls that the schema does not allow: of an applied object they are not dropped."""
+    """Return errors for nulls that the schema forbids; server-side apply does not prune them."""
     found = check(completed_as(data, schema.root, keeps_nulls=True), schema.root, "", ABSENT)
     nulls = (each for each in found if each.message.endswith(f": {words(None)}"))
     return tuple(each for each in nulls if each.field.startswith("status") == bool(subresource))
 
 
 def not_looked_at(schema: Schema | None, terms: Terms) -> tuple[str, ...]:
-    """Warnings about rules of the schema that nobody here can evaluate."""
+    """Return warnings for the schema's validation rules that the simulator cannot evaluate."""
     if schema is None or not schema.has_rules:
         return ()
     rules = dict.fromkeys(unlooked(schema.root, terms.admission.rules))

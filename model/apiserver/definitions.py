@@ -1,9 +1,9 @@
-"""What the API server makes of a CustomResourceDefinition: its kind is served, and in the end gone.
+"""CustomResourceDefinition lifecycle: establishing a CRD and finalizing its deletion.
 
-Models the controllers that run within the API server (apiextensions-apiserver/pkg/controller):
-``status``, ``establish`` and ``finalizer``. Rules of this file: they act at once here. A definition
-goes when its last object has gone, and they all go with it. Left out: names that two definitions
-claim, and the other conditions.
+Models the ``status``, ``establish`` and ``finalizer`` controllers that run inside the API server
+(apiextensions-apiserver/pkg/controller). Here they act immediately. Deleting a CRD deletes all its
+custom resources, and the CRD is removed after the last of them. Not modelled: name conflicts
+between CRDs, and the other conditions.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Moment
 
 CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
-"""The finalizer of a definition whose objects are still there."""
+"""The finalizer that keeps a CRD until its custom resources are deleted."""
 
 _CONDITIONS = (
     ("NamesAccepted", "NoConflicts", "no conflicts found"),
@@ -43,11 +43,11 @@ _ENDING = (
 )
 _EMPTYING = ("InstanceDeletionInProgress", "CustomResource deletion is in progress")
 _EMPTIED = ("InstanceDeletionCompleted", "removed all instances", "False")
-"""What the condition Terminating says, one after the other."""
+"""The successive reasons and messages of the Terminating condition."""
 
 
 def established(definition: CustomResourceDefinition, now: Moment) -> CustomResourceDefinition:
-    """The definition with a status that says that its kind is served."""
+    """Return the CRD with the NamesAccepted and Established conditions and its accepted names."""
     for condition in _CONDITIONS:
         definition = _saying(definition, now, *condition)
     return served_as_defined(definition)
@@ -61,23 +61,23 @@ def _saying(
     message: str,
     status: str = "True",
 ) -> CustomResourceDefinition:
-    """The definition with this as its last condition."""
-    said = {"type": type, "status": status, "reason": reason, "message": message}
+    """Return the CRD with this condition last, replacing any of the same type."""
+    condition = {"type": type, "status": status, "reason": reason, "message": message}
     rest = definition.status.rest
     others = (each for _, each in items_of(rest, "conditions") if each.get("type") != type)
-    last = FrozenMap(said | {"lastTransitionTime": format_time(now)})
+    last = FrozenMap(condition | {"lastTransitionTime": format_time(now)})
     return evolve(definition, status=Unread(rest.set("conditions", (*others, last))))
 
 
 def unaccepted(definition: CustomResourceDefinition) -> CustomResourceDefinition:
-    """The definition as its maker is told it: nobody has looked at its names yet."""
+    """Return the CRD as in the create response, before its names have been accepted."""
     status = served_as_defined(definition).status
-    none = FrozenMap({"kind": "", "plural": ""})
-    return evolve(definition, status=Unread(status.rest.set("acceptedNames", none)))
+    no_names = FrozenMap({"kind": "", "plural": ""})
+    return evolve(definition, status=Unread(status.rest.set("acceptedNames", no_names)))
 
 
 def establish(name: str, now: Moment, terms: Terms) -> Handler:
-    """The write by which a new definition is established; clients watch for it."""
+    """Write the status that establishes a new CRD. Clients watch for this update."""
     return guaranteed_update(
         CustomResourceDefinition.kind,
         name,
@@ -87,12 +87,12 @@ def establish(name: str, now: Moment, terms: Terms) -> Handler:
 
 
 def served_as_defined(definition: CustomResourceDefinition) -> CustomResourceDefinition:
-    """The definition with its names accepted, and all versions that its objects were kept in."""
+    """Return the CRD with ``acceptedNames`` and ``storedVersions`` updated from its spec."""
     status = definition.status.rest
     stored = [each.name for each in definition.spec.versions if each.storage]
     versions = dict.fromkeys((*status.get("storedVersions", ()), *stored))
-    said = {"acceptedNames": _names(definition), "storedVersions": tuple(versions)}
-    return evolve(definition, status=evolve(definition.status, rest=status.update(said)))
+    updates = {"acceptedNames": _names(definition), "storedVersions": tuple(versions)}
+    return evolve(definition, status=evolve(definition.status, rest=status.update(updates)))
 
 
 def _names(definition: CustomResourceDefinition) -> Json:
@@ -108,11 +108,11 @@ def _names(definition: CustomResourceDefinition) -> Json:
     return FrozenMap({key: value for key, value in accepted.items() if value})
 
 
-# -- the end ------------------------------------------------------------------------------------
+# -- deletion -----------------------------------------------------------------------------------
 
 
 def delete_definition(request: Delete, now: Moment, terms: Terms) -> Handler:
-    """Delete a definition: it waits for its objects, which are deleted first."""
+    """Delete a CRD: mark it as terminating, delete its custom resources, then remove it."""
 
     def marked(found: KeyValue) -> Prepared | Response:
         metadata = found.value.metadata
@@ -128,29 +128,32 @@ def delete_definition(request: Delete, now: Moment, terms: Terms) -> Handler:
     def emptying(found: KeyValue) -> Prepared:
         return put_over(found, _saying(found.value, now, "Terminating", *_EMPTYING))
 
-    answer = yield from guaranteed_update(
+    response = yield from guaranteed_update(
         request.kind,
         request.key,
         lambda found: weighed_deletion(found, marked(found), terms),
         terms,
     )
-    if answer.ok and answer.obj.metadata.deletion_grace_period_seconds is None:  # the first time
+    # This is the first delete request.
+    if response.ok and response.obj.metadata.deletion_grace_period_seconds is None:
         yield from guaranteed_update(request.kind, request.key, emptying, terms)
-        for kv in (yield from _objects_of(answer.obj)):
+        for kv in (yield from _objects_of(response.obj)):
             yield from delete(Delete(kv.value.kind, key_of(kv.value)), now, terms)
-        yield from _finish(answer.obj, terms)
-    return answer
+        yield from _finish(response.obj, terms)
+    return response
 
 
 def _objects_of(definition: CustomResourceDefinition) -> Part:
-    """As etcd has them; none are known while no version is served."""
+    """Read the CRD's custom resources from etcd; none are found if no version is served."""
     for _, row in defined_kinds(definition):
         return (yield from read_all(store_prefix(row.name)))
     return ()
 
 
 def _finish(definition: CustomResourceDefinition, terms: Terms) -> Part:
-    """Without objects the definition goes, or waits for other finalizers."""
+    """If no custom resources remain, drop the cleanup finalizer; remove the CRD if it has no
+    other.
+    """
 
     def decide(found: KeyValue) -> Prepared:
         emptied = _saying(found.value, terms.now, "Terminating", *_EMPTIED)
@@ -163,6 +166,6 @@ def _finish(definition: CustomResourceDefinition, terms: Terms) -> Part:
 
 
 def after_the_last(terms: Terms) -> Part:
-    """An object of a custom kind has gone: so does its definition, where it has waited for it."""
+    """After a custom resource is removed, finalize its CRD if that is terminating and now empty."""
     if (definition := (yield from ending_definition(terms.row))) is not None:
         yield from _finish(definition, terms)

@@ -1,8 +1,8 @@
-"""Deleting objects: preconditions, grace, finalizers.
+"""Object deletion: preconditions, grace periods and finalizers.
 
-Models ``Store.Delete`` and ``BeforeDelete`` (apiserver/pkg/registry). Rules of this file: deletion
-is first a wish, written into the object (``deletionTimestamp``), and becomes true when the grace
-period is zero and no finalizer is left. A wish is never taken back, and its time only comes nearer.
+Models ``Store.Delete`` and ``BeforeDelete`` (apiserver/pkg/registry). A delete request first sets
+``deletionTimestamp``. The object is removed once its grace period is zero and no finalizers remain.
+The timestamp is never cleared and can only move earlier.
 """
 
 from __future__ import annotations
@@ -29,38 +29,42 @@ from wavetank.model.sorts import Moment
 FOREGROUND = "foregroundDeletion"
 ORPHAN = "orphan"
 VERSION_IS_LOST = "the version in the precondition is compared with none"
-"""A deletion that takes the last finalizer away forgets the version that it was to look for, and
-refuses itself (``Store.Delete``, where ``out`` is still empty)."""
+"""Conflict message for a deletion that has a resourceVersion precondition and removes the last
+finalizer.
+
+Upstream loses the version to compare with and rejects the request (``Store.Delete``, where ``out``
+is still empty).
+"""
 _FINALIZER_OF: dict[str | None, str] = {"Foreground": FOREGROUND, "Orphan": ORPHAN}
 
 
 def delete(request: Delete, now: Moment, terms: Terms = IN_WORLDS) -> Handler:
     """Delete the object, or mark it for deletion."""
     kind, key = request.kind, request.key
-    answer: Response = yield from guaranteed_update(
+    response: Response = yield from guaranteed_update(
         kind,
         key,
         lambda found: weighed_deletion(found, deleted(found, request, now, terms), terms),
         terms,
     )
-    if not answer.ok or not terms.in_full or terms.dry_run:
-        return answer
-    is_gone = isinstance(answer, Removed)
+    if not response.ok or not terms.in_full or terms.dry_run:
+        return response
+    is_gone = isinstance(response, Removed)
     is_free = is_gone or terms.release.looks_at_services_first
-    if isinstance(answer.obj, Service) and is_free:
-        yield from give_back(answer.obj, terms)
-    if is_gone or not may_be_removed(answer.obj.metadata):
-        return answer
-    gone: Response = yield from guaranteed_update(
+    if isinstance(response.obj, Service) and is_free:
+        yield from give_back(response.obj, terms)
+    if is_gone or not may_be_removed(response.obj.metadata):
+        return response
+    removal: Response = yield from guaranteed_update(
         kind, key, lambda found: remove(found, found.value), terms
     )
-    return gone if gone.ok else Removed(obj=answer.obj)
+    return removal if removal.ok else Removed(obj=response.obj)
 
 
 def deleted(
     found: KeyValue, request: Delete, now: Moment, terms: Terms = IN_WORLDS
 ) -> Prepared | Response:
-    """The transaction that deletes the object or marks it for deletion, or why it cannot."""
+    """Return the transaction that deletes the object or marks it for deletion, or a response."""
     why = precondition_failed(found, request)
     if why is not None:
         return conflict(request.kind, request.key, why)
@@ -82,7 +86,7 @@ def deleted(
 
 
 def precondition_failed(found: KeyValue, request: Delete) -> str | None:
-    """Why this is not the object that was meant, None when it is."""
+    """Return the reason why the UID or resourceVersion precondition fails, or None."""
     uid = found.value.metadata.uid
     if request.uid is not None and request.uid != uid:
         return f"its uid is {uid}, not {request.uid}"
@@ -92,14 +96,15 @@ def precondition_failed(found: KeyValue, request: Delete) -> str | None:
 
 
 def _is_given_time(obj: Any) -> bool:
-    """Whether objects of the kind end gracefully, at least in principle: pods do."""
+    """Return whether the kind supports graceful deletion, as pods do."""
     return kind_named(obj.kind).grace is not None
 
 
 def grace_of(obj: Any, request: Delete) -> int | None:
-    """Seconds that the object is given; only pods that a node may be running are given any.
+    """Return the grace period in seconds; it is 0 except for pods that a node may be running.
 
-    None: it is on its way out already, and the request does not make that any shorter.
+    Return None if the object is already terminating and the request does not shorten its grace
+    period.
     """
     row = kind_named(obj.kind)
     wanted, before = request.grace_period_seconds, obj.metadata.deletion_grace_period_seconds
@@ -116,26 +121,29 @@ def grace_of(obj: Any, request: Delete) -> int | None:
 
 
 def finalizers_left(obj: Any, request: Delete) -> tuple[str, ...]:
-    """The finalizers that the deletion leaves on the object.
+    """Return the object's finalizers after the delete request.
 
-    What happens to dependents says the request, else a finalizer that is there, else the kind.
+    The propagation policy comes from the request, else from an existing finalizer, else from the
+    kind's default.
     """
-    had: tuple[str, ...] = obj.metadata.finalizers
+    existing: tuple[str, ...] = obj.metadata.finalizers
     row = kind_named(obj.kind)
     if row.uncollected:
-        return had
+        return existing
     wanted = _FINALIZER_OF.get(request.propagation)
     if request.propagation is None:
-        own = [name for name in had if name in (ORPHAN, FOREGROUND)]
+        own = [name for name in existing if name in (ORPHAN, FOREGROUND)]
         wanted = own[0] if own else ORPHAN if row.orphans else None
-    kept = tuple(name for name in had if name not in (FOREGROUND, ORPHAN) or name == wanted)
+    kept = tuple(name for name in existing if name not in (FOREGROUND, ORPHAN) or name == wanted)
     return kept if wanted is None or wanted in kept else (*kept, wanted)
 
 
 def _marked(
     metadata: ObjectMeta, finalizers: tuple[str, ...], grace: int, now: Moment
 ) -> ObjectMeta:
-    """The metadata with the wish in it; a second wish can only shorten the grace."""
+    """Return the metadata marked for deletion; a later request can only shorten the grace
+    period.
+    """
     if metadata.deletion_timestamp is None:
         return evolve(
             metadata,
@@ -145,10 +153,10 @@ def _marked(
             deletion_grace_period_seconds=grace,
         )
     before = metadata.deletion_grace_period_seconds or 0
-    asked = metadata.deletion_timestamp - before
+    requested_at = metadata.deletion_timestamp - before
     return evolve(
         metadata,
         finalizers=finalizers,
-        deletion_timestamp=asked + grace,
+        deletion_timestamp=requested_at + grace,
         deletion_grace_period_seconds=grace,
     )

@@ -1,6 +1,6 @@
-"""The API server's refusals, as answers.
+"""Constructors for the API server's error responses.
 
-Models ``apimachinery/pkg/api/errors``: the codes and reasons that clients tell apart.
+Models ``apimachinery/pkg/api/errors``: the status codes and reasons that clients distinguish.
 """
 
 from __future__ import annotations
@@ -10,39 +10,39 @@ from wavetank.model.apiserver.requests import Response
 
 
 def already_exists(kind: str, key: str, is_going: bool) -> Response:
-    """Somebody has created an object of that name; ``is_going``: it is being deleted."""
+    """Return 409 AlreadyExists; ``is_going`` is true if the existing object is being deleted."""
     going = "object is being deleted: " if is_going else ""
     return Response(409, "AlreadyExists", f"{going}{kind} {key} already exists")
 
 
 def conflict(kind: str, key: str, why: str) -> Response:
-    """The object is not what the request expects it to be."""
+    """Return 409 Conflict: the stored object does not meet the request's preconditions."""
     return Response(409, "Conflict", f"{kind} {key}: {why}")
 
 
 def not_found(kind: str, key: str) -> Response:
-    """There is no such object."""
+    """Return 404 NotFound."""
     return Response(404, "NotFound", f"{kind} {key} not found")
 
 
 def forbidden(kind: str, key: str, why: str) -> Response:
-    """Admission refuses."""
+    """Return 403 Forbidden: admission rejected the request."""
     return Response(403, "Forbidden", f"{kind} {key}: {why}")
 
 
 def namespace_terminating(kind: str, name: str, namespace: str) -> Response:
-    """Nothing new comes into a namespace that is on its way out."""
+    """Return 403 Forbidden for a create in a terminating namespace."""
     why = f"unable to create new content in namespace {namespace} because it is being terminated"
     cause = Cause("metadata.namespace", "NamespaceTerminating", why)
     return Response(403, "Forbidden", f"{kind} {namespace}/{name}: {why}", causes=(cause,))
 
 
 def invalid(kind: str, key: str, causes: tuple[Cause, ...]) -> Response:
-    """Validation refuses, for these causes."""
+    """Return 422 Invalid with the given validation errors."""
     why = "; ".join(f"{cause.field}: {cause.message}" for cause in causes)
     return Response(422, "Invalid", f"{kind} {key} is invalid: {why}", causes=causes)
 
 
 def too_many_requests(kind: str, key: str, why: str) -> Response:
-    """Not now; a disruption budget, for one, has nothing left."""
+    """Return 429 TooManyRequests, for example when a PodDisruptionBudget allows no disruption."""
     return Response(429, "TooManyRequests", f"{kind} {key}: {why}")

@@ -1,8 +1,8 @@
-"""Eviction: deletion that asks the disruption budgets first.
+"""Eviction API: pod deletion that respects PodDisruptionBudgets.
 
-Models the ``eviction`` subresource (pkg/registry/core/pod/storage/eviction.go). Rules of this file:
-the budget is read and spent in one write of its status, and the pod is deleted in a second write;
-between the two the API server can die, and then the budget is spent for nothing.
+Models the ``eviction`` subresource (pkg/registry/core/pod/storage/eviction.go). One write checks
+and decrements the budget's status, and a second write deletes the pod. If the API server crashes
+between the two, a disruption is consumed but the pod is not deleted.
 """
 
 from __future__ import annotations
@@ -32,35 +32,35 @@ MAX_DISRUPTED_PODS = 2000
 def evict(
     request: Evict, now: Moment, terms: Terms = IN_WORLDS, how: Delete | None = None
 ) -> Handler:
-    """Spend the budget that guards the pod, then delete the pod; or say why not.
+    """Decrement the pod's PodDisruptionBudget and delete the pod, or reject the eviction.
 
-    ``how``: the deletion with the client's options, None for none.
+    ``how`` is the delete request with the client's options, or None for the defaults.
     """
-    whatever = how or Delete(Pod.kind, request.key, propagation=None)
+    deletion = how or Delete(Pod.kind, request.key, propagation=None)
     while True:
         found = yield from read(store_key(Pod.kind, request.key))
         if found is None:
             return not_found(Pod.kind, request.key)
         pod: Pod = found.value
-        as_found = evolve(whatever, resource_version=found.mod_revision)
+        conditional_deletion = evolve(deletion, resource_version=found.mod_revision)
         if not can_ignore_budgets(pod):
             break
-        if pod.status.phase != "Pending" or precondition_failed(found, whatever):
-            return (yield from _told_and_deleted(whatever, now, terms))
-        answer: Response = yield from _told_and_deleted(as_found, now, terms)
-        if answer.reason != "Conflict":  # else it may have begun to run since
-            return answer
+        if pod.status.phase != "Pending" or precondition_failed(found, deletion):
+            return (yield from _told_and_deleted(deletion, now, terms))
+        response: Response = yield from _told_and_deleted(conditional_deletion, now, terms)
+        if response.reason != "Conflict":  # on a conflict, retry: the pod may be running by now
+            return response
     budgets = yield from budgets_of(pod)
     if not budgets:
-        return (yield from _told_and_deleted(whatever, now, terms))
+        return (yield from _told_and_deleted(deletion, now, terms))
     if len(budgets) > 1:
         return Response(500, "InternalError", SEVERAL)
     budget: PodDisruptionBudget = budgets[0].value
     if not pod.status.ready and may_go_unready(budget):
-        answer = yield from _told_and_deleted(as_found, now, terms)
-        if answer.reason == "Conflict":  # it may have become ready since
+        response = yield from _told_and_deleted(conditional_deletion, now, terms)
+        if response.reason == "Conflict":  # the pod may have become ready since it was read
             return too_many_requests(budget.kind, budget.metadata.name, NOT_PROCESSED)
-        return answer
+        return response
     spending = yield from guaranteed_update(
         budget.kind,
         key_of(budget),
@@ -69,11 +69,11 @@ def evict(
     )
     if not spending.ok:
         return spending
-    return (yield from _told_and_deleted(whatever, now, terms))
+    return (yield from _told_and_deleted(deletion, now, terms))
 
 
 def _told_and_deleted(request: Delete, now: Moment, terms: Terms) -> Handler:
-    """Delete the pod; a current server first writes into it that it was evicted."""
+    """Delete the pod; current releases first add the DisruptionTarget condition."""
     if terms.in_full and terms.release.marks_evicted:
 
         def marked(found: KeyValue) -> Prepared | Response:
@@ -82,16 +82,18 @@ def _told_and_deleted(request: Delete, now: Moment, terms: Terms) -> Handler:
                 return conflict(request.kind, request.key, why)
             return _marked(found, now)
 
-        answer: Response = yield from guaranteed_update(request.kind, request.key, marked, terms)
-        if not answer.ok:
-            return answer
+        response: Response = yield from guaranteed_update(request.kind, request.key, marked, terms)
+        if not response.ok:
+            return response
         if request.resource_version is not None:
-            request = evolve(request, resource_version=answer.resource_version)
+            request = evolve(request, resource_version=response.resource_version)
     return (yield from delete(request, now, terms))
 
 
 def _marked(found: KeyValue, now: Moment) -> Prepared | Response:
-    """The transaction that tells why the pod ends, if it is not told already."""
+    """Return the transaction that adds the DisruptionTarget condition, or a response if it is
+    set.
+    """
     pod: Pod = found.value
     before = pod.status.conditions
     conditions = with_pod_condition(before, evolve(EVICTED, last_transition_time=now))
@@ -103,7 +105,7 @@ def _marked(found: KeyValue, now: Moment) -> Prepared | Response:
 EVICTED = Condition(
     "DisruptionTarget", reason="EvictionByEvictionAPI", message="Eviction API: evicting"
 )
-"""What is written into a pod that is evicted."""
+"""The condition added to an evicted pod."""
 
 SEVERAL = (
     "This pod has more than one PodDisruptionBudget, which the eviction subresource does not "
@@ -113,9 +115,10 @@ NOT_PROCESSED = "the budget has not been processed yet"
 
 
 def may_go_unready(budget: PodDisruptionBudget) -> bool:
-    """Whether a pod that is not ready may go without being counted.
+    """Return whether an unready pod may be evicted without consuming a disruption.
 
-    Always, or while enough others are (``spec.unhealthyPodEvictionPolicy``).
+    Depending on ``spec.unhealthyPodEvictionPolicy``, that is always allowed, or only while enough
+    other pods are healthy.
     """
     if budget.spec.rest.get("unhealthyPodEvictionPolicy") == "AlwaysAllow":
         return True
@@ -123,36 +126,38 @@ def may_go_unready(budget: PodDisruptionBudget) -> bool:
 
 
 def spent(found: KeyValue, pod: Pod, now: Moment, in_full: bool) -> Prepared | Response:
-    """The transaction that takes one disruption, for this pod, from the budget; or its refusal."""
+    """Return the transaction that consumes one disruption for this pod, or a rejection."""
     budget: PodDisruptionBudget = found.value
-    refused = disruption_refused(budget)
-    if refused is not None:
-        return refused
+    rejection = disruption_refused(budget)
+    if rejection is not None:
+        return rejection
     status = budget.status
-    left = evolve(
+    new_status = evolve(
         status,
         disruptions_allowed=status.disruptions_allowed - 1,
         disrupted_pods=status.disrupted_pods.set(pod.metadata.name, now),
     )
-    if in_full and not left.disruptions_allowed:
-        every = (*left.rest.get("conditions", ()), _none_left(budget, now))
-        by_type = {each.get("type"): each for each in every}
-        left = evolve(left, rest=left.rest.set("conditions", tuple(by_type.values())))
-    return put_over(found, evolve(budget, status=left))
+    if in_full and not new_status.disruptions_allowed:
+        conditions = (*new_status.rest.get("conditions", ()), _none_left(budget, now))
+        by_type = {each.get("type"): each for each in conditions}
+        new_status = evolve(
+            new_status, rest=new_status.rest.set("conditions", tuple(by_type.values()))
+        )
+    return put_over(found, evolve(budget, status=new_status))
 
 
 def _none_left(budget: PodDisruptionBudget, now: Moment) -> Json:
-    """The condition of a budget whose last disruption was taken."""
-    told = {"type": "DisruptionAllowed", "status": "False", "reason": "InsufficientPods"}
+    """Return the DisruptionAllowed=False condition, set when the last disruption is consumed."""
+    condition = {"type": "DisruptionAllowed", "status": "False", "reason": "InsufficientPods"}
     when = {
         "observedGeneration": budget.status.observed_generation,
         "lastTransitionTime": format_time(now),
     }
-    return freeze({**told, **when, "message": ""})
+    return freeze({**condition, **when, "message": ""})
 
 
 def can_ignore_budgets(pod: Pod) -> bool:
-    """True for pods that serve nobody: at their end, not yet started, or already going."""
+    """Return whether the pod is exempt from budgets: finished, pending or already terminating."""
     return (
         pod.status.phase in ("Succeeded", "Failed", "Pending")
         or pod.metadata.deletion_timestamp is not None
@@ -160,7 +165,7 @@ def can_ignore_budgets(pod: Pod) -> bool:
 
 
 def budgets_of(pod: Pod) -> Part:
-    """The disruption budgets that guard the pod, as etcd has them."""
+    """Read from etcd the PodDisruptionBudgets that select the pod."""
     prefix = store_prefix(PodDisruptionBudget.kind) + pod.metadata.namespace + "/"
     found: tuple[KeyValue, ...] = yield from read_all(prefix)
     labels = pod.metadata.labels
@@ -168,7 +173,7 @@ def budgets_of(pod: Pod) -> Part:
 
 
 def disruption_refused(budget: PodDisruptionBudget) -> Response | None:
-    """Why nothing may be evicted under this budget now, None when something may."""
+    """Return the rejection if the budget currently allows no eviction, otherwise None."""
     kind, name, status = budget.kind, budget.metadata.name, budget.status
     if status.observed_generation < budget.metadata.generation:
         return too_many_requests(kind, name, NOT_PROCESSED)

@@ -1,8 +1,8 @@
-"""Paths of fields, as ``managedFields`` writes them: ``f:spec``, ``k:{"name":"web"}``, ``v:"a/b"``.
+"""Field paths in ``managedFields`` notation: ``f:spec``, ``k:{"name":"web"}``, ``v:"a/b"``.
 
-Models fieldpath of structured-merge-diff. Rules of this file: a path is a tuple of such elements,
-a set of fields a frozenset of paths. In JSON (``fieldsV1``) the set is a tree of its elements; a
-node without children is in the set, one with children when it has a ``.``.
+Models fieldpath of structured-merge-diff. A path is a tuple of such elements, and a field set is a
+frozenset of paths. In JSON (``fieldsV1``) a set is a tree of elements. A leaf is a member of the
+set; an inner node is a member if it has a ``.`` child.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ MEMBER = "."
 
 
 def tree_of(fields: Iterable[Path]) -> Tree:
-    """The fields as ``fieldsV1``."""
+    """Encode a field set as a ``fieldsV1`` tree."""
     root: Tree = {}
     for path in sorted(fields):
         node = root
@@ -33,7 +33,7 @@ def tree_of(fields: Iterable[Path]) -> Tree:
 
 
 def _pruned(node: Tree) -> Tree:
-    """Without the ``.`` of nodes that have nothing else."""
+    """Drop the ``.`` marker from nodes that have no other children."""
     return {
         element: {} if inside.keys() == {MEMBER} else _pruned(inside)
         for element, inside in sorted(node.items())
@@ -41,7 +41,7 @@ def _pruned(node: Tree) -> Tree:
 
 
 def is_tree(said: Any) -> bool:
-    """Whether JSON data has the form of a ``fieldsV1``."""
+    """Return whether JSON data has the form of a ``fieldsV1`` tree."""
     return isinstance(said, dict) and all(
         (element == MEMBER or element[1:2] == ":") and is_tree(inside)
         for element, inside in said.items()
@@ -49,7 +49,7 @@ def is_tree(said: Any) -> bool:
 
 
 def fields_in(tree: Tree) -> Fields:
-    """The fields that a ``fieldsV1`` names; elements of unknown sorts name none."""
+    """Decode a ``fieldsV1`` tree into a field set, ignoring elements of unknown type."""
     return frozenset(_paths(tree, ()))
 
 
@@ -62,7 +62,7 @@ def _paths(tree: Tree, path: Path) -> Iterator[Path]:
 
 
 def in_order(fields: Fields) -> list[Path]:
-    """The fields as they are told: those that end at a level before those that go on."""
+    """Return the fields in reporting order: at each level, leaves come before nested fields."""
     return sorted(fields, key=lambda path: (path[:-1], path))
 
 
@@ -70,12 +70,12 @@ def in_order(fields: Fields) -> list[Path]:
 
 
 def element_of_value(value: Any) -> str:
-    """The element of a value in a set."""
+    """Return the path element for a value in a set."""
     return f"v:{json_text(value)}"
 
 
 def element_of_keys(keys: dict[str, Any]) -> str:
-    """The element of an object in a list, by the fields that tell it from the others."""
+    """Return the path element for a list item with these key fields."""
     return f"k:{json_text(keys)}"
 
 
@@ -83,7 +83,7 @@ _KEY = re.compile(r'"((?:[^"\\]|\\.)*)":("(?:[^"\\]|\\.)*"|[^,}]*)')
 
 
 def text_of(path: Path) -> str:
-    """The path as a conflict names it: ``.spec.containers[name="web"].image``."""
+    """Format a path as in conflict messages: ``.spec.containers[name="web"].image``."""
     return "".join(map(_element_text, path))
 
 

@@ -1,10 +1,10 @@
-"""Changing one object for certain: read it, decide, swap it if it is still as it was read, repeat.
+"""Read-modify-write of one object, retried until the compare-and-swap succeeds.
 
-Models ``GuaranteedUpdate`` and ``conditionalDelete`` (apiserver/pkg/storage/etcd3/store.go). Rules
-of this file: the first attempt trusts the watch cache, which may be old. What was decided from the
-cache is final only when the transaction says so; a refusal, or that nothing is to be done, only
-when it was decided from what etcd has. A lost race brings what is there now, and the decision is
-taken again: whether that is a conflict says the decision, by the resourceVersion in the request.
+Models ``GuaranteedUpdate`` and ``conditionalDelete`` (apiserver/pkg/storage/etcd3/store.go). The
+first attempt uses the watch cache, which may be stale. A write decided from the cache is final only
+if its transaction succeeds. A rejection or no-op is final only if it is based on etcd's current
+object. A failed transaction returns the current object and the decision is made again; the decision
+reports any conflict, based on the resourceVersion in the request.
 """
 
 from __future__ import annotations
@@ -21,13 +21,14 @@ from wavetank.model.apiserver.transaction import Prepared, respond
 from wavetank.model.etcd.requests import KeyValue, TxnReply, ranges_in
 
 Decide: TypeAlias = "Callable[[KeyValue], Prepared | Response | Part]"
-"""What to make of the object as it was found: a transaction, or an answer without one.
+"""A callback that maps the stored object to a transaction, or to a response without a write.
 
-It may ask before it says so."""
+It may be a generator that yields operations before it returns.
+"""
 
 
 def guaranteed_update(kind: str, key: str, decide: Decide, terms: Terms = IN_WORLDS) -> Handler:
-    """Change the object as ``decide`` says, however many attempts that takes."""
+    """Update the object as ``decide`` determines, retrying for as long as the transaction fails."""
     cached = None if terms.dry_run else (yield FromCache(kind, key))
     is_live = cached is None
     found: KeyValue | None
@@ -46,8 +47,8 @@ def guaranteed_update(kind: str, key: str, decide: Decide, terms: Terms = IN_WOR
             result: TxnReply = yield decided.txn
             if result.succeeded:
                 return respond(decided, result, terms)
-            (now,) = ranges_in(result)
-            found = now.kvs[0] if now.kvs else None
+            (current,) = ranges_in(result)
+            found = current.kvs[0] if current.kvs else None
         elif is_live:
             return decided
         else:
@@ -59,6 +60,6 @@ def guaranteed_update(kind: str, key: str, decide: Decide, terms: Terms = IN_WOR
 
 
 def _as_if_done(decided: Prepared, found: KeyValue) -> Response:
-    """The answer to a dry run: what would be there, at the version that is there."""
-    answer = Removed if decided.verb == "deleted" else Response
-    return answer(obj=decided.obj, resource_version=found.mod_revision)
+    """Return the response to a dry run: the would-be object, with the current resourceVersion."""
+    response_type = Removed if decided.verb == "deleted" else Response
+    return response_type(obj=decided.obj, resource_version=found.mod_revision)

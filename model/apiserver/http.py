@@ -1,10 +1,10 @@
-"""The API server at the level of HTTP: a request in, a response out, and asks of etcd in between.
+"""HTTP layer of the API server: dispatches a request to its handler and returns the response.
 
-Models ``apiserver/pkg/endpoints`` (installer.go, handlers). Rules of this file: :func:`serve` is a
-program as :func:`~wavetank.model.apiserver.server.handler` is, and runs the same handlers; whatever
-is wrong with a request is a Status with code and reason, never an exception. A watch is no request
-that ends: see ``watching``. Discovery documents, tables and OpenAPI are made by whoever has the
-connection, from the same rows and from these answers.
+Models ``apiserver/pkg/endpoints`` (installer.go, handlers). :func:`serve` is a program, like
+:func:`~wavetank.model.apiserver.server.handler`, and runs the same handlers. Every request error
+becomes a Status with a code and reason, never an exception. Watches are long-running and are
+handled in ``watching``. The code that owns the connection builds discovery documents, tables and
+OpenAPI from the same kinds and from these responses.
 """
 
 from __future__ import annotations
@@ -55,16 +55,18 @@ from wavetank.model.program import Program, program
 from wavetank.model.sorts import Moment
 
 ON_BY_DEFAULT = Admission()
-"""Who has a say in writes unless a server is told otherwise."""
+"""The default admission configuration."""
 
 
 @frozen
 class HttpRequest:
-    """A request as it comes over the wire.
+    """An HTTP request as received.
 
-    ``method``: GET, POST, PUT, PATCH or DELETE. ``path``: without the query. ``query``: as it was
-    sent. ``content_type``: of the body, ``accept``: of the answer. ``body``: as text.
-    ``user_agent``: who asks, as clients say it (``kubectl/v1.37.0 (linux/amd64)``).
+    - ``method``: GET, POST, PUT, PATCH or DELETE.
+    - ``path``, ``query``: the URL's path and its raw query string.
+    - ``content_type``, ``accept``: the media types of the body and of the desired response.
+    - ``body``: the body as text.
+    - ``user_agent``: the User-Agent header, such as ``kubectl/v1.37.0 (linux/amd64)``.
     """
 
     method: str = "GET"
@@ -76,7 +78,7 @@ class HttpRequest:
     user_agent: str = ""
 
     def __str__(self) -> str:
-        """``GET /api/v1/pods``."""
+        """Return the method and path, such as ``GET /api/v1/pods``."""
         return f"{self.method} {self.path}"
 
 
@@ -87,23 +89,23 @@ def serve(
     release: Release = CURRENT,
     admission: Admission = ON_BY_DEFAULT,
 ) -> Program[Ask, object, HttpResponse]:
-    """What the server does for a request, to the response; ``now``: its clock, in seconds.
+    """Handle an HTTP request and return the response.
 
-    ``admission``: who has a say in what is written.
+    ``now`` is the server's clock in seconds, and ``admission`` its admission configuration.
     """
     try:
-        answer: HttpResponse = yield from _served(request, now, release, admission)
+        response: HttpResponse = yield from _served(request, now, release, admission)
     except Unreadable as error:
         return failure(error.code, str(error))
     except Refused as error:
         return error.answer
     except Unpatchable as error:
         return failure(error.code, error.message, error.reason, causes=error.causes)
-    return answer
+    return response
 
 
 def is_watch(request: HttpRequest) -> bool:
-    """Whether the request opens a watch: only a collection has one."""
+    """Return whether the request opens a watch. Only collections can be watched."""
     if request.method != "GET" or not flag_in(query_of(request.query), "watch"):
         return False
     place = take_apart(request.path)
@@ -149,9 +151,9 @@ def _served(request: HttpRequest, now: Moment, release: Release, admission: Admi
         request = evolve(request, path=path_of_binding(request.path, request.body))
     route = yield from find_route(request.path, release)
     if route is None:
-        whole = yield from find_route(request.path.rpartition("/")[0], release)
-        if whole is not None and whole.row.cls is CustomResource:  # which has no such part
-            return refusal(whole, Response(404, "NotFound"))
+        parent = yield from find_route(request.path.rpartition("/")[0], release)
+        if parent is not None and parent.row.cls is CustomResource:  # the subresource is unknown
+            return refusal(parent, Response(404, "NotFound"))
         return failure(404, "the server could not find the requested resource")
     verb = _verb(request.method, route, release)
     media_type = request.content_type.partition(";")[0].strip()
@@ -171,14 +173,14 @@ def _served(request: HttpRequest, now: Moment, release: Release, admission: Admi
     if request.method in ("POST", "PUT", "PATCH"):
         check_write_options(request.method, query, applies=media_type == APPLY_PATCH)
     manager = query.get("fieldManager") or request.user_agent.partition("/")[0] or "unknown"
-    kind = request.content_type
-    call = Call(route, query, request.body, kind, now, release, manager, admission)
-    refused: HttpResponse | None = yield from unconverted(route, request.method, admission)
-    return refused or (yield from verb(call))
+    content_type = request.content_type
+    call = Call(route, query, request.body, content_type, now, release, manager, admission)
+    rejection: HttpResponse | None = yield from unconverted(route, request.method, admission)
+    return rejection or (yield from verb(call))
 
 
 def _verb(method: str, route: Route, release: Release) -> Verb | None:
-    """What the method does there, None when nothing."""
+    """Return the handler for this method and route, or None if the method is not allowed."""
     if route.subresource:
         return _OF_SUBRESOURCES.get(route.subresource, {}).get(method)
     if route.name:
@@ -191,7 +193,9 @@ def _verb(method: str, route: Route, release: Release) -> Verb | None:
 
 
 def find_route(path: str, release: Release) -> Part:
-    """The :class:`Route` of a path, None when it leads nowhere; custom kinds are in the cache."""
+    """Resolve a path to a :class:`Route`, or None. Custom kinds are looked up in the watch
+    cache.
+    """
     place = take_apart(path)
     if place is None:
         return None
@@ -203,7 +207,7 @@ def find_route(path: str, release: Release) -> Part:
 
 
 def _custom_row(place: Place) -> Part:
-    """The row of a custom kind, from its definition."""
+    """Return the custom :class:`Kind` that a path refers to, from its CRD, or None."""
     name = f"{place.plural}.{place.group}"
     found = yield FromCache(CustomResourceDefinition.kind, name)
     if found is None:

@@ -1,7 +1,7 @@
-"""Of which families a Service's addresses are.
+"""Defaulting and validation of a Service's IP families.
 
-Models ``initIPFamilies`` (pkg/registry/core/service/storage/alloc.go). Rules of this file: the
-cluster has both, IPv4 first; a second family comes and goes by ``ipFamilyPolicy`` alone.
+Models ``initIPFamilies`` (pkg/registry/core/service/storage/alloc.go). The cluster is dual-stack
+with IPv4 as the primary family. Only ``ipFamilyPolicy`` adds or removes the second family.
 """
 
 from __future__ import annotations
@@ -24,30 +24,35 @@ _SINGLE = "SingleStack"
 
 
 def with_families(spec: ServiceSpec, was: ServiceSpec) -> ServiceSpec | tuple[Cause, ...]:
-    """The spec with its policy and families, or what is wrong; ``was``: empty for a new one."""
-    alone = spec.cluster_ip == "None" and not spec.selector
-    policy = spec.rest.get(POLICY, was.rest.get(POLICY, "RequireDualStack" if alone else _SINGLE))
+    """Return the spec with its IP family policy and families set, or the validation errors.
+
+    ``was`` is the stored spec, or an empty spec on create.
+    """
+    is_selectorless_headless = spec.cluster_ip == "None" and not spec.selector
+    policy = spec.rest.get(
+        POLICY, was.rest.get(POLICY, "RequireDualStack" if is_selectorless_headless else _SINGLE)
+    )
     causes = [*addresses_are_good(spec)]
     causes += is_supported(policy, "core/v1/ServiceSpec", POLICY, f"spec.{POLICY}")
     if causes:
         return tuple(causes)
     for key in (IPS, FAMILIES_AT):
-        said, before = spec.rest.get(key, ()), was.rest.get(key, ())
+        requested, before = spec.rest.get(key, ()), was.rest.get(key, ())
         if policy != _SINGLE:
-            if 0 < len(said) < len(before):
+            if 0 < len(requested) < len(before):
                 causes.append(
                     Cause(f"spec.{POLICY}", INVALID, f"only {_SINGLE} gives up one of {key}")
                 )
-        elif said == before:
-            spec = saying(spec, key, said[:1])
-        elif len(said) > 1:
-            why = f"must be RequireDualStack or PreferDualStack where there are two {key}"
-            causes.append(Cause(f"spec.{POLICY}", INVALID, why))
+        elif requested == before:
+            spec = saying(spec, key, requested[:1])
+        elif len(requested) > 1:
+            message = f"must be RequireDualStack or PreferDualStack where there are two {key}"
+            causes.append(Cause(f"spec.{POLICY}", INVALID, message))
     named = (*spec.rest.get(FAMILIES_AT, ()), *map(family_of, addresses_of(spec)), *FAMILIES)
     families = tuple(dict.fromkeys(named))[: 1 if policy == _SINGLE else None]
     return tuple(causes) or saying(saying(spec, POLICY, policy), FAMILIES_AT, families)
 
 
 def saying(spec: ServiceSpec, key: str, value: Any) -> ServiceSpec:
-    """The spec with this carried field, or without it where the value is empty."""
+    """Return the spec with a field of ``rest`` set, or removed if the value is empty."""
     return evolve(spec, rest=spec.rest.set(key, value) if value else spec.rest.discard(key))

@@ -1,9 +1,8 @@
-"""JSON patches: a list of operations, each with the path of what it is about.
+"""JSON Patch (RFC 6902), as the API server implements it.
 
-RFC 6902 as the API server takes it, by way of evanphx/json-patch, version 4, and its options.
-Where that differs from the RFC, it is followed: ``replace`` gives an object a field that it did
-not have, indices from the end (``-1``) are taken, the whole can only be replaced. Rules of this
-file: the result shares nothing with what went in.
+Follows evanphx/json-patch version 4, with the API server's options, where it differs from the RFC:
+``replace`` adds a missing object field, negative indices (``-1``) are accepted, and the only
+operation allowed on the root is ``replace``. The result shares no data with the input.
 """
 
 from __future__ import annotations
@@ -18,28 +17,28 @@ from wavetank.model.api.json_text import json_text
 from wavetank.model.apiserver.unpatchable import inapplicable, malformed, too_large
 
 OPERATIONS_LIMIT = 10_000
-"""How many operations a patch may have."""
+"""Maximum number of operations in a patch."""
 
 COPIED_LIMIT = 3 * 1024 * 1024
-"""How many bytes of JSON the copies of a patch may add."""
+"""Maximum number of bytes of JSON that a patch's ``copy`` operations may add."""
 
 DEPTH_LIMIT = 100
-"""How many objects and lists may stand inside each other when it is done."""
+"""Maximum nesting depth of objects and lists in the result."""
 
 Json: TypeAlias = Any
 Container: TypeAlias = "dict[str, Json] | list[Json]"
 
 
 def json_patch(data: dict[str, Json], operations: Json) -> dict[str, Json]:
-    """The object with the operations done to it, in their order. Raises ``Unpatchable``."""
+    """Return the object with the operations applied in order. Raises ``Unpatchable``."""
     if operations is None:
         operations = []
     if not isinstance(operations, list):
         raise malformed(f"expected a list of operations, found {words(operations)}")
     operations = list(map(_decoded, operations))
     if len(operations) > OPERATIONS_LIMIT:
-        what = f"The allowed maximum operations in a JSON patch is {OPERATIONS_LIMIT}"
-        raise too_large(f"{what}, got {len(operations)}")
+        message = f"The allowed maximum operations in a JSON patch is {OPERATIONS_LIMIT}"
+        raise too_large(f"{message}, got {len(operations)}")
     patched: dict[str, Json] = copied(data)
     try:
         _operate(patched, operations)
@@ -50,14 +49,14 @@ def json_patch(data: dict[str, Json], operations: Json) -> dict[str, Json]:
 
 
 def _decoded(operation: Json) -> dict[str, Json]:
-    """An operation with all of its texts; null says nothing."""
+    """Return the operation with ``op``, ``path`` and ``from`` as strings; null counts as unset."""
     if not isinstance(operation, dict | None):
         raise malformed(f"expected an operation, found {words(operation)}")
-    said = {key: value for key, value in (operation or {}).items() if value is not None}
+    fields = {key: value for key, value in (operation or {}).items() if value is not None}
     for key in ("op", "path", "from"):
-        if not isinstance(said.setdefault(key, ""), str):
-            raise malformed(f"expected a text as {key}, found {words(said[key])}")
-    return said
+        if not isinstance(fields.setdefault(key, ""), str):
+            raise malformed(f"expected a text as {key}, found {words(fields[key])}")
+    return fields
 
 
 def _operate(document: dict[str, Json], operations: list[dict[str, Json]]) -> None:
@@ -78,7 +77,7 @@ def _operate(document: dict[str, Json], operations: list[dict[str, Json]]) -> No
 
 
 def copied(value: Json) -> Json:
-    """A JSON value of its own, equal to this one."""
+    """Return a deep copy of a JSON value."""
     if isinstance(value, dict):
         return {key: copied(item) for key, item in value.items()}
     if isinstance(value, list):
@@ -87,7 +86,7 @@ def copied(value: Json) -> Json:
 
 
 def check_depth(value: Json) -> None:
-    """Raises ``Unpatchable`` where it nests more deeply than ``DEPTH_LIMIT``."""
+    """Raise ``Unpatchable`` if the value is nested more deeply than ``DEPTH_LIMIT``."""
     inside = [value]
     for _ in range(DEPTH_LIMIT + 1):
         inside = [
@@ -100,7 +99,7 @@ def check_depth(value: Json) -> None:
         raise malformed(f"it nests more than {DEPTH_LIMIT} levels deep")
 
 
-# -- the operations, each on a document of its own ------------------------------------------------
+# -- operations, which modify a private copy of the document --------------------------------------
 
 
 def _add(document: Container, operation: Mapping[str, Json]) -> None:
@@ -147,11 +146,11 @@ _OPERATIONS: Mapping[str, Callable[[Container, Mapping[str, Json]], int | None]]
 }
 
 
-# -- places: a container and the key in it --------------------------------------------------------
+# -- locations: a container and a key in it -------------------------------------------------------
 
 
 def _place(document: Container, operation: Mapping[str, Json], which: str) -> tuple[Container, str]:
-    """Where a pointer (RFC 6901) leads, in ``operation[which]``; the last key may be a new one."""
+    """Resolve the JSON pointer (RFC 6901) in ``operation[which]``; its last key need not exist."""
     pointer = operation[which]
     _, *keys = (part.replace("~1", "/").replace("~0", "~") for part in pointer.split("/"))
     if not keys:
@@ -191,7 +190,7 @@ _INDEX = re.compile(r"[+-]?[0-9]{1,18}\Z")
 
 
 def _index(items: list[Json], key: str, room: int = 0) -> int:
-    """The index that a key means in a list with ``room`` places more than it has items."""
+    """Parse a key as an index into a list that has ``room`` extra positions at its end."""
     places = len(items) + room
     index = int(key) if _INDEX.match(key) else places
     if not -places <= index < places:

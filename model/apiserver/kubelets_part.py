@@ -1,9 +1,9 @@
-"""What kubelets also say of pods and nodes, and what nobody inside the model looks at.
+"""Pod and node status fields that a real kubelet reports and no simulated component reads.
 
 Models ``generateAPIPodStatus`` (pkg/kubelet/kubelet_pods.go), ``status/generate.go`` and
-``nodestatus/setters.go``. Rules of this file: clients from outside read it, and it follows from
-what the model's kubelets do write; it is made when an object is told, and kept by nobody. Only of
-pods that a kubelet has taken on, and of nodes that have one.
+``nodestatus/setters.go``. These fields are for external clients. They are derived from what the
+simulated kubelets write, each time an object is rendered, and are never stored. They are added only
+to pods that a kubelet has started to manage and to nodes that have a kubelet.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _NODE_INFO = {
 
 
 def complete(data: dict[str, Any]) -> None:
-    """Add it to the JSON data of an object, where it is a pod or a node of a kubelet."""
+    """Add the derived status fields, in place, to the JSON of a kubelet-managed pod or node."""
     status = data.get("status") or {}
     if data["kind"] == "Pod" and status.get("startTime") and status.get("containerStatuses"):
         _complete_pod(data["spec"], status)
@@ -51,48 +51,56 @@ def _complete_pod(spec: Mapping[str, Any], status: dict[str, Any]) -> None:
     for each in (*inits, *mains):
         each.setdefault("started", "running" in each.get("state", {}))
     since, phase = status["startTime"], status.get("phase")
-    told = {each.get("type"): each for each in _of(status, "conditions")}
-    ready = _condition("Ready", False, since) | told.get("Ready", {})
+    reported = {each.get("type"): each for each in _of(status, "conditions")}
+    ready = _condition("Ready", False, since) | reported.get("Ready", {})
     sidecars = {each["name"] for each in _of(spec, "initContainers") if "restartPolicy" in each}
     served = (*(each for each in inits if each["name"] in sidecars), *mains)
-    why = _because(_NOT_READY, "unready", [each for each in served if not each["ready"]])
-    undone = [
+    unready_reason = _because(_NOT_READY, "unready", [each for each in served if not each["ready"]])
+    incomplete = [
         each for each in inits if not each["started" if each["name"] in sidecars else "ready"]
     ]
     has_run = any(each.get("lastState") or "waiting" not in each.get("state", {}) for each in mains)
-    not_yet = {} if has_run else _because("ContainersNotInitialized", "incomplete", undone)
-    initialized = _condition("Initialized", not not_yet, since) | not_yet
-    ends = (each.get("state", {}).get("terminated", {}) for each in (*inits, *mains))
-    has_failed = phase == "Failed" and any(e.get("exitCode") and e.get("finishedAt") for e in ends)
+    uninitialized_reason = (
+        {} if has_run else _because("ContainersNotInitialized", "incomplete", incomplete)
+    )
+    initialized = _condition("Initialized", not uninitialized_reason, since) | uninitialized_reason
+    terminations = (each.get("state", {}).get("terminated", {}) for each in (*inits, *mains))
+    has_failed = phase == "Failed" and any(
+        e.get("exitCode") and e.get("finishedAt") for e in terminations
+    )
     if phase == "Succeeded":
-        why = {"reason": "PodCompleted"}
-        initialized |= why
+        unready_reason = {"reason": "PodCompleted"}
+        initialized |= unready_reason
     elif has_failed or ready.get("reason") == "PodFailed":
-        why = {"reason": "PodFailed"}
-    if ready.get("reason") in (_NOT_READY, _GATED):  # a client has written back what it had read
-        ready = {key: said for key, said in ready.items() if key not in ("reason", "message")}
+        unready_reason = {"reason": "PodFailed"}
+    if ready.get("reason") in (_NOT_READY, _GATED):  # a client wrote back a derived reason
+        ready = {key: value for key, value in ready.items() if key not in ("reason", "message")}
     if ready["status"] == "False":
-        ready = (why or ({"reason": _GATED} if "readinessGates" in spec else {})) | ready
-    own = [
+        ready = (unready_reason or ({"reason": _GATED} if "readinessGates" in spec else {})) | ready
+    derived = [
         _condition("PodReadyToStartContainers", "podIP" in status and phase not in ENDED, since),
         initialized,
         ready,
-        _condition("ContainersReady", not why, ready["lastTransitionTime"] or since) | why,
-        told.get("PodScheduled", _condition("PodScheduled", True, since)),
+        _condition("ContainersReady", not unready_reason, ready["lastTransitionTime"] or since)
+        | unready_reason,
+        reported.get("PodScheduled", _condition("PodScheduled", True, since)),
     ]
-    names = {each["type"] for each in own}
-    status["conditions"] = [*own, *(each for name, each in told.items() if name not in names)]
+    names = {each["type"] for each in derived}
+    status["conditions"] = [
+        *derived,
+        *(each for name, each in reported.items() if name not in names),
+    ]
 
 
 _NOT_READY, _GATED = "ContainersNotReady", "ReadinessGatesNotReady"
 
 
 def _because(reason: str, word: str, containers: list[Any]) -> dict[str, str]:
-    """Why a condition is false for the sake of these containers; nothing where there are none."""
+    """Return the reason and message of a condition that these containers make false; {} if none."""
     message = f"containers with {word} status: [{' '.join(each['name'] for each in containers)}]"
     return {"reason": reason, "message": message} if containers else {}
 
 
-def _condition(type: str, is_so: bool, since: str) -> dict[str, Any]:
+def _condition(type: str, is_true: bool, since: str) -> dict[str, Any]:
     times = {"lastProbeTime": None, "lastTransitionTime": since}
-    return {"type": type, "status": "True" if is_so else "False", **times}
+    return {"type": type, "status": "True" if is_true else "False", **times}

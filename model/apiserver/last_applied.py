@@ -1,9 +1,10 @@
-"""What kubectl has applied from the client side, as far as server-side apply minds it.
+"""Interaction of server-side apply with kubectl's last-applied-configuration annotation.
 
-Models lastappliedmanager.go and lastappliedupdater.go (apimachinery/pkg/util/managedfields). Rules
-of this file: it is about the manager ``kubectl`` and an annotation that is there already. Such an
-object belongs to kubectl in another way of writing; without this its first server-side apply would
-be in conflict with itself, and the next apply from the client side would compare with old things.
+Models lastappliedmanager.go and lastappliedupdater.go (apimachinery/pkg/util/managedfields). It
+applies only to the manager ``kubectl`` and to objects that already have the annotation, which
+kubectl manages through client-side apply. Without it, kubectl's first server-side apply would
+conflict with its own earlier writes, and the next client-side apply would diff against a stale
+configuration.
 """
 
 from __future__ import annotations
@@ -19,23 +20,23 @@ KUBECTL = "kubectl"
 ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration"
 
 LONGEST = 256 * 1024
-"""How many bytes of annotations an object may have; a longer configuration is not kept."""
+"""Maximum total size of an object's annotations, in bytes; a larger configuration is dropped."""
 
 _AS_IN_GO = {ord(each): f"\\u{ord(each):04x}" for each in "<>&"}
 
 
 def still_as_applied(live: dict[str, Any], schema: Schema) -> Fields:
-    """The fields that kubectl applied from the client side, and nobody has changed since."""
-    said = json_object(_annotation(live))
-    if said is None or said.get("apiVersion") != live.get("apiVersion"):
+    """Return the fields set by kubectl's client-side apply that have not changed since."""
+    configuration = json_object(_annotation(live))
+    if configuration is None or configuration.get("apiVersion") != live.get("apiVersion"):
         return NO_FIELDS
     shape = shape_of(schema)
-    since = compare(said, live, shape)
-    return fields_of(said, shape) - since.written - since.removed
+    since = compare(configuration, live, shape)
+    return fields_of(configuration, shape) - since.written - since.removed
 
 
 def with_last_applied(obj: dict[str, Any], applied: dict[str, Any]) -> dict[str, Any]:
-    """The object with its annotation brought up to date, if it has one."""
+    """Return the object with its last-applied annotation updated, if it has one."""
     if not _annotation(obj):
         return obj
     annotations = dict(obj["metadata"]["annotations"])

@@ -1,8 +1,9 @@
-"""Lists: of what etcd has now or had once, or of what the server's own cache has.
+"""LIST requests, served from etcd at the current or a past revision, or from the watch cache.
 
 Models ``GetList`` (apiserver/pkg/storage/etcd3/store.go, storage/cacher) and its resourceVersion
-semantics. Rules of this file: without a resourceVersion a list is of now; with one it is at least
-as new, or exactly that old; 0 is whatever the cache has. A list in pieces stays at one revision.
+semantics. Without a resourceVersion, a list returns the most recent state. With one, it returns a
+state that is not older, or exactly that state; 0 means whatever the cache has. All pages of a
+paginated list use the same revision.
 """
 
 from __future__ import annotations
@@ -37,8 +38,13 @@ TOKEN_TOO_OLD = (
 
 @frozen
 class Listed:
-    """What was found: ``found``, ascending by key, at ``revision``. ``next``: the key after which
-    there is more, "" for none. ``remaining``: how many more, None when nobody knows."""
+    """The result of a list, or one page of it.
+
+    - ``found``: the items, sorted by key.
+    - ``revision``: the revision at which they were read.
+    - ``next``: the key after which the next page starts, or "" on the last page.
+    - ``remaining``: the number of remaining items, or None if unknown.
+    """
 
     found: tuple[KeyValue, ...]
     revision: int
@@ -47,24 +53,24 @@ class Listed:
 
 
 def listed(route: Route, options: ListOptions) -> Part:
-    """The objects that are asked for: a :class:`Listed`, or the refusal."""
+    """List the requested objects; return a :class:`Listed` or an error response."""
     row, kind = route.row, route.row.name
     prefix = store_prefix(kind) + (f"{route.namespace}/" if route.namespace else "")
     wanted = options.version or 0
     if options.selecting.name and (route.namespace or not row.namespaced):
-        options = evolve(options, limit=0)  # it reads that one key, and no further
+        options = evolve(options, limit=0)  # a single-key read is not paginated
     if is_for_the_cache(options):
         cache: WatchCache = yield AllFromCache()
-        late = too_new(wanted, cache.revision)
-        if late is not None:
-            return late
+        error = too_new(wanted, cache.revision)
+        if error is not None:
+            return error
         objects = cache.objects.get(kind, NO_OBJECTS)
         items = (
             KeyValue(store_key(kind, key), each.obj, 0, each.resource_version, 0)
             for key, each in objects.items()
         )
-        every = (each for each in items if each.key.startswith(prefix))
-        return _piece(every, cache.revision, options)
+        in_range = (each for each in items if each.key.startswith(prefix))
+        return _piece(in_range, cache.revision, options)
     first, last = prefixed(prefix)
     reply: RangeReply | Refused = yield Range(first, last, revision=wanted)
     if isinstance(reply, Refused):
@@ -77,23 +83,25 @@ def listed(route: Route, options: ListOptions) -> Part:
 
 
 def _too_old(start: str) -> HttpResponse:
-    """Who is in the middle of a list may go on with what is there now."""
+    """Return 410 Expired; a paginated list gets a token to continue at the current revision."""
     if not start:
         return failure(410, TOO_OLD)
-    told = failure(410, TOKEN_TOO_OLD)
-    return evolve(told, body=told.body.set("metadata", freeze({"continue": token_of(0, start)})))
+    response = failure(410, TOKEN_TOO_OLD)
+    return evolve(
+        response, body=response.body.set("metadata", freeze({"continue": token_of(0, start)}))
+    )
 
 
 def is_for_the_cache(options: ListOptions) -> bool:
-    """Whether the server's own cache may answer, however far behind etcd it is.
+    """Return whether the list may be served from the watch cache, which may lag behind etcd.
 
-    Not where the state of now is asked for, nor one of the past.
+    Requests for the most recent state or for an exact revision go to etcd.
     """
     return options.version is not None and options.match != EXACT
 
 
 def too_new(wanted: Revision, now: Revision) -> HttpResponse | None:
-    """The refusal of a read at least as new as ``wanted`` by who is older ``now``, else None."""
+    """Return a 504 response if revision ``wanted`` is newer than ``now``, otherwise None."""
     if wanted <= now:
         return None
 
@@ -102,21 +110,21 @@ def too_new(wanted: Revision, now: Revision) -> HttpResponse | None:
 
 
 def _piece(found: Iterable[KeyValue], revision: Revision, options: ListOptions) -> Listed:
-    """Of what was found as much as was asked for."""
-    every = [kv for kv in found if kv.key > options.start]
+    """Return one page of the items, applying the start key, the selectors and the limit."""
+    candidates = [kv for kv in found if kv.key > options.start]
     taken: list[KeyValue] = []
-    for place, kv in enumerate(every):
+    for index, kv in enumerate(candidates):
         if options.selecting.takes(kv.value):
             taken.append(kv)
-        if options.limit and len(taken) == options.limit and place + 1 < len(every):
-            all_count = not options.selecting.labels and not options.selecting.fields
-            remaining = len(every) - place - 1 if all_count else None
+        if options.limit and len(taken) == options.limit and index + 1 < len(candidates):
+            is_unfiltered = not options.selecting.labels and not options.selecting.fields
+            remaining = len(candidates) - index - 1 if is_unfiltered else None
             return Listed(tuple(taken), revision, kv.key, remaining)
     return Listed(tuple(taken), revision)
 
 
 def list_all(request: List) -> Handler:
-    """What a process of the model is told of a collection."""
+    """Handle a typed list request from a simulated client."""
     if request.exact and not request.resource_version:
         return Response(422, "Invalid", f"{request.kind}: {EXACT} needs a resourceVersion above 0")
     row = kind_named(request.kind)
@@ -130,7 +138,7 @@ def list_all(request: List) -> Handler:
 
 
 def list_data(route: Route, found: Listed, release: Release) -> dict[str, Any]:
-    """The list as JSON data."""
+    """Return the list as JSON data."""
     metadata: dict[str, Any] = {"resourceVersion": str(found.revision)}
     if route.row.schema is not None:
         metadata["continue"] = ""

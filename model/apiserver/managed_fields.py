@@ -1,9 +1,9 @@
-"""Who owns which field of an object: ``metadata.managedFields``, and how updates change it.
+"""Field ownership (``metadata.managedFields``) and how updates change it.
 
-Models apimachinery/pkg/util/managedfields. Rules of this file: a manager owns what it wrote last,
-one entry for each way in which it writes. Objects are JSON data as the server writes them, with
-their defaults; an update is tracked before admission and the kind's strategy have their say. Only
-fields' paths are kept, so entries of other versions of the kind are compared as if of this one.
+Models apimachinery/pkg/util/managedfields. A manager owns the fields that it was the last to
+change, with one entry per :class:`Owner`. Objects are JSON data as the server serializes them,
+including defaults. An update is tracked before admission and the kind's strategy run. Only field
+paths are stored, so entries for other API versions of the kind are compared without conversion.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ from wavetank.model.evolve import evolve
 UPDATE, APPLY = "Update", "Apply"
 
 MOST_UPDATERS = 10
-"""How many entries updates may have; the oldest are merged."""
+"""Maximum number of Update entries; beyond it, the oldest are merged."""
 
 ANCIENT = "ancient-changes"
-"""The manager of the fields of merged entries."""
+"""The manager name of merged entries."""
 
 _IDENTITY = (
     "name",
@@ -45,18 +45,21 @@ UNOWNED: Fields = frozenset(
     {("f:apiVersion",), ("f:kind",), ("f:metadata",)}
     | {("f:metadata", f"f:{name}") for name in _IDENTITY}
 )
-"""What nobody owns: it tells which object it is, or is the server's."""
+"""Fields that no manager owns, because they identify the object or are set by the server."""
 
 RESET: Mapping[str | None, str] = {"": "f:status", "status": "f:spec", "finalize": "f:status"}
-"""By subresource, what a write there does not come to own, whatever it says."""
+"""For each subresource, the top-level field that a write to it never takes ownership of."""
 
 
 @frozen(order=True)
 class Owner:
-    """Whoever writes, in one way.
+    """The identity of a ``managedFields`` entry.
 
-    ``operation``: Apply or Update. ``manager``: its name. ``api_version``: it writes with, "" for
-    Apply, whose entry moves to a new version. ``subresource``: "" for the object itself.
+    - ``operation``: Apply or Update.
+    - ``manager``: the field manager's name.
+    - ``api_version``: the API version of the write; "" for Apply, which keeps one entry across
+      versions.
+    - ``subresource``: the subresource written, or "" for the object itself.
     """
 
     operation: str
@@ -67,10 +70,11 @@ class Owner:
 
 @frozen
 class Owned:
-    """What an owner has.
+    """The contents of a ``managedFields`` entry.
 
-    ``fields``: their paths, in ``api_version``. ``time``: when it last took some or changed their
-    values, as in the API, "" when nobody knows.
+    - ``fields``, ``api_version``: the owned paths, and the API version that they refer to.
+    - ``time``: the API timestamp of when the owner last acquired fields or changed their values; ""
+      if unknown.
     """
 
     fields: Fields
@@ -91,10 +95,12 @@ def track_update(
     *,
     resets: bool = True,
 ) -> dict[str, Any]:
-    """The new object with ``managedFields``: what it says otherwise is the manager's now.
+    """Return the new object with ``managedFields`` in which the manager owns what it changed.
 
-    ``live``: the object before, None when it is created. ``now``: the time, as in the API.
-    ``resets``: what a write to the subresource cannot change does not count; before 1.21 it did.
+    - ``live``: the stored object, or None on create.
+    - ``now``: the current time as an API timestamp.
+    - ``resets``: ignore fields that a write to the subresource cannot change. Releases before 1.21
+      count them.
     """
     managed = _managed_by_now(live, new, subresource)
     if live is None or managed:
@@ -113,22 +119,22 @@ def updated(
     *,
     resets: bool = True,
 ) -> Managed:
-    """Who owns what after the owner has made the live object the new one."""
+    """Return field ownership after ``owner`` has updated ``live`` to ``new``."""
     comparison = changes(live, new, schema, owner.subresource if resets else None)
-    left = disowned(managed, comparison.written | comparison.removed)
+    result = disowned(managed, comparison.written | comparison.removed)
     taken = comparison.written - UNOWNED
     if taken:
-        before = left[owner].fields if owner in left else frozenset()
-        left[owner] = Owned(before | taken, owner.api_version, now)
-    return left
+        before = result[owner].fields if owner in result else frozenset()
+        result[owner] = Owned(before | taken, owner.api_version, now)
+    return result
 
 
 def changes(
     live: dict[str, Any] | None, new: dict[str, Any], schema: Schema, subresource: str | None
 ) -> Comparison:
-    """What the new object says otherwise, as far as a write to that subresource counts.
+    """Return the changed fields, limited to those that a write to the subresource can change.
 
-    ``subresource``: None for one to which everything does.
+    If ``subresource`` is None, all fields count.
     """
     found = compare(as_written(live or {}, schema), as_written(new, schema), shape_of(schema))
     sets = (found.written, found.removed)
@@ -136,45 +142,47 @@ def changes(
 
 
 def without_reset(fields: Fields, subresource: str | None, schema: Schema) -> Fields:
-    """The fields that a write to that subresource can change."""
+    """Return the subset of the fields that a write to the subresource can change."""
     if subresource == "status" and schema == "apps/v1/Deployment":
         fields = frozenset(path for path in fields if path[:2] != ("f:metadata", "f:labels"))
     return frozenset(path for path in fields if RESET.get(subresource) not in path[:1])
 
 
 def disowned(managed: Managed, fields: Fields) -> Managed:
-    """Nobody owns the fields any longer; who owns nothing has no entry."""
-    left = {owner: evolve(owned, fields=owned.fields - fields) for owner, owned in managed.items()}
-    return {owner: owned for owner, owned in left.items() if owned.fields}
+    """Remove the fields from all owners, and drop entries that become empty."""
+    remaining = {
+        owner: evolve(owned, fields=owned.fields - fields) for owner, owned in managed.items()
+    }
+    return {owner: owned for owner, owned in remaining.items() if owned.fields}
 
 
 def capped(managed: Managed) -> Managed:
-    """With the oldest updates of each version merged, as long as there are too many."""
+    """Merge the oldest Update entries of each API version while there are too many."""
     updates = [owner for owner in managed if owner.operation == UPDATE]
     updates.sort(key=lambda owner: (managed[owner].time, owner.manager, owner))
-    left, first = dict(managed), dict[str, Owner]()
-    over = len(updates) - MOST_UPDATERS
+    result, first = dict(managed), dict[str, Owner]()
+    excess = len(updates) - MOST_UPDATERS
     for owner in updates:
-        if over <= 0:
+        if excess <= 0:
             break
         version = owner.api_version
         if version not in first:
             first[version] = owner
             continue
         bucket = Owner(UPDATE, ANCIENT, version, "")
-        if bucket not in left:
-            left[bucket] = left.pop(first[version])
-        left[bucket] = evolve(left[owner], fields=left[owner].fields | left[bucket].fields)
-        del left[owner]
-        over -= 1
-    return left
+        if bucket not in result:
+            result[bucket] = result.pop(first[version])
+        result[bucket] = evolve(result[owner], fields=result[owner].fields | result[bucket].fields)
+        del result[owner]
+        excess -= 1
+    return result
 
 
 # -- objects --------------------------------------------------------------------------------------
 
 
 def owner_of(obj: dict[str, Any], operation: str, manager: str, subresource: str) -> Owner:
-    """Who writes this object."""
+    """Return the :class:`Owner` for a write of this object."""
     version = str(obj.get("apiVersion", "")) if operation == UPDATE else ""
     return Owner(operation, manager, version, subresource)
 
@@ -195,16 +203,17 @@ WRITTEN_EMPTY = frozenset(
         "source",
     }
 )
-"""Fields whose struct the server writes although it is empty (in Go it is no pointer).
+"""Struct fields that the server serializes even when empty, because they are not pointers in Go.
 
-The published schema does not tell.
+The published schema does not contain this information.
 """
 
 
 def as_written(obj: dict[str, Any], schema: Schema) -> dict[str, Any]:
-    """The object with what the server writes of every such object.
+    """Return the object with the fields that the server always serializes for its kind.
 
-    So nobody owns ``spec``, or ``replicas`` that were 0 all along, because they created the object.
+    As a result, creating an object does not make a manager the owner of ``spec``, or of a
+    ``replicas`` field that has always been 0.
     """
     return _as_written(obj, schema) if isinstance(schema, str) else obj
 
@@ -219,23 +228,24 @@ _NEVER_OMITTED: Mapping[str, tuple[str, ...]] = {
     ),
     "scheduling/v1/PriorityClass": ("value",),
 }
-"""By struct: fields that are written like required ones."""
+"""For each struct, the optional fields that are always serialized, like required ones."""
 
 
 @cache
 def _always(struct: str) -> tuple[tuple[str, str, Any], ...]:
-    """Of what a struct always says: the field's name, its struct or "", its value when empty."""
-    found: list[tuple[str, str, Any]] = []
+    """Return (name, struct or "", empty value) for each field that a struct always serializes."""
+    fields: list[tuple[str, str, Any]] = []
     for name, field in openapi.struct(struct).items():
-        is_there = name in WRITTEN_EMPTY or field.type == "core/v1/VolumeResourceRequirements"
-        is_there = is_there and struct != "core/v1/ReplicationControllerSpec"  # a pointer there
+        is_serialized = name in WRITTEN_EMPTY or field.type == "core/v1/VolumeResourceRequirements"
+        # A pointer in that struct.
+        is_serialized = is_serialized and struct != "core/v1/ReplicationControllerSpec"
         if name in unset(struct):
-            found.append((name, "", unset(struct)[name]))
-        elif is_there and "/" in field.type:
-            found.append((name, field.type, {}))
+            fields.append((name, "", unset(struct)[name]))
+        elif is_serialized and "/" in field.type:
+            fields.append((name, field.type, {}))
         elif field.required or name in _NEVER_OMITTED.get(struct, ()):
-            found.append((name, "", _ZEROS.get(field.type)))
-    return tuple(found)
+            fields.append((name, "", _ZEROS.get(field.type)))
+    return tuple(fields)
 
 
 def _as_written(obj: Any, struct: str) -> dict[str, Any]:
@@ -252,10 +262,10 @@ def _as_written(obj: Any, struct: str) -> dict[str, Any]:
 
 
 def _managed_by_now(live: dict[str, Any] | None, new: dict[str, Any], subresource: str) -> Managed:
-    """Who owned what before the update.
+    """Return the field ownership that an update starts from.
 
-    A client may write the managers itself, or have them dropped with ``[{}]``. One that does not
-    know them, and sends none, changes nothing; nor does anybody by way of a subresource.
+    A client may set ``managedFields`` itself, or clear it with ``[{}]``. Omitting it leaves it
+    unchanged, as does any write to a subresource.
     """
     if subresource:
         return managed_in(live or {})
@@ -267,7 +277,7 @@ def _entries(obj: dict[str, Any]) -> Any:
 
 
 def managed_in(obj: dict[str, Any]) -> Managed:
-    """Who owns what by a decoded object's ``managedFields``; nobody if an entry makes no sense."""
+    """Parse a decoded object's ``managedFields``; the result is empty if any entry is invalid."""
     managed: Managed = {}
     for entry in _entries(obj):
         tree: Any = entry.get("fieldsV1", {}) if isinstance(entry, dict) else None
@@ -284,7 +294,7 @@ def managed_in(obj: dict[str, Any]) -> Managed:
 
 
 def with_managed(obj: dict[str, Any], managed: Managed) -> dict[str, Any]:
-    """The object with these managers and no others."""
+    """Return the object with its ``managedFields`` replaced."""
     metadata = {
         key: item for key, item in (obj.get("metadata") or {}).items() if key != "managedFields"
     }
@@ -295,14 +305,14 @@ def with_managed(obj: dict[str, Any], managed: Managed) -> dict[str, Any]:
 
 
 def same_but_for_times(old: Any, new: Any) -> bool:
-    """Whether two typed objects differ only in when their managers came: that is not written."""
+    """Return whether two typed objects differ only in ``managedFields`` times (a no-op update)."""
     if evolve(new, metadata=evolve(new.metadata, rest=old.metadata.rest)) != old:
         return False
-    was, now = (
+    old_entries, new_entries = (
         frozenset(entry.discard("time") for entry in each.metadata.rest.get("managedFields") or ())
         for each in (old, new)
     )
-    return was == now
+    return old_entries == new_entries
 
 
 def _entry(owner: Owner, owned: Owned) -> dict[str, Any]:

@@ -1,8 +1,8 @@
-"""The end of a namespace: first it takes nothing new, then it is emptied, then it goes.
+"""Namespace deletion: a namespace is marked Terminating, then emptied, then removed.
 
-Models ``REST.Delete`` and ``FinalizeREST`` (pkg/registry/core/namespace/storage/storage.go). Rules
-of this file: ``spec.finalizers`` says who has to have cleaned up; the namespace controller of the
-control plane is one of them. Some namespaces never go.
+Models ``REST.Delete`` and ``FinalizeREST`` (pkg/registry/core/namespace/storage/storage.go).
+``spec.finalizers`` lists the controllers that must clean up first, including the control plane's
+namespace controller. The namespaces in ``IMMORTAL`` cannot be deleted.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ IMMORTAL = ("default", "kube-system", "kube-public")
 
 
 def delete_namespace(request: Delete, now: Moment, terms: Terms) -> Handler:
-    """Begin the end of a namespace, or finish it when nobody holds it any longer."""
+    """Mark a namespace as Terminating, or remove it if it is marked and has no finalizers left."""
     if request.key in IMMORTAL:
         return forbidden(Namespace.kind, request.key, "this namespace may not be deleted")
     return (
@@ -43,7 +43,7 @@ def delete_namespace(request: Delete, now: Moment, terms: Terms) -> Handler:
 
 
 def terminated(found: KeyValue, request: Delete, now: Moment) -> Prepared | Response:
-    """The transaction that marks the namespace or removes it, or why it cannot."""
+    """Return the transaction that marks or removes the namespace, or a response."""
     namespace: Namespace = found.value
     why = precondition_failed(found, request)
     if why is not None:
@@ -60,6 +60,9 @@ def terminated(found: KeyValue, request: Delete, now: Moment) -> Prepared | Resp
 
 
 def finalized(found: KeyValue, finalizers: tuple[str, ...]) -> Prepared | Response:
-    """The transaction that leaves these finalizers in the spec, and lets go what has none."""
+    """Return the transaction that sets ``spec.finalizers``, or a response.
+
+    A terminating namespace with no finalizers left is removed.
+    """
     namespace: Namespace = found.value
     return replaced(found, evolve(namespace, spec=evolve(namespace.spec, finalizers=finalizers)))

@@ -1,8 +1,8 @@
-"""What the query of a request says: options for lists, writes and deletions.
+"""Parsing and validation of list, write and delete options.
 
-Models ``ListOptions``, ``CreateOptions`` and their relatives (apimachinery/pkg/apis/meta/v1) with
-their validation. Rules of this file: an option that makes no sense raises
-:class:`~wavetank.model.apiserver.reading.Unreadable` or :class:`Refused`, which the server answers.
+Models ``ListOptions``, ``CreateOptions`` and related types (apimachinery/pkg/apis/meta/v1) and
+their validation. A bad option raises :class:`~wavetank.model.apiserver.reading.Unreadable` or
+:class:`Refused`, which the server turns into an error response.
 """
 
 from __future__ import annotations
@@ -39,9 +39,9 @@ _MATCHES = ("", EXACT, NOT_OLDER)
 
 
 class Refused(ValueError):
-    """Options that are not valid: 422 for ``causes``; ``kind``: of the options.
+    """Error for invalid options of the type ``kind``, with the validation errors ``causes``.
 
-    ``answer``: what the client is told.
+    ``answer`` is the 422 response for the client.
     """
 
     def __init__(self, kind: str, *causes: Cause) -> None:
@@ -51,15 +51,15 @@ class Refused(ValueError):
 
 
 def query_of(text: str) -> Mapping[str, str]:
-    """The parameters of a query; the first of several with one name counts."""
-    found: dict[str, str] = {}
+    """Parse a query string. If a parameter is repeated, the first value wins."""
+    parameters: dict[str, str] = {}
     for key, value in parse_qsl(text, keep_blank_values=True):
-        found.setdefault(key, value)
-    return found
+        parameters.setdefault(key, value)
+    return parameters
 
 
 def number_in(query: Mapping[str, str], key: str) -> int | None:
-    """A whole number of the query, None when it is not there. Raises :class:`Unreadable`."""
+    """Return an integer query parameter, or None if it is absent. Raises :class:`Unreadable`."""
     text = query.get(key)
     if text is None:
         return None
@@ -69,14 +69,15 @@ def number_in(query: Mapping[str, str], key: str) -> int | None:
 
 
 def flag_in(query: Mapping[str, str], key: str) -> bool:
-    """Whether the query asks for something. Anything but false and 0 does."""
+    """Return a boolean query parameter. Any value other than "false" and "0" is true."""
     return query.get(key, "false").lower() not in ("false", "0")
 
 
 def version_of(text: Any, field: str, code: int = 400) -> int:
-    """A resourceVersion as a number, 0 for none. Raises :class:`Unreadable` with the code.
+    """Parse a resourceVersion; return 0 if it is unset. Raises :class:`Unreadable` with ``code``.
 
-    Only a list knows what to answer to one that is no number: all others say 500.
+    Only a list responds to a non-numeric resourceVersion with 400; all other verbs respond with
+    500.
     """
     if text in (None, ""):
         return 0
@@ -86,21 +87,23 @@ def version_of(text: Any, field: str, code: int = 400) -> int:
 
 
 def is_version(text: Any) -> bool:
-    """Whether this can be the resourceVersion of anything."""
+    """Return whether the value is a well-formed resourceVersion."""
     return isinstance(text, str) and bool(re.fullmatch("[0-9]{1,20}", text)) and int(text) < 2**64
 
 
 _OF_NOTHING = -1
-"""A version that no object has: what a precondition says that is no version."""
+"""A version that matches no object; stands for a malformed resourceVersion in a precondition."""
 
 
 @frozen
 class ListOptions:
-    """What of a collection is asked for, and how new it has to be.
+    """The options of a list request.
 
-    ``selecting``: which objects. ``limit``: how many at most, 0 for all. ``start``: the key after
-    which to go on. ``version``: the resourceVersion that was asked for, None for the newest there
-    is. ``match``: Exact or NotOlderThan.
+    - ``selecting``: the label and field selectors.
+    - ``limit``: the maximum number of items, or 0 for no limit.
+    - ``start``: the key after which to continue.
+    - ``version``: the requested resourceVersion, or None for the most recent.
+    - ``match``: Exact or NotOlderThan.
     """
 
     selecting: Selecting = EVERYTHING
@@ -111,7 +114,7 @@ class ListOptions:
 
 
 def selecting_in(query: Mapping[str, str], route: Route) -> Selecting:
-    """The selectors of the query of a list or a watch. Raises :class:`Unreadable`."""
+    """Parse the selectors in the query of a list or watch. Raises :class:`Unreadable`."""
     for key in ("limit", "timeoutSeconds"):
         number_in(query, key)
     try:
@@ -121,10 +124,10 @@ def selecting_in(query: Mapping[str, str], route: Route) -> Selecting:
         raise Unreadable(str(error)) from None
 
 
-def _refuse(kind: str, wrong: Mapping[Cause, object]) -> None:
-    """Raises :class:`Refused` with those of the causes that are so."""
-    if any(wrong.values()):
-        raise Refused(kind, *(cause for cause, is_so in wrong.items() if is_so))
+def _refuse(kind: str, checks: Mapping[Cause, object]) -> None:
+    """Raise :class:`Refused` with the causes that map to a true value, if there are any."""
+    if any(checks.values()):
+        raise Refused(kind, *(cause for cause, applies in checks.items() if applies))
 
 
 _MATCH, _INITIAL = "resourceVersionMatch", "sendInitialEvents"
@@ -132,19 +135,23 @@ _WITH_TOKEN = Cause(_MATCH, FORBIDDEN, "is forbidden together with continue")
 
 
 def list_options(query: Mapping[str, str], route: Route) -> ListOptions:
-    """The options of a list. Raises :class:`Unreadable` and :class:`Refused`."""
+    """Parse the options of a list. Raises :class:`Unreadable` or :class:`Refused`."""
     selecting = selecting_in(query, route)
     limit = max(number_in(query, "limit") or 0, 0)
-    said, match, token = (query.get(key, "") for key in ("resourceVersion", _MATCH, "continue"))
-    wrong = {
+    version_text, match, token = (
+        query.get(key, "") for key in ("resourceVersion", _MATCH, "continue")
+    )
+    checks = {
         _WITH_TOKEN: match and token,
-        Cause(_MATCH, FORBIDDEN, "is forbidden unless resourceVersion is"): match and not said,
+        Cause(_MATCH, FORBIDDEN, "is forbidden unless resourceVersion is"): match
+        and not version_text,
         Cause(_MATCH, NOT_SUPPORTED, f"expected {EXACT} or {NOT_OLDER}"): match not in _MATCHES,
-        Cause(_MATCH, FORBIDDEN, "Exact is forbidden for version 0"): (match, said) == (EXACT, "0"),
+        Cause(_MATCH, FORBIDDEN, "Exact is forbidden for version 0"): (match, version_text)
+        == (EXACT, "0"),
         Cause(_INITIAL, FORBIDDEN, "is for watches"): _INITIAL in query,
     }
-    _refuse("ListOptions", wrong)
-    version = version_of(said, "resourceVersion") if said else None
+    _refuse("ListOptions", checks)
+    version = version_of(version_text, "resourceVersion") if version_text else None
     if token:
         if version:
             raise Unreadable("specifying resource version is not allowed when using continue")
@@ -156,24 +163,24 @@ def list_options(query: Mapping[str, str], route: Route) -> ListOptions:
 
 
 def wants_initial_events(query: Mapping[str, str]) -> bool | None:
-    """Whether a watch is to be told what is there first; None when it does not say.
+    """Return a watch's ``sendInitialEvents`` option, or None if it is unset.
 
     Raises :class:`Refused`.
     """
-    match, says = query.get(_MATCH, ""), _INITIAL in query
-    wrong = {
+    match, is_set = query.get(_MATCH, ""), _INITIAL in query
+    checks = {
         Cause(_MATCH, FORBIDDEN, f"is forbidden for a watch without {_INITIAL}"): match
-        and not says,
-        Cause(_MATCH, FORBIDDEN, f"{_INITIAL} needs {NOT_OLDER}"): says and match != NOT_OLDER,
+        and not is_set,
+        Cause(_MATCH, FORBIDDEN, f"{_INITIAL} needs {NOT_OLDER}"): is_set and match != NOT_OLDER,
         Cause(_MATCH, NOT_SUPPORTED, f"expected {NOT_OLDER}"): match not in ("", NOT_OLDER),
         _WITH_TOKEN: match and query.get("continue"),
     }
-    _refuse("ListOptions", wrong)
-    return flag_in(query, _INITIAL) if says else None
+    _refuse("ListOptions", checks)
+    return flag_in(query, _INITIAL) if is_set else None
 
 
 def token_of(revision: int, start: str) -> str:
-    """What a client hands back to go on with a list at its revision, after the key ``start``."""
+    """Return the continue token that resumes a list at ``revision``, after the key ``start``."""
     return f"{revision}.{start.encode().hex()}"
 
 
@@ -193,10 +200,10 @@ _LONGEST_MANAGER = 128
 
 
 def check_write_options(method: str, query: Mapping[str, str], *, applies: bool) -> None:
-    """Whether the options of a POST, PUT or PATCH are valid; ``applies``: from the server side.
+    """Validate the options of a POST, PUT or PATCH; ``applies`` is true for server-side apply.
 
-    Models ``ValidatePatchOptions`` and its relatives (apimachinery/pkg/apis/meta/v1/validation).
-    Raises :class:`Refused`.
+    Models ``ValidatePatchOptions`` and related functions
+    (apimachinery/pkg/apis/meta/v1/validation). Raises :class:`Refused`.
     """
     causes = []
     manager = query.get("fieldManager", "")
@@ -205,16 +212,16 @@ def check_write_options(method: str, query: Mapping[str, str], *, applies: bool)
     if applies and not manager:
         causes.append(Cause("fieldManager", REQUIRED, "is required for apply patch"))
     if len(manager.encode()) > _LONGEST_MANAGER:
-        what = f"may not be more than {_LONGEST_MANAGER} bytes"
-        causes.append(Cause("fieldManager", TOO_LONG, what))
+        message = f"may not be more than {_LONGEST_MANAGER} bytes"
+        causes.append(Cause("fieldManager", TOO_LONG, message))
     if not manager.isprintable():
         causes.append(Cause("fieldManager", INVALID, "should only contain printable characters"))
     if query.get("dryRun", "All") != "All":
         causes.append(_NO_DRY_RUN)
     validation = query.get("fieldValidation", "")
     if validation not in ("", "Ignore", "Warn", "Strict"):
-        what = f"expected Ignore, Warn or Strict, found {validation[:40]!r}"
-        causes.append(Cause("fieldValidation", NOT_SUPPORTED, what))
+        message = f"expected Ignore, Warn or Strict, found {validation[:40]!r}"
+        causes.append(Cause("fieldValidation", NOT_SUPPORTED, message))
     if causes:
         raise Refused(_OPTIONS_OF[method], *causes)
 
@@ -224,11 +231,14 @@ _NO_DRY_RUN = Cause("dryRun", NOT_SUPPORTED, "expected All")
 
 @frozen
 class DeleteOptions:
-    """How something is to be deleted, as :class:`~wavetank.model.apiserver.requests.Delete` says.
+    """The options of a delete request; see :class:`~wavetank.model.apiserver.requests.Delete`.
 
-    ``grace``: in seconds. ``propagation``: None for the kind's own. ``uid``, ``version``: of the
-    object that is meant. ``dry_run``: nothing is written. ``cascades``: the client has said
-    ``orphanDependents: false``, and is told by a 202 that the object is still there.
+    - ``grace``: the grace period in seconds.
+    - ``propagation``: the propagation policy, or None for the kind's default.
+    - ``uid``, ``version``: the UID and resourceVersion preconditions.
+    - ``dry_run``: whether to skip the write.
+    - ``cascades``: the client sent ``orphanDependents: false``, and gets a 202 response if the
+      object still exists.
     """
 
     grace: int | None
@@ -240,7 +250,7 @@ class DeleteOptions:
 
 
 def delete_options(query: Mapping[str, str], body: Any) -> DeleteOptions:
-    """The options of a deletion: its body, or its query. Raises ``Unreadable`` and ``Refused``."""
+    """Parse delete options from the body, else the query. Raises ``Unreadable`` or ``Refused``."""
     if body is None:
         body = {"propagationPolicy": query.get("propagationPolicy"), "preconditions": dict(query)}
         body["gracePeriodSeconds"] = number_in(query, "gracePeriodSeconds")
@@ -252,15 +262,15 @@ def delete_options(query: Mapping[str, str], body: Any) -> DeleteOptions:
         raise Unreadable("expected DeleteOptions", 500)
     grace, policy = _field(body, "gracePeriodSeconds", int), _field(body, "propagationPolicy", str)
     orphan, dry_run = _field(body, "orphanDependents", bool), _field(body, "dryRun", list) or ()
-    wanted = _field(body, "preconditions", dict) or {}
-    uid, version = _field(wanted, "uid", str), _field(wanted, "resourceVersion", str)
+    preconditions = _field(body, "preconditions", dict) or {}
+    uid, version = _field(preconditions, "uid", str), _field(preconditions, "resourceVersion", str)
     at, known = "propagationPolicy", ", ".join(_POLICIES)
-    wrong = {
+    checks = {
         Cause(at, INVALID, "cannot be set beside orphanDependents"): None not in (orphan, policy),
         Cause(at, NOT_SUPPORTED, f"expected one of {known}"): policy not in (None, *_POLICIES),
         _NO_DRY_RUN: any(each != "All" for each in dry_run),
     }
-    _refuse("DeleteOptions", wrong)
+    _refuse("DeleteOptions", checks)
     if orphan is not None:
         policy = "Orphan" if orphan else "Background"
     if version is not None:
@@ -269,7 +279,7 @@ def delete_options(query: Mapping[str, str], body: Any) -> DeleteOptions:
 
 
 def _field(data: dict[str, Any], key: str, expected: type) -> Any:
-    """None where it is not said. Of another type it is an error that the server takes on itself."""
+    """Return a field's value, or None if it is unset. A value of the wrong type is a 500 error."""
     value = data.get(key)
     if value is not None and type(value) is not expected:
         raise Unreadable(f"DeleteOptions: {key}: expected a value of type {expected.__name__}", 500)

@@ -1,9 +1,9 @@
-"""Patches: what a PATCH request makes of an object.
+"""PATCH requests: dispatch by patch type, and JSON merge patch.
 
-Models ``patchResource`` (apiserver/pkg/endpoints/handlers/patch.go), all but server-side apply,
-which is in ``apply.py``. Rules of this file: objects are JSON data, as a client sees them; nobody's
-data is changed, and a result shares nothing with what went in. What comes out may be no object of
-the kind any more: whoever decodes it answers ``patched_to_nonsense``.
+Models ``patchResource`` (apiserver/pkg/endpoints/handlers/patch.go), except for server-side apply,
+which is in ``apply.py``. Objects are JSON data as a client sees them. Inputs are never modified,
+and a result shares no data with them. The result may no longer be a valid object of the kind; the
+caller that decodes it reports that with ``patched_to_nonsense``.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ APPLY_PATCH = "application/apply-patch+yaml"
 def patched(
     data: dict[str, Any], patch: Any, content_type: str, struct: str | None
 ) -> dict[str, Any]:
-    """The object with a patch of that content type applied. Raises :class:`Unpatchable`.
+    """Apply a patch of the given content type to the object. Raises :class:`Unpatchable`.
 
-    ``struct``: the kind's name in the schema's tables, None for a custom resource, which takes no
-    strategic merge patches.
+    ``struct`` is the kind's name in the schema tables, or None for a custom resource, which does
+    not support strategic merge patches.
     """
     check_depth(patch)
     media_type = content_type.partition(";")[0].strip()
@@ -41,12 +41,12 @@ def patched(
 
 
 def patch_types(*, is_custom: bool) -> tuple[str, ...]:
-    """The content types of the patches that a kind takes."""
+    """Return the patch content types that a kind accepts."""
     return (JSON_PATCH, MERGE_PATCH, *(() if is_custom else (STRATEGIC_MERGE_PATCH,)), APPLY_PATCH)
 
 
 def patched_to_nonsense(why: str) -> Unpatchable:
-    """It applies, and what comes out is no object of the kind."""
+    """Return the error for a patch whose result cannot be decoded as an object of the kind."""
     cause = Cause("patch", INVALID, why)
     return Unpatchable(
         422, "Invalid", why, f' "" is invalid: patch: Invalid value: {why}', (cause,)
@@ -54,9 +54,10 @@ def patched_to_nonsense(why: str) -> Unpatchable:
 
 
 def merge_patch(data: dict[str, Any], patch: Any) -> dict[str, Any]:
-    """The object with the patch merged into it: null deletes, lists are replaced.
+    """Apply a JSON merge patch: null deletes a field, and lists are replaced.
 
-    RFC 7386 as evanphx/json-patch, version 4, does it: also within new lists no field is null.
+    Follows RFC 7386 as implemented by evanphx/json-patch version 4, which also drops null fields
+    inside new lists.
     """
     if not isinstance(patch, dict):
         raise malformed("Invalid JSON Patch")
@@ -67,19 +68,19 @@ def merge_patch(data: dict[str, Any], patch: Any) -> dict[str, Any]:
 
 def _merge(into: dict[str, Any], patch: dict[str, Any]) -> None:
     for key, value in patch.items():
-        has = into.get(key)
+        existing = into.get(key)
         if value is None:
             into.pop(key, None)
-        elif not isinstance(has, dict):
+        elif not isinstance(existing, dict):
             into[key] = without_nulls(value)
         elif isinstance(value, dict):
-            _merge(has, value)
+            _merge(existing, value)
         else:
             into[key] = copied(value)
 
 
 def without_nulls(value: Any) -> Any:
-    """A copy without fields that are null."""
+    """Return a deep copy without null fields."""
     if isinstance(value, dict):
         return {key: without_nulls(item) for key, item in value.items() if item is not None}
     if isinstance(value, list):

@@ -1,8 +1,8 @@
-"""Parts of a pod that are written at an address of their own: who debugs it, what it may use.
+"""The pod subresources ``ephemeralcontainers`` and ``resize``.
 
 Models ``EphemeralContainersREST`` and ``ResizeREST`` (pkg/registry/core/pod/storage/storage.go).
-Rules of this file: of what is sent only the part counts, and the managers of its fields; what the
-part may become stands with the pod (``ephemeral_containers``, ``resizing``).
+Only the subresource's fields and ``managedFields`` are taken from the request. The validation rules
+are defined with the Pod type (``ephemeral_containers``, ``resizing``).
 """
 
 from __future__ import annotations
@@ -32,8 +32,12 @@ from wavetank.model.evolve import evolve
 
 @frozen
 class Part:
-    """A part: ``taken(pod, wanted)`` is the pod with only that changed, ``refused(old, new)`` what
-    is wrong with it. ``not_mirrored``: why a pod that its node runs from a file has none."""
+    """The update strategy of a pod subresource.
+
+    - ``taken(pod, wanted)``: returns the pod with only the subresource's fields changed.
+    - ``refused(old, new)``: yields the validation errors.
+    - ``not_mirrored``: the error message for static pods, which do not support the subresource.
+    """
 
     taken: Callable[[Pod, Pod], Pod]
     refused: Callable[[Pod, Pod], Iterator[Cause]]
@@ -48,11 +52,11 @@ PARTS: Mapping[str, Part] = {
     ),
     "resize": Part(resized, resize_change, "static pods cannot be resized"),
 }
-"""By subresource."""
+"""Update strategies by subresource name."""
 
 
 def with_part(found: KeyValue, wanted: Pod, subresource: str, terms: Terms) -> Prepared | Response:
-    """The transaction that changes that part of the pod, or why it cannot be."""
+    """Return the transaction that updates the pod through the subresource, or a response."""
     pod: Pod = found.value
     part = PARTS[subresource]
     changed = part.taken(pod, wanted)
@@ -74,7 +78,7 @@ def with_part(found: KeyValue, wanted: Pod, subresource: str, terms: Terms) -> P
 
 
 def _with_managers_of(pod: Pod, wanted: Pod) -> ObjectMeta:
-    """The pod's metadata, with who owns which field as the other one has it."""
+    """Return the pod's metadata with the ``managedFields`` of ``wanted``."""
     rest = pod.metadata.rest.discard("managedFields")
     managers = wanted.metadata.rest.get("managedFields")
     if managers:

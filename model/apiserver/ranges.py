@@ -1,11 +1,11 @@
-"""Ranges of which the API server gives one number after the other: addresses, and ports of nodes.
+"""Allocators for Service cluster IPs and node ports.
 
-Models the allocators of pkg/registry/core/service: a range is one object in etcd, written when
-something of it is given out or back, before the Service itself is written; so an API server that
-dies in between leaves an address that nobody has. Current releases keep an IPAddress for each
-address that is given; it is written together with its range, for API servers that are not upgraded
-yet look at the range alone. Rules of this file: a range is gone through in order, so that what was
-given back is not given again soon (the real one draws).
+Models the allocators of pkg/registry/core/service. Each range is one object in etcd, written on
+every allocation and release, before the Service itself is written. An API server that crashes
+between the two writes leaks the address. Current releases also keep an IPAddress object for each
+allocated address. It is written together with the range, because API servers that are not yet
+upgraded read only the range. The model allocates sequentially, so a released value is not reused
+soon; the real allocator picks at random.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 ADDRESSES: dict[str, str] = {"IPv4": "serviceips", "IPv6": "secondaryserviceips"}
-"""By family: the name of the range of its addresses."""
+"""The name of the cluster IP range of each IP family."""
 PORTS = "servicenodeports"
-"""30000 to 32767."""
+"""The name of the node port range, 30000 to 32767."""
 NETWORKS: dict[str, str] = {"IPv4": "10.0.0.0/24", "IPv6": "fd00:10:96::/112"}
-"""By family: the network of which Services have their addresses."""
+"""The Service CIDR of each IP family."""
 
 NODE_PORTS = range(30000, 32768)
 _BANDS = {
@@ -43,16 +43,20 @@ _BANDS = {
     ADDRESSES["IPv6"]: (range(2, 65536), 257),
     PORTS: (NODE_PORTS, 30086),
 }
-"""What is chosen from, and where its upper band begins: the lower one is left to those who ask for
-a number, as long as there are others (KEP-3070, KEP-3668)."""
+"""For each range, the values to allocate from and the start of the upper band.
+
+The lower band is kept for explicit requests until the upper band is exhausted (KEP-3070, KEP-3668).
+"""
 
 
 @frozen
 class RangeAllocation:
-    """What was given of a range (core/v1 ``RangeAllocation``).
+    """The allocation state of a range (core/v1 ``RangeAllocation``).
 
-    ``metadata``: its name says which range. ``given``: numbers, ascending. ``last``: the one that
-    was chosen last, 0 for none. ``rest``: nothing yet.
+    - ``metadata``: its name identifies the range.
+    - ``given``: the allocated numbers, ascending.
+    - ``last``: the number most recently chosen by the allocator, or 0.
+    - ``rest``: unused.
     """
 
     kind: ClassVar[str] = "RangeAllocation"
@@ -64,7 +68,7 @@ class RangeAllocation:
 
 
 def number_of(address: str, family: str) -> int | None:
-    """Which address of its network it is; None for one that is not given out there."""
+    """Return the address's offset in the Service CIDR, or None if it is not allocatable there."""
     network = ip_network(NETWORKS[family])
     try:
         number = int(ip_address(address)) - int(network.network_address)
@@ -74,15 +78,17 @@ def number_of(address: str, family: str) -> int | None:
 
 
 def address_at(number: int, family: str) -> str:
-    """That address of its network."""
+    """Return the address at this offset in the Service CIDR."""
     return str(ip_network(NETWORKS[family]).network_address + number)
 
 
 @frozen
 class Holder:
-    """The Service for whose address an IPAddress is kept.
+    """The Service that an IPAddress object refers to.
 
-    ``family``: of the address. ``namespace``, ``name``: of the Service. ``since``: in seconds.
+    - ``family``: the IP family of the address.
+    - ``namespace``, ``name``: the Service's namespace and name.
+    - ``since``: the creation time, in seconds.
     """
 
     family: str
@@ -91,14 +97,14 @@ class Holder:
     since: int
 
     def key(self, number: int) -> str:
-        """The key of the IPAddress of this number."""
+        """Return the etcd key of the IPAddress at this offset."""
         return store_key(IPAddress.kind, address_at(number, self.family))
 
 
 def is_mirrored() -> bool:
-    """Whether an address that has an IPAddress is taken from its range as well.
+    """Return whether an address with an IPAddress object is also allocated in the range.
 
-    ``DisableAllocatorDualWrite`` turns it off (KEP-1880).
+    ``DisableAllocatorDualWrite`` turns this off (KEP-1880).
     """
     return True
 
@@ -108,13 +114,13 @@ def _has_objects_alone(holder: Holder | None) -> bool:
 
 
 def take(range_: str, wanted: int | None, holder: Holder | None = None) -> Part:
-    """Take this number of a range, or for None one that is free.
+    """Allocate the number ``wanted`` from a range, or any free number if it is None.
 
-    Gives the number; None when it is taken already, or when the range has nothing left.
+    Return the number, or None if it is already allocated or the range is full.
     """
-    alone = _has_objects_alone(holder)
+    objects_only = _has_objects_alone(holder)
     while True:
-        found = None if alone else (yield from read(store_key(RangeAllocation.kind, range_)))
+        found = None if objects_only else (yield from read(store_key(RangeAllocation.kind, range_)))
         before = RangeAllocation(ObjectMeta(range_, "")) if found is None else found.value
         for number in _in_order(before) if wanted is None else (wanted,):
             if number not in before.given and not (
@@ -127,20 +133,22 @@ def take(range_: str, wanted: int | None, holder: Holder | None = None) -> Part:
         if holder is not None:
             writes = (Put(holder.key(number), _ip_address(number, holder, (yield NewUid()))),)
         last = number if wanted is None else before.last
-        now = evolve(before, given=tuple(sorted((*before.given, number))), last=last)
-        if (yield from (_made(writes) if alone else _keep(range_, found, now, writes))):
+        after = evolve(before, given=tuple(sorted((*before.given, number))), last=last)
+        if (yield from (_made(writes) if objects_only else _keep(range_, found, after, writes))):
             return number
 
 
 def _in_order(before: RangeAllocation) -> Iterator[int]:
-    """The upper band, round from the number that was chosen last; then the lower one."""
-    every, upper = _BANDS[before.metadata.name]
+    """Return the candidates: the upper band, wrapping around after ``last``, then the lower
+    band.
+    """
+    numbers, upper = _BANDS[before.metadata.name]
     start = max(before.last + 1, upper)
-    return chain(range(start, every.stop), range(upper, start), every)
+    return chain(range(start, numbers.stop), range(upper, start), numbers)
 
 
 def is_taken(range_: str, number: int) -> Part:
-    """Whether somebody has this number."""
+    """Return whether the number is allocated."""
     found = yield from read(store_key(RangeAllocation.kind, range_))
     return found is not None and number in found.value.given
 
@@ -162,41 +170,41 @@ def _ip_address(number: int, holder: Holder, uid: Any) -> IPAddress:
 
 
 def put_back(range_: str, number: int, holder: Holder | None = None) -> Part:
-    """Give a number of a range back, if somebody has it."""
-    gone = () if holder is None else (DeleteRange(holder.key(number)),)
+    """Release a number of a range, if it is allocated."""
+    deletes = () if holder is None else (DeleteRange(holder.key(number)),)
     if _has_objects_alone(holder):
-        yield Txn((), gone)
+        yield Txn((), deletes)
         return None
     while True:
         found = yield from read(store_key(RangeAllocation.kind, range_))
         if found is None or number not in found.value.given:
             return None
-        left = tuple(each for each in found.value.given if each != number)
-        if (yield from _keep(range_, found, evolve(found.value, given=left), gone)):
+        remaining = tuple(each for each in found.value.given if each != number)
+        if (yield from _keep(range_, found, evolve(found.value, given=remaining), deletes)):
             return None
 
 
 def _made(writes: tuple[Put, ...]) -> Part:
-    """Write objects that are new; False when one of them is there by now."""
+    """Create the objects in one transaction; return False if any of them already exists."""
     result: TxnReply = yield Txn(tuple(Compare(w.key, "mod_revision", 0) for w in writes), writes)
     return result.succeeded
 
 
-def _keep(range_: str, found: KeyValue | None, now: RangeAllocation, writes: Any) -> Part:
-    """Write what is given of the range now; False when somebody else was faster."""
+def _keep(range_: str, found: KeyValue | None, allocation: RangeAllocation, writes: Any) -> Part:
+    """Write the range's new state; return False if another writer changed the range first."""
     key = store_key(RangeAllocation.kind, range_)
-    still = Compare(key, "mod_revision", 0 if found is None else found.mod_revision)
-    result: TxnReply = yield Txn((still,), (Put(key, now), *writes), (Range(key),))
+    unchanged = Compare(key, "mod_revision", 0 if found is None else found.mod_revision)
+    result: TxnReply = yield Txn((unchanged,), (Put(key, allocation), *writes), (Range(key),))
     return result.succeeded
 
 
 def rewritten(request: Update) -> Handler:
-    """A range as a repair loop wants it, which is part of the API server: taken as it is."""
-    now, version = request.obj, request.resource_version
+    """Update a range for a repair loop, which is part of the API server and skips validation."""
+    allocation, version = request.obj, request.resource_version
 
     def decide(found: KeyValue) -> Prepared | Response:
         if version not in (None, found.mod_revision):
-            return conflict(now.kind, key_of(now), "it has changed")
-        return put_over(found, now)
+            return conflict(allocation.kind, key_of(allocation), "it has changed")
+        return put_over(found, allocation)
 
-    return guaranteed_update(now.kind, key_of(now), decide)
+    return guaranteed_update(allocation.kind, key_of(allocation), decide)

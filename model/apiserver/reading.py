@@ -1,8 +1,8 @@
-"""The body of a request: JSON text to data, and data to an object of the kind that is asked for.
+"""Request body decoding: JSON text to data, and data to an object of the requested kind.
 
-Models the decoding of apimachinery's serializers, and ``fieldValidation``. Rules of this file: what
-cannot be read raises :class:`Unreadable`, which the server answers; a field that Kubernetes does
-not know is dropped, as the real server does, and told where the client wants to hear it.
+Models the decoding in apimachinery's serializers, and ``fieldValidation``. An undecodable body
+raises :class:`Unreadable`, which the server turns into an error response. As in the real API
+server, unknown fields are dropped, and reported according to ``fieldValidation``.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ from wavetank.model.apiserver.spelling import as_kept
 from wavetank.model.evolve import evolve
 
 MOST = 3 * 1024 * 1024
-"""Characters of a body (the real limit is 3 MiB)."""
+"""Maximum size of a request body, in characters (the real limit is 3 MiB)."""
 
 
 class Unreadable(ValueError):
-    """The body is nothing that the server can take; the text says why. ``code``: of the answer."""
+    """Error for a request that the server cannot decode. ``code`` is the HTTP status code."""
 
     def __init__(self, message: str, code: int = 400) -> None:
         super().__init__(message)
@@ -38,7 +38,7 @@ class Unreadable(ValueError):
 
 
 def parse(text: str) -> Any:
-    """JSON data from text. Raises :class:`Unreadable`."""
+    """Parse JSON text. Raises :class:`Unreadable`."""
     if len(text) > MOST:
         raise Unreadable(f"Request entity too large: limit is {MOST}", 413)
     try:
@@ -50,16 +50,16 @@ def parse(text: str) -> Any:
 def read_object(
     data: Any, route: Route, unknown: str = "Warn", text: str = ""
 ) -> tuple[Any, tuple[str, ...]]:
-    """The object in the data, and warnings. Raises :class:`Unreadable`.
+    """Decode the object in the data; return it and any warnings. Raises :class:`Unreadable`.
 
-    ``unknown``: what is done with fields that the kind does not have: Ignore, Warn or Strict;
-    ``text``: what the data was read from, if fields that it gives twice count too.
+    ``unknown`` is the handling of unknown fields: Ignore, Warn or Strict. ``text`` is the raw body;
+    if given, duplicate fields are reported too.
     """
     if not isinstance(data, dict):
         raise Unreadable("expected an object with apiVersion, kind and metadata")
     row = route.row
     head = {"apiVersion": route.api_version, "kind": row.kind}
-    data = data | {key: usual for key, usual in head.items() if data.get(key) in (None, "")}
+    data = data | {key: default for key, default in head.items() if data.get(key) in (None, "")}
     if data.get("metadata") is None:
         data["metadata"] = {}
     if data["apiVersion"] != route.api_version:
@@ -74,14 +74,14 @@ def read_object(
         warnings += [f'duplicate field "{path}"' for path in repeated_keys(text)]
     unfit = f'{row.kind} in version "{row.version}" cannot be handled as a {row.kind}'
     name = struct_of_row(row, route.api_version)
-    strange: tuple[str, ...] = ()
+    unknown_paths: tuple[str, ...] = ()
     if row.schema is not None:
-        data["metadata"], strange = as_struct(data["metadata"], _METADATA, unfit, "metadata")
-        data, more = schemas.read(data, row.schema)
-        strange += more
+        data["metadata"], unknown_paths = as_struct(data["metadata"], _METADATA, unfit, "metadata")
+        data, pruned = schemas.read(data, row.schema)
+        unknown_paths += pruned
     elif name is not None:
-        data, strange = as_struct(data, name, unfit)
-    warnings += [f'unknown field "{path}"' for path in strange]
+        data, unknown_paths = as_struct(data, name, unfit)
+    warnings += [f'unknown field "{path}"' for path in unknown_paths]
     if warnings and unknown == "Strict":
         raise Unreadable(f"strict decoding error: {', '.join(warnings)}")
     try:
@@ -95,27 +95,27 @@ def read_object(
 
 
 def as_struct(data: Any, name: str, unfit: str, path: str = "") -> tuple[Any, tuple[str, ...]]:
-    """What a struct of this name keeps of the data, and the paths of fields that it has not.
+    """Return the data pruned to the named struct, and the paths of the unknown fields.
 
-    Raises :class:`Unreadable`, which begins with ``unfit``.
+    Raises :class:`Unreadable` with a message that starts with ``unfit``.
     """
-    data, strange = _walk(data, name, _said), []
+    data, unknown_paths = _walk(data, name, _said), []
     for cause in check(data, name, path, strict=False):
         if cause.reason != UNKNOWN:
             raise Unreadable(f"{unfit}: {cause.field}: {cause.message}")
-        strange.append(cause.field)
-    return _walk(data, name, _known) if strange else data, tuple(strange)
+        unknown_paths.append(cause.field)
+    return _walk(data, name, _known) if unknown_paths else data, tuple(unknown_paths)
 
 
 _METADATA = "meta/v1/ObjectMeta"
 _FOR_NULL = {"string": "", "quantity": "0"}
-"""What null is in a list or a map, by type."""
+"""The value that null decodes to in a list or map, by element type."""
 
 Fields = Callable[[dict[str, Any], str], Iterator[tuple[str, Any]]]
 
 
 def _walk(data: Any, type: str, fields: Fields) -> Any:
-    """The data with those fields of each struct that ``fields`` lets through."""
+    """Return the data with each struct reduced to the fields that ``fields`` yields."""
     inner = type[2:]
     if type.startswith("[]"):
         return [_walk(item, inner, fields) for item in data] if isinstance(data, list) else data
@@ -135,19 +135,19 @@ def _walk(data: Any, type: str, fields: Fields) -> Any:
 
 
 def _said(data: dict[str, Any], name: str) -> Iterator[tuple[str, Any]]:
-    """Fields that Kubernetes would write too, and those that it does not know."""
-    known, nothing = struct(name), unset(name)
+    """Yield the fields that Kubernetes would also serialize, and the unknown fields."""
+    known, unset_values = struct(name), unset(name)
     for key, value in data.items():
         field = known.get(key)
-        if key in nothing and same_json(None if value == [] else value, nothing[key]):
+        if key in unset_values and same_json(None if value == [] else value, unset_values[key]):
             continue
-        if (key, value) == ("managedFields", []):  # which drops them, as one empty entry does
+        if (key, value) == ("managedFields", []):  # clears managedFields, like [{}]
             yield key, [{}]
         elif field is None or is_written(value, name, key, field):
             yield key, value
 
 
 def _known(data: dict[str, Any], name: str) -> Iterator[tuple[str, Any]]:
-    """Fields that the struct has."""
+    """Yield the fields that the struct defines."""
     known = struct(name)
     return ((key, value) for key, value in data.items() if key in known)

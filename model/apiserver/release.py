@@ -1,7 +1,7 @@
-"""What differs between releases of Kubernetes, as one value.
+"""Behavioural differences between Kubernetes releases, collected in one value.
 
-Rules of this file: a field says what is done, not in which release; the default is the current one.
-:data:`V1_20` is there to hold the API server against recordings of that release.
+Each field names a behaviour, not a release, and defaults to the current release. :data:`V1_20`
+exists to compare the API server with recordings of that release.
 """
 
 from __future__ import annotations
@@ -11,30 +11,34 @@ from attrs import frozen
 
 @frozen
 class Release:
-    """How one release of the API server behaves where others behave otherwise.
+    """The version-specific behaviour of an API server release.
 
-    ``name``: ``1.20``. ``serves_old_versions``: API versions are served that are gone today.
-    ``uncounted``: kinds whose changes it does not count (no ``metadata.generation``).
-    ``writes_no_creation_time``: metadata within an object says ``creationTimestamp: null``.
-    ``job_labels``: the prefixes before ``controller-uid`` and ``job-name`` on a Job's pods; its
-    selector uses the first. ``looks_at_services_first``: a Service's update is compared with what
-    is there before the store is asked, and its address is given back with the first deletion,
-    whatever finalizers it has. ``says_ip_families``: a Service says of which families its addresses
-    are. ``deleted_one_by_one``: kinds that are not deleted by the collection.
-    ``leaves_nulls``: a strategic merge patch leaves nulls in what is new.
-    ``tracks_subresources``: who writes by way of one has an entry of its own in the
-    managed fields. ``marks_evicted``: an evicted pod is told so in its conditions.
-    ``keeps_ip_addresses``: there is an IPAddress for each address of a Service.
-    ``warns``: of what is valid and hardly wanted.
-    ``validated_twice``: kinds of whose changed objects each cause is told twice.
-    ``numbers_owners``: the cause of a wrong owner says which one it is.
-    ``tells_removal``: what a deletion answers with has the resourceVersion of the removal.
-    ``compares_with_nothing``: an update of what is not there conflicts if it names a uid.
-    ``shares_grace``: pods deleted by the collection get the grace period of the one before.
-    ``guards_statuses``: a pod keeps its QoS class, and a Job's counts only grow.
-    ``misses_scales``: what is not found is called the scale, not its workload.
-    ``clears_nominations``: a pod that is bound is nominated for no node.
-    ``lacks``: subresources that only later releases have; ``untold``: fields, as kind and path.
+    - ``name``: the release, such as ``1.20``.
+    - ``serves_old_versions``: API versions that have since been removed are served.
+    - ``uncounted``: kinds without ``metadata.generation``.
+    - ``writes_no_creation_time``: nested metadata is serialized with ``creationTimestamp: null``.
+    - ``job_labels``: the prefixes of the ``controller-uid`` and ``job-name`` labels on a Job's
+      pods. The Job's selector uses the first.
+    - ``looks_at_services_first``: a Service update is validated against the stored Service before
+      the store's own checks, and the first delete request releases its address regardless of
+      finalizers.
+    - ``says_ip_families``: Services report their IP families.
+    - ``deleted_one_by_one``: kinds that do not support deletecollection.
+    - ``leaves_nulls``: a strategic merge patch keeps nulls in newly added values.
+    - ``tracks_subresources``: writes to a subresource get their own ``managedFields`` entry.
+    - ``marks_evicted``: eviction adds the DisruptionTarget condition to the pod.
+    - ``keeps_ip_addresses``: each cluster IP has an IPAddress object.
+    - ``warns``: valid but probably unintended objects produce warnings.
+    - ``validated_twice``: kinds for which an update reports each validation error twice.
+    - ``numbers_owners``: an error about an owner reference includes its index.
+    - ``tells_removal``: a delete response carries the resourceVersion of the removal.
+    - ``compares_with_nothing``: an update of a missing object is a conflict if it specifies a UID.
+    - ``shares_grace``: in a deletecollection, each pod gets the previous pod's grace period.
+    - ``guards_statuses``: a pod keeps its QoS class, and a Job's counters cannot decrease.
+    - ``misses_scales``: a NotFound error names the scale subresource, not its workload.
+    - ``clears_nominations``: binding a pod clears its nominated node.
+    - ``lacks``: subresources that only later releases have.
+    - ``untold``: fields that only later releases return, each as a kind followed by a path.
     """
 
     name: str = "1.36"

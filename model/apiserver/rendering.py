@@ -1,8 +1,8 @@
-"""What the API server answers with: objects, lists and Statuses as JSON data.
+"""Rendering of API responses: objects, list items and Status objects as JSON data.
 
-Models ``apimachinery/pkg/api/errors`` and ``responsewriters``. Rules of this file: an object is
-told in the version that was asked for, with its resourceVersion; the items of a list say neither
-kind nor version. What is refused is a Status, with the same code as the response.
+Models ``apimachinery/pkg/api/errors`` and ``responsewriters``. An object is rendered in the
+requested API version, with its resourceVersion. List items omit ``kind`` and ``apiVersion``. An
+error is rendered as a Status with the same code as the HTTP response.
 """
 
 from __future__ import annotations
@@ -35,9 +35,12 @@ from wavetank.model.same import Same
 
 @frozen
 class HttpResponse:
-    """An answer: its ``code``, its ``body`` as frozen JSON, and ``headers`` beyond the usual.
+    """An HTTP response.
 
-    ``body``: None for none; :func:`~wavetank.model.api.wire.thaw` makes JSON data of it.
+    - ``code``: the status code.
+    - ``body``: frozen JSON, or None; :func:`~wavetank.model.api.wire.thaw` converts it to JSON
+      data.
+    - ``headers``: headers in addition to the standard ones.
     """
 
     code: int = 200
@@ -46,7 +49,7 @@ class HttpResponse:
 
     @property
     def ok(self) -> bool:
-        """True when the server did what was asked."""
+        """Return whether the request succeeded."""
         return self.code < 400
 
 
@@ -59,7 +62,7 @@ def object_json(
     *,
     item: bool = False,
 ) -> Json:
-    """The object as frozen JSON; what was told of the very same object is told again."""
+    """Return the object as frozen JSON. Results are cached by object identity."""
     return _told(Same(obj), resource_version, api_version, release, schema, item)
 
 
@@ -84,9 +87,9 @@ def object_data(
     *,
     item: bool = False,
 ) -> dict[str, Any]:
-    """The JSON data of an object as it is at this version; ``item``: as one of a typed list.
+    """Return the object as JSON data in an API version; ``item`` renders it as a typed list item.
 
-    ``schema``: of a custom kind, whose objects are completed by it whenever they are read.
+    ``schema`` is the schema of a custom kind, whose defaults are applied on every read.
     """
     data = encode_object(as_read(obj))
     is_custom = isinstance(obj, CustomResource)
@@ -129,16 +132,18 @@ def failure(
     details: Mapping[str, Any] | None = None,
     causes: Iterable[Cause] = (),
 ) -> HttpResponse:
-    """A refusal. ``reason``: None for the usual one of the code."""
-    said = dict(details or {})
-    told = [
+    """Return an error response with a Status body. ``reason`` defaults to the code's usual
+    reason.
+    """
+    all_details = dict(details or {})
+    rendered_causes = [
         ({"reason": cause.reason} if cause.reason else {})
         | {"message": cause.message}
         | ({"field": cause.field} if cause.field else {})
         for cause in causes
     ]
-    if told:
-        said["causes"] = told
+    if rendered_causes:
+        all_details["causes"] = rendered_causes
     status = {
         "kind": "Status",
         "apiVersion": "v1",
@@ -146,17 +151,17 @@ def failure(
         "status": "Failure",
         "message": message,
         "reason": _NAMES.get(code, "") if reason is None else reason,
-        "details": said,
+        "details": all_details,
         "code": code,
     }
     headers = NOTHING
-    if "retryAfterSeconds" in said:
-        headers = FrozenMap({"Retry-After": str(said["retryAfterSeconds"])})
+    if "retryAfterSeconds" in all_details:
+        headers = FrozenMap({"Retry-After": str(all_details["retryAfterSeconds"])})
     return HttpResponse(code, freeze({k: v for k, v in status.items() if v != ""}), headers)
 
 
 def success(code: int, details: Mapping[str, Any] | None = None) -> HttpResponse:
-    """Done, and nothing to show for it."""
+    """Return a response with a Success Status and no object."""
     status: dict[str, Any] = {"kind": "Status", "apiVersion": "v1", "metadata": {}}
     status["status"] = "Success"
     return HttpResponse(
@@ -165,21 +170,21 @@ def success(code: int, details: Mapping[str, Any] | None = None) -> HttpResponse
 
 
 def refusal(route: Route, response: Response, *, of_kind: bool = False) -> HttpResponse:
-    """What a client is told of a refusal. ``of_kind``: its details name the kind, not the plural.
+    """Render an error response as a Status. With ``of_kind``, it names the kind, not the resource.
 
-    Validation always names the kind, except where it was the store that looked.
+    Validation errors always name the kind, unless they come from the storage layer.
     """
     group, reason = route.group, response.reason
     if not reason or isinstance(response, Told):
         return failure(response.code, response.message, reason, causes=response.causes)
-    of_store = [cause.field for cause in response.causes] == ["metadata.resourceVersion"]
-    of_kind = of_kind or (reason == "Invalid" and not of_store)
-    called = route.row.kind if of_kind else route.resource
+    is_from_store = [cause.field for cause in response.causes] == ["metadata.resourceVersion"]
+    of_kind = of_kind or (reason == "Invalid" and not is_from_store)
+    subject = route.row.kind if of_kind else route.resource
     name = route.name or _name_in(response).removeprefix(f"{route.namespace}/")
-    if called == "Event":
+    if subject == "Event":
         group = ""
-    details: dict[str, Any] = {"name": name, "group": group, "kind": called}
-    qualified = f'{called}{"." if group else ""}{group} "{name}"'
+    details: dict[str, Any] = {"name": name, "group": group, "kind": subject}
+    qualified = f'{subject}{"." if group else ""}{group} "{name}"'
     why = _why(response)
     message = {
         "NotFound": f"{qualified} not found",
@@ -214,10 +219,10 @@ _BEGINS = {
 
 
 def as_named(cause: Cause, route: Route, release: Release) -> Cause:
-    """The cause with the first words and the path that Kubernetes gives it; clients match them."""
-    field, begins = cause.field, _BEGINS.get(cause.reason, "")
-    if not cause.message.startswith(begins):
-        cause = evolve(cause, message=f"{begins}: {cause.message}")
+    """Return the cause with the message prefix and field path that Kubernetes clients match on."""
+    field, prefix = cause.field, _BEGINS.get(cause.reason, "")
+    if not cause.message.startswith(prefix):
+        cause = evolve(cause, message=f"{prefix}: {cause.message}")
     if field.startswith("spec.taints"):
         return evolve(cause, field="metadata" + field.removeprefix("spec"))
     if field == "reportingComponent" and route.group:
@@ -228,7 +233,7 @@ def as_named(cause: Cause, route: Route, release: Release) -> Cause:
 
 
 def _later(response: Response, why: str) -> HttpResponse:
-    """A disruption budget has nothing left; one that is not counted yet is worth another try."""
+    """Render a 429 for a blocked eviction, with Retry-After if the budget is not processed yet."""
     details = {"retryAfterSeconds": 10} if "not been processed" in why else {}
     message = "Cannot evict pod as it would violate the pod's disruption budget."
     causes = (Cause("", "DisruptionBudget", why),)
@@ -236,13 +241,13 @@ def _later(response: Response, why: str) -> HttpResponse:
 
 
 def _name_in(response: Response) -> str:
-    """The name that a refusal is about, from ``Pod default/web-1: why``."""
-    about = response.message.removeprefix("object is being deleted: ").partition(" ")[2]
-    return about.partition(" ")[0].rstrip(":")
+    """Extract the object's key from an error message such as ``Pod default/web-1: why``."""
+    remainder = response.message.removeprefix("object is being deleted: ").partition(" ")[2]
+    return remainder.partition(" ")[0].rstrip(":")
 
 
 def _why(response: Response) -> str:
-    """The reason in words, without what it is about."""
+    """Return the error's explanation, without the kind and key."""
     if response.reason == "Invalid":
         return ", ".join(f"{cause.field}: {cause.message}" for cause in response.causes)
     return response.message.partition(": ")[2] or response.message

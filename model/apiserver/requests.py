@@ -1,8 +1,8 @@
-"""What clients ask of the API server, and what it answers.
+"""Typed API requests and responses.
 
-Models the verbs of the Kubernetes API (staging/src/k8s.io/apiserver/pkg/endpoints). Rules of this
-file: a request is a value that can wait in an outbox, be sent twice or be lost. Objects are named
-by kind and key (``default/web-1``). ``resource_version`` None means "whatever is there now".
+Models the verbs of the Kubernetes API (staging/src/k8s.io/apiserver/pkg/endpoints). A request is a
+value, so it can wait in an outbox, be sent twice or be lost. Objects are identified by kind and key
+(``default/web-1``). A ``resource_version`` of None means the current version, whatever it is.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from wavetank.model.sorts import NodeName, ObjectKey, Revision, Uid, Words
 
 @frozen
 class Create:
-    """POST. With an empty name and ``generate_name`` set, the server completes the name.
+    """A POST that creates ``obj``.
 
-    ``obj``: the object as its maker wants it.
+    If the name is empty and ``generate_name`` is set, the server generates the name.
     """
 
     obj: Any
@@ -28,10 +28,10 @@ class Create:
 
 @frozen
 class Update:
-    """PUT of everything but the status; 409 unless the object is still at that version.
+    """A PUT of everything in ``obj`` except the status.
 
-    ``obj``: the object as it is to be; ``resource_version``: of the version that it is based on,
-    None: of any.
+    It fails with 409 unless the stored object is still at ``resource_version``. With None, the
+    update is unconditional.
     """
 
     obj: Any
@@ -40,10 +40,10 @@ class Update:
 
 @frozen
 class UpdateStatus:
-    """PUT of the status alone; 409 unless the object is still at that version.
+    """A PUT of only the status of ``obj``.
 
-    ``obj``: the object with the status that it is to have; ``resource_version``: of the version
-    that it is based on, None: of any.
+    It fails with 409 unless the stored object is still at ``resource_version``. With None, the
+    update is unconditional.
     """
 
     obj: Any
@@ -52,10 +52,12 @@ class UpdateStatus:
 
 @frozen
 class Delete:
-    """DELETE, of whatever has the name unless ``uid`` or ``resource_version`` say otherwise.
+    """A DELETE of one object.
 
-    ``grace_period_seconds``: None for the object's own, 0 for at once. ``propagation``: Background,
-    Foreground or Orphan, None for what the kind does. ``kind``, ``key``: of the object.
+    - ``kind``, ``key``: the object to delete.
+    - ``uid``, ``resource_version``: optional preconditions.
+    - ``grace_period_seconds``: None for the object's own grace period, 0 to delete immediately.
+    - ``propagation``: Background, Foreground or Orphan; None for the kind's default.
     """
 
     kind: str
@@ -68,9 +70,11 @@ class Delete:
 
 @frozen
 class Bind:
-    """POST to a pod's ``binding``: give it its node.
+    """A POST to a pod's ``binding`` subresource, which assigns the pod to a node.
 
-    ``key``, ``uid``: of the pod, None for any uid; ``node_name``: where to.
+    - ``key``: the pod's key.
+    - ``node_name``: the target node.
+    - ``uid``: an optional precondition on the pod's UID.
     """
 
     key: ObjectKey
@@ -80,9 +84,9 @@ class Bind:
 
 @frozen
 class Evict:
-    """POST to a pod's ``eviction``: delete it if the disruption budgets allow.
+    """A POST to a pod's ``eviction`` subresource; ``key`` identifies the pod.
 
-    ``key``: of the pod.
+    The pod is deleted if its PodDisruptionBudgets allow it.
     """
 
     key: ObjectKey
@@ -90,10 +94,7 @@ class Evict:
 
 @frozen
 class Get:
-    """GET of the object as it is in the store now (a quorum read).
-
-    ``kind``, ``key``: of the object.
-    """
+    """A GET of the current object with this ``kind`` and ``key`` (a quorum read)."""
 
     kind: str
     key: ObjectKey
@@ -101,11 +102,13 @@ class Get:
 
 @frozen
 class List:
-    """GET of a collection, as new as ``resource_version`` says.
+    """A GET of a collection. The response holds the objects as ``KeyValue``, sorted by key.
 
-    ``kind``; ``key``: a namespace and a slash, "" for all of them. ``resource_version``: None for
-    the state of now, 0 for whatever the API server's cache has, else one that is not older;
-    ``exact``: the state at that very one. Answered with the objects as ``KeyValue``, by key.
+    - ``kind``: the kind to list.
+    - ``key``: a namespace followed by a slash, or "" for all namespaces.
+    - ``resource_version``: None for the most recent state, 0 for whatever the API server's cache
+      has, otherwise the oldest acceptable version.
+    - ``exact``: list at exactly ``resource_version``.
     """
 
     kind: str
@@ -116,9 +119,10 @@ class List:
 
 @frozen
 class Finalize:
-    """PUT to a namespace's ``finalize``: somebody who has cleaned up in it says so.
+    """A PUT to a namespace's ``finalize`` subresource, sent by a controller after its cleanup.
 
-    ``key``: its name; ``finalizers``: who has still to clean up. Without any it is removed.
+    ``key`` is the namespace's name, and ``finalizers`` are the remaining finalizers. If none
+    remain, the namespace is removed.
     """
 
     kind: ClassVar[str] = "Namespace"
@@ -132,11 +136,13 @@ Request = Create | Update | UpdateStatus | Delete | Bind | Evict | Get | List | 
 
 @frozen(slots=False)
 class Response:
-    """The answer: an HTTP ``code``, and the ``reason`` of the Status when it is an error.
+    """The response to a typed request.
 
-    ``obj`` is the object after the request (as it was, for a deletion that removed it), and
-    ``resource_version`` its version. ``causes``: what validation found wrong. ``message``: why not,
-    in words.
+    - ``code``: the HTTP status code.
+    - ``reason``, ``message``: the Status reason and the explanation of an error.
+    - ``obj``: the object after the request, or its last state if it was removed.
+    - ``resource_version``: the version of ``obj``.
+    - ``causes``: the validation errors.
     """
 
     code: int = 200
@@ -148,22 +154,22 @@ class Response:
 
     @property
     def ok(self) -> bool:
-        """True when the server did what was asked."""
+        """Return whether the request succeeded."""
         return self.code < 400
 
 
 @frozen
 class Removed(Response):
-    """The answer to a request that has removed the object, told apart where it is told in full."""
+    """The response to a request that removed the object; distinguished under ``Terms.in_full``."""
 
 
 @frozen
 class Told(Response):
-    """A refusal whose ``message`` is all that is to be told: somebody else has written it."""
+    """An error response whose ``message`` is already complete and reaches the client verbatim."""
 
 
 def target_of(request: Request) -> tuple[str, str]:
-    """(kind, key) of what the request is about; the key of a create may end in ``/``."""
+    """Return the (kind, key) of the request's target. The key of a create may end in ``/``."""
     match request:
         case Create() | Update() | UpdateStatus():
             return request.obj.kind, key_of(request.obj)
@@ -174,7 +180,10 @@ def target_of(request: Request) -> tuple[str, str]:
 
 
 def describe(request: Any) -> str:
-    """``update Deployment default/web``: verb, kind and key; what is no such request as it is."""
+    """Describe a request by verb, kind and key, such as ``update Deployment default/web``.
+
+    Any other value is described as ``send <value>``.
+    """
     if not isinstance(request, Request):
         return f"send {request}"
     kind, key = target_of(request)

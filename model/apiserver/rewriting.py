@@ -1,8 +1,8 @@
-"""PUT and PATCH of an object or of its status, as a client sends them: the whole of it comes back.
+"""Update logic for HTTP PUT and PATCH, which submit a whole object even for a status update.
 
 Models ``Store.Update`` with ``UpdatedObject`` (apiserver/pkg/registry/generic/registry) and the
-``PrepareForUpdate`` of the kinds' strategies. Rules of this file: what is to be written is made of
-what is there (a :data:`Make`), as often as it takes; whether it may be is decided in ``change``.
+``PrepareForUpdate`` of each kind's strategy. A :data:`Make` callback computes the new object from
+the stored one, again on every retry. ``change`` validates the result.
 """
 
 from __future__ import annotations
@@ -47,10 +47,11 @@ MODIFIED = (
 
 @frozen
 class Wanted:
-    """What an object is to become.
+    """The desired result of an update.
 
-    ``obj``: all of it, its defaults filled in. ``version``: the resourceVersion that it was made
-    from, 0 for none. ``uid``: of the object that is meant, "" for any.
+    - ``obj``: the complete new object, with defaults applied.
+    - ``version``: the resourceVersion that it is based on, or 0 for none.
+    - ``uid``: the expected UID, or "" for any.
     """
 
     obj: Any
@@ -59,11 +60,11 @@ class Wanted:
 
 
 Make: TypeAlias = "Callable[[KeyValue], Wanted | Response]"
-"""What a client makes of the object that is there, or why it cannot."""
+"""A callback that computes the desired object from the stored one, or returns an error response."""
 
 
 def rewrite(kind: str, key: str, make: Make, terms: Terms, subresource: str = "") -> Handler:
-    """Change the object to what is wanted; ``subresource``: only that part, ``status`` say."""
+    """Update the object to the result of ``make``, or only a ``subresource`` such as ``status``."""
 
     def decide(found: KeyValue) -> Part:
         wanted = make(found)
@@ -77,16 +78,16 @@ def rewrite(kind: str, key: str, make: Make, terms: Terms, subresource: str = ""
 
         return (yield from weighed(found, wanted.obj, of, terms, subresource))
 
-    answer = yield from guaranteed_update(kind, key, decide, terms)
-    if isinstance(answer, Removed):
+    response = yield from guaranteed_update(kind, key, decide, terms)
+    if isinstance(response, Removed):
         yield from after_the_last(terms)
         if kind == Service.kind and not terms.release.looks_at_services_first:
-            yield from give_back(answer.obj, terms)
-    return answer
+            yield from give_back(response.obj, terms)
+    return response
 
 
 def _unexpected(found: KeyValue, wanted: Wanted) -> Response | None:
-    """Why this is not what the client has meant to change, None when it is."""
+    """Return an error response if the UID or resourceVersion precondition fails, otherwise None."""
     stored = found.value
     kind, key = stored.kind, key_of(stored)
     if wanted.uid and wanted.uid != stored.metadata.uid:
@@ -99,7 +100,7 @@ def _unexpected(found: KeyValue, wanted: Wanted) -> Response | None:
 
 
 def _rewritten(found: KeyValue, obj: Any, terms: Terms, subresource: str) -> Prepared | Response:
-    """The transaction that changes the object to what is wanted, or why it cannot be."""
+    """Return the transaction that updates the object or its subresource, or a response."""
     stored = found.value
     if subresource == "finalize":
         names = enumerate(obj.spec.finalizers)
@@ -122,7 +123,7 @@ NO_VERSION = Cause("metadata.resourceVersion", INVALID, "must be specified for a
 def _prepared(stored: Any, obj: Any, terms: Terms) -> Any:
     if isinstance(stored, Namespace):
         obj = evolve(obj, spec=stored.spec)
-    if isinstance(stored, CustomResource):  # it is the same object in whatever version
+    if isinstance(stored, CustomResource):  # the API version is not part of the change
         obj = evolve(obj, api_version=stored.api_version)
     changed = with_servers_part(stored, obj, terms)
     if isinstance(stored, Service):
@@ -133,24 +134,25 @@ def _prepared(stored: Any, obj: Any, terms: Terms) -> Any:
 
 
 def _service_refused(found: KeyValue, wanted: Wanted, terms: Terms) -> Response | None:
-    """What an older release has against a Service before it looks at its version."""
-    answer = replaced(found, _prepared(found.value, wanted.obj, terms), terms)
-    causes = answer.causes if isinstance(answer, Response) else ()
+    """Validate a Service update as older releases do, before they check its resourceVersion."""
+    result = replaced(found, _prepared(found.value, wanted.obj, terms), terms)
+    causes = result.causes if isinstance(result, Response) else ()
     if not wanted.version:
         causes = (NO_VERSION, NO_VERSION, *causes)
     return invalid(Service.kind, key_of(found.value), causes) if causes else None
 
 
 def status_part(stored: Any, obj: Any) -> Any:
-    """What is there with the status that is wanted, and with metadata as far as they come along.
+    """Return the stored object with the new status and the metadata that a status update may set.
 
-    Of a custom resource they do not (customresource/status_strategy.go).
+    A status update of a custom resource does not change metadata
+    (customresource/status_strategy.go).
     """
     if isinstance(stored, CustomResource):
         managers = obj.metadata.rest.get("managedFields")
         about = stored.metadata.rest.discard("managedFields")
         about = about.set("managedFields", managers) if managers else about
-        rest = stored.rest.discard("status")  # an empty one is told from none
+        rest = stored.rest.discard("status")  # an empty status differs from an absent one
         rest = rest.set("status", obj.rest["status"]) if "status" in obj.rest else rest
         return evolve(
             stored,
@@ -161,23 +163,23 @@ def status_part(stored: Any, obj: Any) -> Any:
     changed = with_servers_metadata(
         stored, evolve(stored, status=obj.status, metadata=obj.metadata)
     )
-    was = stored.metadata
+    old = stored.metadata
     if stored.kind == "Pod":
         about = evolve(
             changed.metadata,
-            owner_references=was.owner_references,
-            deletion_timestamp=was.deletion_timestamp,
+            owner_references=old.owner_references,
+            deletion_timestamp=old.deletion_timestamp,
         )
         return evolve(changed, metadata=about)
     if stored.kind == "Deployment":
-        return evolve(changed, metadata=evolve(changed.metadata, labels=was.labels))
+        return evolve(changed, metadata=evolve(changed.metadata, labels=old.labels))
     return changed
 
 
 def _service_rewritten(found: KeyValue, wanted: Wanted, terms: Terms) -> Part:
-    """A Service takes what it needs before it is validated, and gives back before it is written.
+    """Update a Service: allocate before validation, and release before the write.
 
-    So an attempt that loses its race leaks what it took (``beginUpdate``).
+    An attempt whose transaction fails therefore leaks its allocations (``beginUpdate``).
     """
     stored = given = found.value
 
@@ -185,11 +187,11 @@ def _service_rewritten(found: KeyValue, wanted: Wanted, terms: Terms) -> Part:
         nonlocal given
         obj = with_kept_addresses(stored, with_servers_metadata(stored, obj), terms.release)
         is_early = terms.release.looks_at_services_first
-        why = _service_refused(found, evolve(wanted, obj=obj), terms) if is_early else None
-        got = why or _unexpected(found, wanted) or (yield from give_to(obj, stored, terms))
-        if isinstance(got, Response):
-            return got
-        given = got
+        rejection = _service_refused(found, evolve(wanted, obj=obj), terms) if is_early else None
+        result = rejection or _unexpected(found, wanted) or (yield from give_to(obj, stored, terms))
+        if isinstance(result, Response):
+            return result
+        given = result
         return replaced(found, _prepared(stored, given, terms), terms)
 
     decided = yield from weighed(found, wanted.obj, of, terms)

@@ -1,8 +1,9 @@
-"""Paths of the API: which object, collection or subresource a path stands for.
+"""URL routing: resolves an API path to an object, a collection or a subresource.
 
-Models ``RequestInfoFactory`` (apiserver/pkg/endpoints/request/requestinfo.go). Rules of this file:
-``/api/v1`` for the core group, ``/apis/<group>/<version>`` for the others; then ``namespaces/<ns>``
-for what is in one, the plural, the name, the subresource. A path that leads nowhere gives None.
+Models ``RequestInfoFactory`` (apiserver/pkg/endpoints/request/requestinfo.go). A path starts with
+``/api/v1`` for the core group or ``/apis/<group>/<version>`` for the others. Then follow
+``namespaces/<ns>`` for namespaced resources, the plural, the name and the subresource. An unknown
+path resolves to None.
 """
 
 from __future__ import annotations
@@ -16,16 +17,18 @@ from wavetank.model.api.rows import ROWS, Kind
 from wavetank.model.apiserver.release import Release
 
 _WHOLE = ("", "status", "resize", "ephemeralcontainers", "finalize")
-"""Subresources that are read and written as the object itself."""
+"""Subresources that are read and written as the whole object."""
 
 
 @frozen
 class Route:
-    """What a path stands for.
+    """The target of an API path.
 
-    ``row``: the kind. ``api_version``: the one that the path says, in which is answered.
-    ``namespace``: "" for all of them, and for kinds of the cluster. ``name``: "" for the
-    collection. ``subresource``: ``status``, ``scale``, ...; "" for the object itself.
+    - ``row``: the kind.
+    - ``api_version``: the API version in the path, also used for the response.
+    - ``namespace``: the namespace; "" for all namespaces and for cluster-scoped kinds.
+    - ``name``: the object's name, or "" for the collection.
+    - ``subresource``: ``status``, ``scale`` and so on, or "" for the object itself.
     """
 
     row: Kind
@@ -36,24 +39,26 @@ class Route:
 
     @property
     def group(self) -> str:
-        """The API group, "" for the core one."""
+        """Return the API group; "" for the core group."""
         return self.api_version.rpartition("/")[0]
 
     @property
     def key(self) -> str:
-        """The object, as work queues call it."""
+        """Return the object's work queue key: ``namespace/name``, or the name alone."""
         return f"{self.namespace}/{self.name}" if self.namespace else self.name
 
     @property
     def resource(self) -> str:
-        """``pods``, ``pods/binding``; a status counts as the object."""
+        """Return the resource, such as ``pods`` or ``pods/binding``; status counts as the
+        object.
+        """
         plural = self.row.plural
         return f"{plural}/{self.subresource}" if self.subresource not in _WHOLE else plural
 
 
 @frozen
 class Place:
-    """A path that was taken apart: ``group`` and ``version``, then the rest of it (``parts``)."""
+    """A parsed API path: the ``group``, the ``version`` and the remaining segments (``parts``)."""
 
     group: str
     version: str
@@ -61,19 +66,19 @@ class Place:
 
     @property
     def api_version(self) -> str:
-        """``apps/v1``; ``v1`` in the core group."""
+        """Return the apiVersion, such as ``apps/v1``, or ``v1`` for the core group."""
         return f"{self.group}/{self.version}" if self.group else self.version
 
     @property
     def within(self) -> tuple[str, ...]:
-        """The parts after the namespace: the plural, then maybe a name and a subresource."""
+        """Return the segments after the namespace: the plural, an optional name and subresource."""
         parts = self.parts
         is_inside = len(parts) > 2 and parts[0] == "namespaces" and parts[2] not in _OF_NAMESPACES
         return parts[2:] if is_inside else parts
 
     @property
     def plural(self) -> str:
-        """The resource that is asked for."""
+        """Return the plural name of the requested resource."""
         return self.within[0]
 
 
@@ -81,7 +86,7 @@ _OF_NAMESPACES = ("status", "finalize")
 
 
 def take_apart(path: str) -> Place | None:
-    """Group, version and the rest of a path; None for one outside the API of objects."""
+    """Parse a path into a :class:`Place`; return None if it is not a resource path."""
     parts = [part for part in path.split("/") if part]
     if len(parts) >= 3 and parts[0] == "api":
         return Place("", parts[1], tuple(parts[2:]))
@@ -92,7 +97,7 @@ def take_apart(path: str) -> Place | None:
 
 @cache
 def served_rows(release: Release) -> Mapping[tuple[str, str], Kind]:
-    """The built-in kinds that a release serves, by (apiVersion, plural)."""
+    """Return the built-in kinds that a release serves, by (apiVersion, plural)."""
     found = {
         (version, row.plural): row for row in ROWS for version in (row.api_version, *row.served)
     }
@@ -102,7 +107,9 @@ def served_rows(release: Release) -> Mapping[tuple[str, str], Kind]:
 
 
 def route_of(place: Place, row: Kind) -> Route | None:
-    """The route to a resource of this kind; None when the path is none of the kind's."""
+    """Return the route to a resource of this kind, or None if the path is not valid for the
+    kind.
+    """
     parts = place.within
     namespace = "" if parts == place.parts else place.parts[1]
     if namespace and not row.namespaced:

@@ -1,7 +1,7 @@
-"""How far something is scaled, as the subresource ``scale`` tells it: replicas and their selector.
+"""Mapping between an object and its ``scale`` subresource: replica counts and the selector.
 
-Models ``ScaleREST`` of apps/v1 and of customresource/etcd.go. Rules of this file: a workload has
-its replicas in its spec, a custom resource wherever its definition says.
+Models ``ScaleREST`` of apps/v1 and of customresource/etcd.go. A built-in workload has its replica
+count in its spec; a custom resource has it at the path that its CRD specifies.
 """
 
 from __future__ import annotations
@@ -24,8 +24,12 @@ _SIGNS = {"In": "in", "NotIn": "notin"}
 
 @frozen
 class Scaled:
-    """What there should be (``wanted``, None where nothing is said), what there is (``replicas``),
-    and by which ``selector`` it is found, as text."""
+    """The scale of an object.
+
+    - ``wanted``: the desired number of replicas, or None if it is unset.
+    - ``replicas``: the observed number of replicas.
+    - ``selector``: the label selector, as a string.
+    """
 
     wanted: int | None
     replicas: int
@@ -33,7 +37,7 @@ class Scaled:
 
 
 def selector_text(selector: LabelSelector | None) -> str:
-    """A selector as people and autoscalers write it: ``app=web,tier in (a,b)``."""
+    """Format a label selector in string syntax: ``app=web,tier in (a,b)``."""
     if selector is None:
         return ""
     parts = [(key, f"{key}={value}") for key, value in selector.match_labels.items()]
@@ -47,7 +51,7 @@ def selector_text(selector: LabelSelector | None) -> str:
 
 
 def scaled(obj: Any, schema: Schema | None) -> Scaled:
-    """How far the object is scaled; ``schema``: of a custom kind."""
+    """Return the object's scale. ``schema`` is the schema of a custom kind."""
     if not isinstance(obj, CustomResource):
         replicas = obj.status.replicas
         return Scaled(obj.spec.replicas, replicas, selector_text(obj.spec.selector))
@@ -66,7 +70,7 @@ SPEC = "specReplicasPath"
 
 
 def _at(obj: CustomResource, path: str) -> Any:
-    """What stands at a path like ``.spec.replicas``, None for nothing."""
+    """Return the value at a path such as ``.spec.replicas``, or None if it is absent."""
     first, *names = path.removeprefix(".").split(".")
     found = getattr(obj, first) if first in ("spec", "status") else None
     for name in names:
@@ -75,7 +79,7 @@ def _at(obj: CustomResource, path: str) -> Any:
 
 
 def with_replicas(obj: Any, replicas: int, schema: Schema | None) -> Any:
-    """The object scaled to that many."""
+    """Return the object with its desired replica count set."""
     if not isinstance(obj, CustomResource):
         return evolve(obj, spec=evolve(obj.spec, replicas=replicas))
     path = "" if schema is None else schema.scale.get(SPEC, "")
@@ -91,26 +95,26 @@ def _put(value: Any, names: list[str], replicas: int) -> Any:
 
 
 def scale_data(obj: Any, resource_version: int, schema: Schema | None = None) -> dict[str, Any]:
-    """The Scale of an object (autoscaling/v1)."""
-    about, found = obj.metadata, scaled(obj, schema)
+    """Return the object's Scale (autoscaling/v1) as JSON data."""
+    object_meta, scale = obj.metadata, scaled(obj, schema)
     metadata = {
-        "name": about.name,
-        "namespace": about.namespace,
-        "uid": about.uid,
+        "name": object_meta.name,
+        "namespace": object_meta.namespace,
+        "uid": object_meta.uid,
         "resourceVersion": str(resource_version),
-        "creationTimestamp": format_time(about.creation_timestamp),
+        "creationTimestamp": format_time(object_meta.creation_timestamp),
     }
     return {
         "kind": "Scale",
         "apiVersion": "autoscaling/v1",
         "metadata": metadata,
-        "spec": {"replicas": found.wanted} if found.wanted else {},
-        "status": {"replicas": found.replicas}
-        | ({"selector": found.selector} if found.selector else {}),
+        "spec": {"replicas": scale.wanted} if scale.wanted else {},
+        "status": {"replicas": scale.replicas}
+        | ({"selector": scale.selector} if scale.selector else {}),
     }
 
 
-# -- who owns the replicas (managedfields/scalehandler.go) ----------------------------------------
+# -- ownership of the replicas field (managedfields/scalehandler.go) ------------------------------
 
 _IN_SCALE = ("f:spec", "f:replicas")
 
@@ -124,22 +128,22 @@ def _in_object(schema: Schema | None) -> Path:
 def owners_of_scale(
     scale: dict[str, Any], live: dict[str, Any], schema: Schema | None
 ) -> dict[str, Any]:
-    """The Scale of the live object, with those of its managers that own the replicas."""
+    """Return the Scale with those managers of the live object that own the replicas field."""
     owned, path = Owned(frozenset({_IN_SCALE}), scale["apiVersion"], ""), _in_object(schema)
     managed = managed_in(live)
     return with_managed(scale, {owner: owned for owner in managed if path in managed[owner].fields})
 
 
 def owners_after_scale(scale: dict[str, Any], live: dict[str, Any], schema: Schema | None) -> Any:
-    """The live object's ``managedFields`` with the owners of this Scale; nobody's time changes.
+    """Return the live object's ``managedFields`` merged with the Scale's, keeping their times.
 
-    Who has updated is another owner in the Scale's version, and comes back as a second entry.
+    An Update under the Scale's API version is a distinct owner, so it gets a second entry.
     """
     replicas, version = frozenset({_in_object(schema)}), live["apiVersion"]
     before = managed_in(live)
     managed = disowned(before, replicas)
     for owner, owned in managed_in(scale).items():
         if _IN_SCALE in owned.fields:
-            had = before.get(owner, Owned(replicas, version, ""))
-            managed[owner] = evolve(had, fields=had.fields | replicas)
+            previous = before.get(owner, Owned(replicas, version, ""))
+            managed[owner] = evolve(previous, fields=previous.fields | replicas)
     return with_managed(live, managed)["metadata"].get("managedFields")

@@ -1,8 +1,8 @@
-"""Selectors as a request's query writes them: ``app in (web, db),!old``, ``status.phase=Running``.
+"""Label and field selectors in queries: ``app in (web, db),!old``, ``status.phase=Running``.
 
 Models ``labels.Parse`` (apimachinery/pkg/labels/selector.go), ``fields.ParseSelector`` and the
-fields that kinds can be selected by (``pkg/apis/core/v1/conversion.go`` and ``SelectableFields``).
-Rules of this file: what cannot be parsed raises :class:`BadSelector`, which the server answers.
+selectable fields of each kind (``pkg/apis/core/v1/conversion.go`` and ``SelectableFields``). An
+invalid selector raises :class:`BadSelector`, which the server turns into an error response.
 """
 
 from __future__ import annotations
@@ -22,14 +22,15 @@ from wavetank.model.apiserver.routes import Route
 
 
 class BadSelector(ValueError):
-    """The text is no selector, or selects by a field that the kind has not; the text says why."""
+    """Error for a selector that is malformed or uses a field that the kind does not support."""
 
 
 @frozen
 class Selecting:
-    """What is asked of an object to be in an answer.
+    """The label and field selectors of a list or watch. An object must match all of them.
 
-    ``labels``: of its labels, all of them. ``fields``: (path, value, whether it is to be equal).
+    ``labels`` holds the label requirements, and ``fields`` holds (path, value, must be equal)
+    tuples.
     """
 
     labels: tuple[Requirement, ...] = ()
@@ -37,12 +38,12 @@ class Selecting:
 
     @property
     def name(self) -> str:
-        """The only name that an object in the answer can have, "" when there is no such one."""
+        """Return the name that a ``metadata.name`` field selector requires, or "" if none does."""
         wanted = (value for path, value, equal in self.fields if equal and path == _NAME)
         return next(wanted, "")
 
     def takes(self, obj: KubeObject) -> bool:
-        """Whether the object is selected."""
+        """Return whether the object matches the selectors."""
         labels = as_read(obj).metadata.labels
         if not all(satisfies(each, labels) for each in self.labels):
             return False
@@ -61,7 +62,7 @@ _RELATION = re.compile(r"!=|==|=|>|<")
 
 
 def parse_labels(text: str) -> tuple[Requirement, ...]:
-    """A ``labelSelector``. Raises :class:`BadSelector`."""
+    """Parse a ``labelSelector``. Raises :class:`BadSelector`."""
     return tuple(_requirement(part.strip()) for part in _SPLIT.split(text)) if text.strip() else ()
 
 
@@ -126,18 +127,18 @@ _FIELDS: Mapping[str, tuple[str, ...]] = {
         "type",
     ),
 }
-"""By which fields, besides name and namespace, objects of a kind can be selected."""
+"""The selectable fields of each kind, besides name and namespace."""
 
 _CALLED_OTHERWISE = {"status.successful": "status.succeeded", "source": "source.component"}
 _UNSAID = {"status.successful": "0", "status.replicas": "0"}
 
 
 def _selectable(route: Route) -> dict[str, str]:
-    """The fields, by what they are called in the selectors of this route."""
+    """Return the paths of the selectable fields, by the names that this route's selectors use."""
     row = route.row
-    own = _FIELDS.get(row.kind, ()) if row.schema is None else row.schema.selectable
-    about = (_NAME,) if row.name in ("Node", "Namespace") else _OF_ALL
-    fields = {path: path for path in (*about, *own)}
+    specific = _FIELDS.get(row.kind, ()) if row.schema is None else row.schema.selectable
+    common = (_NAME,) if row.name in ("Node", "Namespace") else _OF_ALL
+    fields = {path: path for path in (*common, *specific)}
     if route.group == "events.k8s.io":
         del fields["source"]
         return {
@@ -151,22 +152,24 @@ _TERM = re.compile(r"([^=!]*)(!=|==|=)((?:[^\\=]|\\[\\,=])*)")
 
 
 def parse_fields(text: str, route: Route) -> tuple[tuple[str, str, bool], ...]:
-    """A ``fieldSelector`` over a collection. Raises :class:`BadSelector`."""
-    found = []
+    """Parse a ``fieldSelector`` for a collection. Raises :class:`BadSelector`."""
+    terms = []
     for part in filter(None, re.split(r"(?<!\\),", text)):
         term = _TERM.fullmatch(part)
         if term is None:
             raise BadSelector(f"invalid selector: {part!r}; can't understand it")
-        called, relation, value = term.groups()
-        path = _selectable(route).get(called)
+        label, relation, value = term.groups()
+        path = _selectable(route).get(label)
         if path is None:
-            raise BadSelector(f"field label not supported: {called}")
-        found.append((path, re.sub(r"\\(.)", r"\1", value), relation != "!="))
-    return tuple(found)
+            raise BadSelector(f"field label not supported: {label}")
+        terms.append((path, re.sub(r"\\(.)", r"\1", value), relation != "!="))
+    return tuple(terms)
 
 
 def _at(data: Any, path: str) -> str:
-    """The field as its selector sees it: as text, "" where there is none."""
+    """Return a field's value as the string that selectors compare; its zero value if it is
+    unset.
+    """
     for key in _CALLED_OTHERWISE.get(path, path).split("."):
         data = data.get(key) if isinstance(data, dict) else None
     if data is None:

@@ -1,9 +1,9 @@
-"""The API server: the only door to etcd.
+"""Dispatch of typed requests to the handlers of the API server, the only client of etcd.
 
-A table from verb to handler. Rules of this file: a handler is a program that asks and gets answers
-(:mod:`wavetank.model.apiserver.asks`), so that anything can happen between two of its asks. It has
-no time of its own (``now`` is the server's clock in seconds when the request came). Optimistic
-concurrency is in the transactions: each compares the ``mod_revision`` of what was read.
+A handler is a program that yields operations and receives their results
+(:mod:`wavetank.model.apiserver.asks`), so other events can interleave between any two operations. A
+handler has no clock: ``now`` is the server's time in seconds when the request arrived. Transactions
+provide optimistic concurrency: each compares the ``mod_revision`` that was read.
 """
 
 from __future__ import annotations
@@ -57,38 +57,38 @@ from wavetank.model.sorts import Moment
 
 @program
 def handler(request: Request, now: Moment) -> Handler:
-    """What the server does for a request, to the response, where nobody else has a say in it."""
+    """Handle a request in a cluster that has no objects that configure admission."""
     return (yield from _handled(request, now, IN_WORLDS))
 
 
 @program
 def governed_handler(request: Request, now: Moment) -> Handler:
-    """The same where there are limits, quotas, classes, webhooks or definitions."""
+    """Handle a request in a cluster with limits, quotas, classes, webhooks or CRDs."""
     request, terms = yield from _as_defined(request, Terms(admission=GOVERNED))
     return (yield from _handled(request, now, terms))
 
 
 @program
 def accounting_handler(request: Request, now: Moment) -> Handler:
-    """The same for a pod whose ServiceAccount has to be there."""
+    """Handle the creation of a pod whose ServiceAccount must exist."""
     admission = evolve(GOVERNED, plugins=(*GOVERNED.plugins, SERVICE_ACCOUNT))
     return (yield from _handled(request, now, Terms(admission=admission)))
 
 
 @program
 def addressing_handler(request: Request, now: Moment) -> Handler:
-    """The same for a Service, where those are given addresses."""
+    """Handle a request for a Service in a cluster that allocates Service addresses."""
     return (yield from _handled(request, now, _WITH_ADDRESSES))
 
 
 @program
 def upgraded_addressing_handler(request: Request, now: Moment) -> Handler:
-    """The same at an API server that keeps an IPAddress for each address."""
+    """Handle a request for a Service on an API server that keeps an IPAddress per address."""
     return (yield from _handled(request, now, _WITH_IP_ADDRESSES))
 
 
 _WITH_ADDRESSES = Terms(release=evolve(CURRENT, keeps_ip_addresses=False), in_full=True)
-"""Of ranges alone, as before 1.33: with an IPAddress beside each no repair can go wrong."""
+"""Allocation from ranges only, as before 1.33. With IPAddress objects, repair cannot go wrong."""
 _WITH_IP_ADDRESSES = Terms(in_full=True)
 
 
@@ -121,9 +121,10 @@ def _handled(request: Request, now: Moment, terms: Terms) -> Handler:
 def begun(
     request: Request, now: Moment, cache: WatchCache, is_upgraded: bool = False
 ) -> Waiting[Ask, Any, Response] | Finished[Response]:
-    """The handler of a request of the model's own clients at a server with this cache, begun.
+    """Select and start the handler for a simulated client's request, based on the watch cache.
 
-    ``is_upgraded``: whether the server is of 1.33 or later where Services are given addresses.
+    ``is_upgraded`` is true if the server runs 1.33 or later; it matters only if Service addresses
+    are allocated.
     """
     objects = cache.objects
     if RangeAllocation.kind in objects and target_of(request)[0] == Service.kind:
@@ -137,7 +138,7 @@ def begun(
 
 
 def _needs_an_account(request: Request, cache: WatchCache) -> bool:
-    """Whether it is a new pod of a namespace in which accounts are kept: ``default`` is there."""
+    """Return whether the request creates a pod in a namespace with a ``default`` ServiceAccount."""
     if not isinstance(request, Create) or request.obj.kind != "Pod":
         return False
     return f"{request.obj.metadata.namespace}/default" in cache.objects[ServiceAccount.kind]
@@ -155,11 +156,11 @@ _GOVERNING = frozenset(
         ValidatingWebhookConfiguration,
     )
 )
-"""Kinds of which an object has a say in what others may be."""
+"""Kinds whose objects affect the admission or validation of other objects."""
 
 
 def _as_defined(request: Request, terms: Terms) -> Part:
-    """The request with its custom resource as the definition has it, and terms that know that."""
+    """Prune and default a request's custom resource by its CRD, and add that kind to the terms."""
     if not isinstance(request, Create | Update | UpdateStatus):
         return request, terms
     if not isinstance(request.obj, CustomResource):
@@ -171,7 +172,7 @@ def _as_defined(request: Request, terms: Terms) -> Part:
 
 
 def get(request: Get) -> Handler:
-    """The object as it is in etcd now."""
+    """Return the current object from etcd."""
     found = yield from read(store_key(request.kind, request.key))
     if found is None:
         return not_found(request.kind, request.key)
@@ -179,7 +180,7 @@ def get(request: Get) -> Handler:
 
 
 def finalize(request: Finalize) -> Handler:
-    """Somebody has cleaned up in a namespace; with the last of them it is gone."""
+    """Set a namespace's ``spec.finalizers``; a terminating namespace with none left is removed."""
     return guaranteed_update(
         request.kind, request.key, lambda found: finalized(found, request.finalizers)
     )

@@ -1,8 +1,8 @@
-"""Where a real API server writes an object otherwise than the model keeps it.
+"""Differences between an object's stored form in the model and a real API server's JSON.
 
-Models the JSON encoding of k8s.io/api, and the conversions of ``pkg/apis/core/v1`` that keep two
-fields equal. Rules of this file: what :func:`spell_out` adds is gone again after :func:`as_kept`,
-so an object that is sent back as it was told is no change. Data is changed in place.
+Models the JSON encoding of k8s.io/api, and the conversions in ``pkg/apis/core/v1`` that keep two
+fields in sync. :func:`as_kept` removes what :func:`spell_out` adds, so writing back an object
+unchanged is a no-op. JSON data is modified in place.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ from wavetank.model.evolve import evolve
 
 _METADATA = "meta/v1/ObjectMeta"
 _OF_JOBS = ("backoffLimit", "completionMode", "podReplacementPolicy", "suspend")
-"""Defaults that a Job has, and its template in a CronJob has not."""
+"""Fields that are defaulted in a Job but not in a CronJob's job template."""
 
 
 def spell_out(data: dict[str, Any], obj: Any, release: Release) -> None:
-    """Make the JSON data of a built-in object what a real server writes."""
+    """Modify the JSON data of a built-in object to match the output of a real API server."""
     name = struct_of(data["apiVersion"], data["kind"])
     if name is not None:
         _say_unset(data, name, release.writes_no_creation_time)
@@ -36,17 +36,17 @@ def spell_out(data: dict[str, Any], obj: Any, release: Release) -> None:
     elif obj.kind == "Pod" and data["status"].get("podIP"):
         data["status"].setdefault("podIPs", [{"ip": data["status"]["podIP"]}])
     elif isinstance(obj, CronJob):
-        made, usual = data["spec"]["jobTemplate"]["spec"], encode(JobSpec())
+        job_spec, defaults = data["spec"]["jobTemplate"]["spec"], encode(JobSpec())
         for key in _OF_JOBS:
-            if key not in obj.spec.job_template.spec.rest and made.get(key) == usual[key]:
-                del made[key]
+            if key not in obj.spec.job_template.spec.rest and job_spec.get(key) == defaults[key]:
+                del job_spec[key]
     for kind, *path in release.untold:
         if kind == obj.kind:
             _leave_out(data, path)
 
 
 def as_kept(obj: Any) -> Any:
-    """An object that was just decoded, without what only :func:`spell_out` says."""
+    """Return a freshly decoded object without the fields that :func:`spell_out` adds."""
     if obj.kind == "Job" and obj.spec.rest.get("manualSelector") is False:
         rest = obj.spec.rest.discard("manualSelector")
         return evolve(obj, spec=evolve(obj.spec, rest=rest))
@@ -55,14 +55,16 @@ def as_kept(obj: Any) -> Any:
     if not isinstance(obj, CronJob):
         return obj
     template = obj.spec.job_template
-    spec, said, usual = template.spec, encode(template.spec), encode(JobSpec())
-    spelled = {key: usual[key] for key in _OF_JOBS if said.get(key, ABSENT) == usual[key]}
+    spec, encoded, defaults = template.spec, encode(template.spec), encode(JobSpec())
+    spelled = {key: defaults[key] for key in _OF_JOBS if encoded.get(key, ABSENT) == defaults[key]}
     template = evolve(template, spec=evolve(spec, rest=spec.rest.update(spelled)))
     return evolve(obj, spec=evolve(obj.spec, job_template=template))
 
 
 def _with_first_address(status: PodStatus) -> PodStatus:
-    """``podIP`` is the first of ``podIPs``, and wins; the list is kept where it says more."""
+    """Sync ``podIP`` with ``podIPs``. ``podIP`` wins; the list is kept only if it adds
+    information.
+    """
     first, *more = (each.get("ip", "") for each in status.rest["podIPs"])
     if (first and not more) or status.pod_ip not in ("", first):
         status = evolve(status, rest=status.rest.discard("podIPs"))
@@ -70,7 +72,7 @@ def _with_first_address(status: PodStatus) -> PodStatus:
 
 
 def _leave_out(data: dict[str, Any], path: list[str]) -> None:
-    """Take a field out, and what has nothing else in it."""
+    """Remove a field, and any parents that become empty."""
     key, *below = path
     if below and key in data:
         _leave_out(data[key], below)
@@ -80,7 +82,7 @@ def _leave_out(data: dict[str, Any], path: list[str]) -> None:
 
 @cache
 def _inside(name: str) -> Mapping[str, str]:
-    """The fields of a struct within which something may be unset, with their structs."""
+    """Return the struct's fields that may contain unset values, each with its struct type."""
     found = {key: field.type.removeprefix("[]") for key, field in struct(name).items()}
     return {
         key: inner
@@ -92,9 +94,9 @@ def _inside(name: str) -> Mapping[str, str]:
 
 def _say_unset(data: Any, name: str, says_no_creation: bool) -> None:
     for each in data if isinstance(data, list) else [data]:
-        for key, nothing in unset(name).items():
+        for key, empty in unset(name).items():
             if not each.get(key):
-                each[key] = copied(nothing)
+                each[key] = copied(empty)
         if name == _METADATA and says_no_creation:
             each.setdefault("creationTimestamp", None)
         if "serviceAccountName" in each:

@@ -1,16 +1,16 @@
-"""Strategic merge patches: merge patches that know which lists are maps.
+"""Strategic merge patch: a merge patch that merges lists by their merge keys.
 
 Models apimachinery/pkg/util/strategicpatch and the ``patchMergeKey`` and ``patchStrategy`` of the
-published schema. Rules of this file: a patch is an object like the one it changes, with directives:
+published schema. A patch has the structure of the target object, plus these directives:
 
-- ``$patch: replace`` in an object: it is taken as it is; ``delete``: nothing is left of it
-- ``$patch: delete`` in an item of a list: the item with that merge key goes; ``replace``: the
-  other items of the patch are the list
-- ``$retainKeys``: fields that are not named there go (for unions, such as a volume's source)
-- ``$deleteFromPrimitiveList/FIELD``: these values go from the list
-- ``$setElementOrder/FIELD``: the order of the list's items, by merge key
+- ``$patch: replace`` in an object replaces the object; ``delete`` empties it.
+- ``$patch: delete`` in a list item removes the item with that merge key; ``replace`` replaces the
+  list with the patch's other items.
+- ``$retainKeys`` removes the fields not listed (for unions, such as a volume's source).
+- ``$deleteFromPrimitiveList/FIELD`` removes these values from the list.
+- ``$setElementOrder/FIELD`` sets the order of the list's items, by merge key.
 
-The result shares nothing with what went in.
+The result shares no data with the input.
 """
 
 from __future__ import annotations
@@ -35,9 +35,9 @@ ORDER = "$setElementOrder/"
 
 
 def strategic_merge_patch(data: Object, patch: Json, struct: str) -> Object:
-    """The object with the patch merged into it, by the schema of its struct.
+    """Apply a strategic merge patch to the object. Raises ``Unpatchable``.
 
-    ``struct``: its name in the tables (``apps/v1/Deployment``). Raises ``Unpatchable``.
+    ``struct`` is the object's type name in the schema tables, such as ``apps/v1/Deployment``.
     """
     if not isinstance(patch, dict | None):
         raise malformed("invalid JSON document")
@@ -45,13 +45,13 @@ def strategic_merge_patch(data: Object, patch: Json, struct: str) -> Object:
 
 
 def _merge(current: Object, patch: Object, type: str) -> Object:
-    """Both belong to this function by now."""
+    """Merge ``patch`` into ``current``. Both are private copies and may be modified."""
     if DIRECTIVE in patch:
         return _directed(patch)
     _retain(current, patch)
-    for directive, of in ((DELETE, "primitive"), (ORDER, "setElementOrder")):
+    for directive, label in ((DELETE, "primitive"), (ORDER, "setElementOrder")):
         if directive.rstrip("/") in patch:
-            raise malformed(f"invalid patch format of {of} list")
+            raise malformed(f"invalid patch format of {label} list")
     orders = {key: patch.pop(key) for key in list(patch) if key.startswith(ORDER)}
     for key, order in orders.items():
         _merge_in_order(current, patch, key.removeprefix(ORDER), order, type)
@@ -59,13 +59,13 @@ def _merge(current: Object, patch: Object, type: str) -> Object:
         if key.startswith(DELETE):
             _delete_values(current, key.removeprefix(DELETE), value)
             continue
-        has = current.get(key)
-        if isinstance(has, dict) and isinstance(value, dict):
+        existing = current.get(key)
+        if isinstance(existing, dict) and isinstance(value, dict):
             field = _field(type, key)
             replaced = "replace" in field.strategy
-            current[key] = value if replaced else _merge(has, value, field.type)
-        elif isinstance(has, list) and isinstance(value, list):
-            current[key] = _merge_lists(has, value, _field(type, key))
+            current[key] = value if replaced else _merge(existing, value, field.type)
+        elif isinstance(existing, list) and isinstance(value, list):
+            current[key] = _merge_lists(existing, value, _field(type, key))
         elif value is None or _is_directed(value):
             current.pop(key, None)
         else:
@@ -74,7 +74,7 @@ def _merge(current: Object, patch: Object, type: str) -> Object:
 
 
 def _field(type: str, key: str) -> Field:
-    """What the schema says of the field; of a map's values, what it says of all of them."""
+    """Return the schema of a struct's field or, for a map, the schema of its values."""
     if type.startswith("{}"):
         return Field(type.removeprefix("{}"))
     field = struct(type).get(key) if "/" in type else None
@@ -107,9 +107,9 @@ def _retain(current: Object, patch: Object) -> None:
 
 
 def _anew(value: Json) -> Json:
-    """What the patch gives to a place where nothing was: no nulls, nothing with a ``$patch``.
+    """Return a newly added value without its nulls and without anything that has a ``$patch``.
 
-    Release 1.20 left nulls in (a label null became one without a value).
+    Release 1.20 keeps the nulls, so a null label becomes a label with an empty value.
     """
     if isinstance(value, dict):
         return {
@@ -130,24 +130,24 @@ def _is_directed(value: Json) -> bool:
 
 
 def _delete_values(current: Object, key: str, values: Json) -> None:
-    has = current.get(key)
+    existing = current.get(key)
     if values is None:
         current.pop(key, None)
-    elif isinstance(has, list) and isinstance(values, list):
-        _types_of([*has, *values])
-        gone = _places(values, "")
-        current[key] = [item for item in has if _mark(item, "") not in gone]
+    elif isinstance(existing, list) and isinstance(values, list):
+        _types_of([*existing, *values])
+        deleted = _places(values, "")
+        current[key] = [item for item in existing if _mark(item, "") not in deleted]
 
 
-def _merge_lists(has: list[Json], patch: list[Json], field: Field) -> list[Json]:
+def _merge_lists(existing: list[Json], patch: list[Json], field: Field) -> list[Json]:
     if "merge" not in field.strategy:
         return patch
-    if dict not in _types_of([*has, *patch]):
-        merged = list({_mark(item, ""): item for item in [*has, *patch]}.values())
-        return _ordered(merged, patch, has, "")
+    if dict not in _types_of([*existing, *patch]):
+        merged = list({_mark(item, ""): item for item in [*existing, *patch]}.values())
+        return _ordered(merged, patch, existing, "")
     key = field.merge_key
-    has, patch = _without_special_items(has, patch, key)
-    merged = list(has)
+    existing, patch = _without_special_items(existing, patch, key)
+    merged = list(existing)
     places = _places(merged, key)
     for item in patch:
         at = places.setdefault(_mark(item, key), len(merged))
@@ -155,11 +155,11 @@ def _merge_lists(has: list[Json], patch: list[Json], field: Field) -> list[Json]
             merged.append(copied(item))
         else:
             merged[at] = _merge(merged[at], copied(item), field.type.removeprefix("[]"))
-    return _ordered(merged, patch, has, key)
+    return _ordered(merged, patch, existing, key)
 
 
 def _types_of(items: list[Json]) -> set[type]:
-    """Of the items of lists that are merged: at most one."""
+    """Return the item types of the lists being merged. Raises if there is more than one."""
     types = set(map(type, items))
     if len(types) > 1:
         raise unexpected("list element types are not identical")
@@ -167,16 +167,16 @@ def _types_of(items: list[Json]) -> set[type]:
 
 
 def _without_special_items(
-    has: list[Json], patch: list[Json], key: str
+    existing: list[Json], patch: list[Json], key: str
 ) -> tuple[list[Json], list[Json]]:
-    """The list after the items of the patch that are directives, and the patch's other items."""
+    """Apply the patch's directive items to the list; return it and the remaining patch items."""
     plain = [item for item in patch if DIRECTIVE not in item]
     replaces = False
-    gone = set()
+    deleted = set()
     for item in patch:
         directive = item.get(DIRECTIVE, "")
         if directive == "delete":
-            gone.add(_mark(item, key))
+            deleted.add(_mark(item, key))
         elif directive == "replace":
             replaces = True
         elif directive == "merge":
@@ -185,11 +185,13 @@ def _without_special_items(
             raise unexpected(f"unknown patch type: {words(directive)}")
     if replaces:
         return plain, []
-    return [item for item in has if _mark(item, key) not in gone] if gone else has, plain
+    return [
+        item for item in existing if _mark(item, key) not in deleted
+    ] if deleted else existing, plain
 
 
 def _mark(item: Json, key: str) -> Hashable:
-    """What tells an item of a list from others: its merge key, or itself when there is none."""
+    """Return a list item's identity: its merge key value, or the item itself if there is no key."""
     if key:
         if not isinstance(item, dict):
             raise unexpected(f"expected an object, found {words(item)}")
@@ -200,38 +202,40 @@ def _mark(item: Json, key: str) -> Hashable:
 
 
 def _places(items: list[Json], key: str) -> dict[Hashable, int]:
-    """Where each item of a list stands, the first of equal ones."""
+    """Return the index of each list item by identity; for duplicates, the first index."""
     places: dict[Hashable, int] = {}
     for number, item in enumerate(items):
         places.setdefault(_mark(item, key), number)
     return places
 
 
-# -- their order ----------------------------------------------------------------------------------
+# -- list order -----------------------------------------------------------------------------------
 
 
 def _merge_in_order(current: Object, patch: Object, key: str, order: Json, type: str) -> None:
-    """Merge the list ``key`` of the patch, if there is one, and put the items in that order."""
-    has, given = current.get(key, []), patch.get(key, [])
-    for each in (order, has, given):
+    """Merge the patch's list ``key``, if present, and sort the items according to ``order``."""
+    existing, given = current.get(key, []), patch.get(key, [])
+    for each in (order, existing, given):
         if not isinstance(each, list):
             raise unexpected(f"expected a list as {key}, found {words(each)}")
     field = _field(type, key)
     if not field.type.startswith("[]"):
         raise unexpected(f"expected a list after {ORDER}, found {key}")
     _check_order(given, order, field.merge_key)
-    merged = has
+    merged = existing
     if key in patch:
         del patch[key]
-        if not has and not given:
+        if not existing and not given:
             raise unexpected("no elements in any of the given slices")
-        merged = _merge_lists(has, given, field) if has else _anew(given)
-    if has or given:
-        current[key] = _ordered(merged, order, has, field.merge_key)
+        merged = _merge_lists(existing, given, field) if existing else _anew(given)
+    if existing or given:
+        current[key] = _ordered(merged, order, existing, field.merge_key)
 
 
 def _check_order(patch: list[Json], order: list[Json], key: str) -> None:
-    """What the patch has of the list stands in the list of the order too, in that order."""
+    """Check that the patch's items all appear in the ``$setElementOrder`` list, in the same
+    order.
+    """
     if not order:
         return
     left = iter([_mark(item, key) for item in order])
@@ -240,24 +244,28 @@ def _check_order(patch: list[Json], order: list[Json], key: str) -> None:
             raise unexpected("The order in patch list doesn't match $setElementOrder list")
 
 
-def _ordered(merged: list[Json], first: list[Json], has: list[Json], key: str) -> list[Json]:
-    """Merged items in order: that of ``first`` for those in it, that of the old list for others.
+def _ordered(merged: list[Json], first: list[Json], existing: list[Json], key: str) -> list[Json]:
+    """Sort merged items by their order in ``first``, and the rest by their order in the old list.
 
-    The others come before an item of ``first`` only if they did so in the old list; so what a
-    patch adds stands in front.
+    An item that is not in ``first`` precedes one that is only if it did so in the old list. Items
+    that a patch adds therefore come first.
     """
-    asked, old = _places(first, key), _places(has, key)
+    requested, old = _places(first, key), _places(existing, key)
     marked = [(_mark(item, key), item) for item in merged]
-    told = sorted(((asked[mark], mark, item) for mark, item in marked if mark in asked), key=_first)
-    others = [(old.get(mark, len(has)), item) for mark, item in marked if mark not in asked]
+    ordered = sorted(
+        ((requested[mark], mark, item) for mark, item in marked if mark in requested), key=_first
+    )
+    others = [
+        (old.get(mark, len(existing)), item) for mark, item in marked if mark not in requested
+    ]
     others.sort(key=_first)
     out: list[Json] = []
-    left = deque(others)
-    for _, mark, item in told:
-        while left and mark in old and left[0][0] < old[mark]:
-            out.append(left.popleft()[1])
+    remaining = deque(others)
+    for _, mark, item in ordered:
+        while remaining and mark in old and remaining[0][0] < old[mark]:
+            out.append(remaining.popleft()[1])
         out.append(item)
-    return out + [item for _, item in left]
+    return out + [item for _, item in remaining]
 
 
 def _first(pair: tuple[Any, ...]) -> int:

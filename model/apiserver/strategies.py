@@ -1,7 +1,7 @@
-"""What the server writes into objects of some kinds when they are created, or change.
+"""Per-kind registry strategies: fields that the server sets on create and update.
 
-Models ``PrepareForCreate`` and ``PrepareForUpdate`` of the strategies in pkg/registry. Rules of
-this file: only what clients over HTTP see and nobody inside a world looks at (``Terms.in_full``).
+Models ``PrepareForCreate`` and ``PrepareForUpdate`` of the strategies in pkg/registry. Covers only
+the fields that HTTP clients see and no simulated component reads (``Terms.in_full``).
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _PHASE_SINCE = "lastPhaseTransitionTime"
 
 
 def prepared_for_create(obj: Any, now: int) -> Any:
-    """The new object; ``now``: the server's clock, in seconds."""
+    """Return the object prepared for creation. ``now`` is the server's clock, in seconds."""
     obj = _with_secrets_by_name(obj)
     if obj.kind == "DaemonSet":
         return _with_template_generation(obj, max(_template_generation(obj), 1))
@@ -30,13 +30,13 @@ def prepared_for_create(obj: Any, now: int) -> Any:
     if obj.kind == "Pod" and obj.spec.termination_grace_period_seconds < 0:
         obj = evolve(obj, spec=evolve(obj.spec, termination_grace_period_seconds=1))
     if obj.kind == "Pod":
-        told = tuple(evolve(each, last_transition_time=now) for each in obj.status.conditions)
-        return evolve(obj, status=evolve(obj.status, conditions=told))
+        conditions = tuple(evolve(each, last_transition_time=now) for each in obj.status.conditions)
+        return evolve(obj, status=evolve(obj.status, conditions=conditions))
     return obj
 
 
 def prepared_for_update(stored: Any, obj: Any) -> Any:
-    """What the stored object is to become."""
+    """Return the object prepared for an update of ``stored``."""
     obj = _with_secrets_by_name(obj)
     if obj.kind != "DaemonSet" or not _template_generation(stored):
         return obj
@@ -45,17 +45,17 @@ def prepared_for_update(stored: Any, obj: Any) -> Any:
 
 
 def prepared_for_status(stored: Any, obj: Any, now: int) -> Any:
-    """The same where its status is written."""
+    """Return the object prepared for a status update of ``stored``."""
     if obj.kind != "PersistentVolume":
         return prepared_for_update(stored, obj)
-    was, said = stored.status.rest.get(_PHASE_SINCE), obj.status.rest.get(_PHASE_SINCE)
-    if obj.status.phase != stored.status.phase and said in (None, was):
+    old_time, new_time = stored.status.rest.get(_PHASE_SINCE), obj.status.rest.get(_PHASE_SINCE)
+    if obj.status.phase != stored.status.phase and new_time in (None, old_time):
         return _in_phase_since(obj, format_time(now))
-    return _in_phase_since(obj, was) if was and not said else obj
+    return _in_phase_since(obj, old_time) if old_time and not new_time else obj
 
 
 def _with_secrets_by_name(obj: Any) -> Any:
-    """Of its secrets a ServiceAccount keeps the names."""
+    """Reduce a ServiceAccount's secret references to their names."""
     if obj.kind != "ServiceAccount" or "secrets" not in obj.rest:
         return obj
     names = (text_of(each, "name") for _, each in items_of(obj.rest, "secrets"))
@@ -64,14 +64,14 @@ def _with_secrets_by_name(obj: Any) -> Any:
 
 
 def _with_template_generation(obj: Any, count: int) -> Any:
-    """A DaemonSet that says how often its template has changed."""
+    """Return the DaemonSet with its template generation annotation set to ``count``."""
     annotations = obj.metadata.annotations.set(TEMPLATE_GENERATION, str(count))
     return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))
 
 
 def _template_generation(obj: Any) -> int:
-    said = obj.metadata.annotations.get(TEMPLATE_GENERATION, "")
-    return int(said) if re.fullmatch("[0-9]{1,19}", said) else 0
+    text = obj.metadata.annotations.get(TEMPLATE_GENERATION, "")
+    return int(text) if re.fullmatch("[0-9]{1,19}", text) else 0
 
 
 def _in_phase_since(obj: Any, time: str) -> Any:

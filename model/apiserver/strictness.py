@@ -1,7 +1,7 @@
-"""What is asked of clients over HTTP and of manifests, and not of objects written in Python.
+"""Extra validation for HTTP requests and manifests, not applied to objects built in Python.
 
-Models parts of pkg/apis/*/validation. Rules of this file: they depend on the version that is asked
-in, or are about what a world may leave unsaid.
+Models parts of pkg/apis/*/validation. These rules either depend on the request's API version or
+concern fields that objects inside the simulation may omit.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ from wavetank.model.api.workload_validation import new_stateful_set
 
 
 def causes_of_sent(obj: Any, api_version: str) -> Iterator[Cause]:
-    """All that is wrong with a new object that is written in this version; "" within a world."""
+    """Yield all validation errors of a new object; ``api_version`` is "" for simulated clients."""
     yield from causes_of_new(obj)
     if api_version:
         yield from asked_of_clients(None, obj, api_version)
 
 
 def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
-    """What else is wrong with an object; ``old``: what it was, None for a new one."""
+    """Yield the extra validation errors for external clients. ``old`` is None on create."""
     if api_version == STRICT:
         yield from strictly(old, new)
     if new.kind == "HorizontalPodAutoscaler":
@@ -35,8 +35,8 @@ def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
         is_new = old is None or old.spec.scale_target_ref != target
         has_group = "/" in encode(target).get("apiVersion", "")
         if is_new and not has_group and target.kind != "ReplicationController":
-            what = "expected one with its group, like apps/v1"
-            yield Cause("spec.scaleTargetRef.apiVersion", INVALID, what)
+            message = "expected one with its group, like apps/v1"
+            yield Cause("spec.scaleTargetRef.apiVersion", INVALID, message)
     if new.kind == "StatefulSet" and old is None:
         yield from new_stateful_set(new)
     if hasattr(new, "spec") and (old is None or old.spec != new.spec):
@@ -45,8 +45,8 @@ def asked_of_clients(old: Any, new: Any, api_version: str) -> Iterator[Cause]:
         names = [each.name for each in new.spec.versions]
         for number, name in enumerate(old.status.rest.get("storedVersions", ())):
             if name not in names:
-                what = f"objects were stored as {name}, which has to stay in spec.versions"
-                yield Cause(f"status.storedVersions[{number}]", INVALID, what)
+                message = f"objects were stored as {name}, which has to stay in spec.versions"
+                yield Cause(f"status.storedVersions[{number}]", INVALID, message)
     for number, owner in enumerate(new.metadata.owner_references):
         if owner.api_version.count("/") > 1 or owner.api_version.endswith("/"):
             at = f"metadata.ownerReferences[{number}].apiVersion"

@@ -1,8 +1,8 @@
-"""Parts of objects that have an address of their own: scale, binding, eviction, finalize.
+"""HTTP handlers for the scale, binding and eviction subresources.
 
-Models the ``ScaleREST`` of apps/v1, ``BindingREST`` and ``EvictionREST`` (pkg/registry). Rules of
-this file: data to typed requests and back; what these do stands where the model's own clients use
-it.
+Models the ``ScaleREST`` of apps/v1, ``BindingREST`` and ``EvictionREST`` (pkg/registry). These
+handlers convert between JSON data and typed requests; the logic itself is shared with the simulated
+clients.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def body_of(data: Any, kind: str, route: Route) -> Mapping[str, Any]:
-    """The body of such a request, of this kind and about this object. Raises ``Unreadable``."""
+    """Check a subresource body's kind, name and namespace, and return it. Raises ``Unreadable``."""
     if not isinstance(data, dict) or data.get("kind", kind) != kind:
         raise Unreadable(f"expected a {kind}")
     metadata = part(data, "metadata")
@@ -64,7 +64,9 @@ def body_of(data: Any, kind: str, route: Route) -> Mapping[str, Any]:
 
 
 def part(data: Mapping[str, Any], key: str) -> Mapping[str, Any]:
-    """A struct within the data, empty where it is not there. Raises ``Unreadable``."""
+    """Return a nested object of the data, or an empty one if it is absent. Raises
+    ``Unreadable``.
+    """
     found = data.get(key)
     if found is None:
         return {}
@@ -73,11 +75,11 @@ def part(data: Mapping[str, Any], key: str) -> Mapping[str, Any]:
     return found
 
 
-# -- the requests -------------------------------------------------------------------------------
+# -- handlers -----------------------------------------------------------------------------------
 
 
 def get_scale(call: Call) -> Part:
-    """GET of a workload's scale."""
+    """Handle a GET of a workload's scale."""
     found = yield from read(store_key(call.route.row.name, call.route.key))
     if found is None:
         route = call.route if call.release.misses_scales else evolve(call.route, subresource="")
@@ -86,7 +88,7 @@ def get_scale(call: Call) -> Part:
 
 
 def _told(call: Call, obj: Any, version: int) -> HttpResponse:
-    """The Scale of an object; a custom one may say nothing of it."""
+    """Respond with the object's Scale, or with 500 if a custom resource has no replicas field."""
     schema = call.route.row.schema
     if scaled(obj, schema).wanted is None:
         path = "" if schema is None else schema.scale.get(SPEC, "")
@@ -96,7 +98,7 @@ def _told(call: Call, obj: Any, version: int) -> HttpResponse:
 
 
 def write_scale(call: Call) -> Part:
-    """PUT or PATCH of a workload's scale: its replicas change, and nothing else."""
+    """Handle a PUT or PATCH of a workload's scale, which changes only its replica count."""
     route, given = call.route, parse(call.body)
     schema = route.row.schema
     is_patch = call.content_type.partition(";")[0].endswith(_PATCHES)
@@ -115,8 +117,8 @@ def write_scale(call: Call) -> Part:
         data = body_of(data, "Scale", route)
         metadata, replicas = part(data, "metadata"), part(data, "spec").get("replicas") or 0
         if type(replicas) is not int:
-            what = "spec.replicas: expected a whole number"
-            raise patched_to_nonsense(what) if is_patch else Unreadable(what)
+            message = "spec.replicas: expected a whole number"
+            raise patched_to_nonsense(message) if is_patch else Unreadable(message)
         if replicas < 0 and schema is None:
             cause = Cause("spec.replicas", INVALID, "must be greater than or equal to 0")
             return invalid("Scale", route.key, (cause,))
@@ -132,12 +134,12 @@ def write_scale(call: Call) -> Part:
         version = said_version(data) or found.mod_revision
         return Wanted(obj, version, metadata.get("uid", ""))
 
-    answer = yield from rewrite(route.row.name, route.key, make, call.terms)
-    if answer.message.startswith("Scale "):
+    response = yield from rewrite(route.row.name, route.key, make, call.terms)
+    if response.message.startswith("Scale "):
         route = evolve(route, row=evolve(route.row, kind="Scale"), api_version="autoscaling/v1")
-    if not answer.ok:
-        return refusal(evolve(route, subresource=""), answer)
-    return _told(call, answer.obj, answer.resource_version)
+    if not response.ok:
+        return refusal(evolve(route, subresource=""), response)
+    return _told(call, response.obj, response.resource_version)
 
 
 _SCALE = "autoscaling/v1/Scale"
@@ -145,39 +147,44 @@ _PATCHES = ("patch+json", "patch+yaml")
 
 
 def bind_pod(call: Call, *, of_any_uid: bool = False) -> Part:
-    """POST to a pod's binding; ``of_any_uid``: to its namespace, where the uid is not read."""
+    """Handle a POST to a pod's binding.
+
+    ``of_any_uid`` is true for a POST to the namespace's ``bindings``, which ignores the UID.
+    """
     route = call.route
-    refused = yield from namespace_refuses(Pod.kind, route.namespace, route.name)
-    if refused is not None:
-        return refusal(evolve(route, subresource=""), refused)
+    rejection = yield from namespace_refuses(Pod.kind, route.namespace, route.name)
+    if rejection is not None:
+        return refusal(evolve(route, subresource=""), rejection)
     data = body_of(parse(call.body), "Binding", route)
     target = part(data, "target")
     if target.get("kind") not in (None, "", "Node") or not target.get("name"):
         return failure(500, "target.name: the name of a Node is required")
-    about, request = part(data, "metadata"), Bind(route.key, str(target["name"]))
-    notes = {key: str(value) for key, value in part(about, "annotations").items()}
+    metadata, request = part(data, "metadata"), Bind(route.key, str(target["name"]))
+    annotations = {key: str(value) for key, value in part(metadata, "annotations").items()}
 
     def decide(found: KeyValue) -> Prepared | Response:
-        uid = "" if of_any_uid else about.get("uid", "")
+        uid = "" if of_any_uid else metadata.get("uid", "")
         why = why_not_expected(found, uid, said_version(data) or None)
         if why is not None:
             return conflict(Pod.kind, route.key, f"{_PRECONDITION}: {why}")
-        was = found.value.metadata
-        noted = evolve(was, annotations=FrozenMap({**was.annotations, **notes}))
-        pod = evolve(found.value, metadata=noted)
+        old = found.value.metadata
+        annotated = evolve(old, annotations=FrozenMap({**old.annotations, **annotations}))
+        pod = evolve(found.value, metadata=annotated)
         return bound(evolve(found, value=pod), request, call.now, call.terms)
 
-    answer = yield from guaranteed_update(Pod.kind, route.key, decide, call.terms)
-    if answer.code == 404 or _PRECONDITION in answer.message:
+    response = yield from guaranteed_update(Pod.kind, route.key, decide, call.terms)
+    if response.code == 404 or _PRECONDITION in response.message:
         route = evolve(route, subresource="")
-    return success(201) if answer.ok else refusal(route, answer)
+    return success(201) if response.ok else refusal(route, response)
 
 
 _PRECONDITION = "Precondition failed"
 
 
 def path_of_binding(path: str, body: str) -> str:
-    """Where a Binding goes that is posted to its namespace, as older schedulers do it."""
+    """Return the pod's binding path for a Binding posted to its namespace, as older schedulers
+    do.
+    """
     data = parse(body)
     name = part(data, "metadata").get("name") if isinstance(data, dict) else None
     if not isinstance(name, str) or not name or "/" in name:
@@ -186,24 +193,24 @@ def path_of_binding(path: str, body: str) -> str:
 
 
 def evict_pod(call: Call) -> Part:
-    """POST to a pod's eviction."""
+    """Handle a POST to a pod's eviction."""
     route = evolve(call.route, subresource="")
-    refused = yield from namespace_refuses(Pod.kind, route.namespace, route.name)
-    if refused is not None:
-        return refusal(route, refused)
+    rejection = yield from namespace_refuses(Pod.kind, route.namespace, route.name)
+    if rejection is not None:
+        return refusal(route, rejection)
     data = body_of(parse(call.body), "Eviction", route)
     options = delete_options(call.query, dict(part(data, "deleteOptions")))
     terms = evolve(call.terms, dry_run=options.dry_run or call.terms.dry_run)
-    how = Delete(
+    deletion = Delete(
         Pod.kind, route.key, options.uid, options.version, options.grace, options.propagation
     )
-    answer = yield from evict(Evict(route.key), call.now, terms, how)
-    if answer.message.startswith("PodDisruptionBudget ") and answer.code == 403:
-        name, _, why = answer.message.partition(" ")[2].partition(": ")
+    response = yield from evict(Evict(route.key), call.now, terms, deletion)
+    if response.message.startswith("PodDisruptionBudget ") and response.code == 403:
+        name, _, why = response.message.partition(" ")[2].partition(": ")
         details = {"name": name, "group": "policy", "kind": "poddisruptionbudget"}
         return failure(
             403, f'poddisruptionbudget.policy "{name}" is forbidden: {why}', "Forbidden", details
         )
-    if answer.message == SEVERAL:
+    if response.message == SEVERAL:
         return failure(500, SEVERAL)
-    return success(201) if answer.ok else refusal(route, answer, of_kind=answer.code == 409)
+    return success(201) if response.ok else refusal(route, response, of_kind=response.code == 409)

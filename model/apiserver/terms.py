@@ -1,7 +1,7 @@
-"""On which terms a request is handled: by which release, for good or only for show.
+"""Per-request handling options, such as the Kubernetes release, dry run and admission.
 
-Rules of this file: the default is how the model's own controllers and users are served, who look at
-less than real clients do. One handler serves both; what it leaves out for the former is said here.
+The defaults are for the simulated controllers and users, which read fewer fields than real clients
+do. The same handlers serve both; :class:`Terms` describes what they skip for simulated clients.
 """
 
 from __future__ import annotations
@@ -15,16 +15,17 @@ from wavetank.model.apiserver.release import CURRENT, Release
 
 @frozen
 class Terms:
-    """How a request is handled beside what it asks.
+    """The options under which a request is handled.
 
-    ``release``: as which release of Kubernetes. ``dry_run``: everything is done but the writing.
-    ``whole``: the kind has no status that is written on its own, as custom ones may.
-    ``in_full``: also what nobody inside a world looks at, and what would only make its runs longer:
-    Services are given addresses and ports, a bound pod the condition PodScheduled, a pod that goes
-    at once is marked in a write of its own before it is removed.
-    ``admission``: who has a say in what is written. ``row``: of the custom kind that the request is
-    about, None where no definition of it is known, or the kind is no custom one.
-    ``api_version``, ``now``: in which version a client over HTTP asks, and when, in seconds.
+    - ``release``: the Kubernetes release to emulate.
+    - ``dry_run``: do everything except the write.
+    - ``in_full``: also do what no simulated component observes and what would only lengthen runs.
+      Services get addresses and ports, a bound pod gets the PodScheduled condition, and a pod that
+      is deleted immediately is marked in a separate write before it is removed.
+    - ``whole``: the kind has no status subresource, which is possible for custom kinds.
+    - ``admission``: the admission configuration.
+    - ``row``: the request's custom kind; None for a built-in kind or if the CRD is unknown.
+    - ``api_version``, ``now``: the API version of an HTTP request, and its time in seconds.
     """
 
     release: Release = CURRENT
@@ -38,4 +39,4 @@ class Terms:
 
 
 IN_WORLDS = Terms()
-"""How the model's own clients are served."""
+"""The terms for simulated clients."""

@@ -1,7 +1,7 @@
-"""A request that the API server has looked at and found good: one transaction for etcd.
+"""The etcd transactions for validated writes, and the generator of UIDs and names.
 
-Rules of this file: a transaction compares the ``mod_revision`` of what was read. Whoever keeps the
-store runs it: at once over the atomic store, through Raft over etcd.
+Each transaction compares the ``mod_revision`` that was read. The owner of the store executes it:
+immediately on the atomic store, or through Raft on etcd.
 """
 
 from __future__ import annotations
@@ -28,31 +28,35 @@ from wavetank.model.sorts import Count
 
 @frozen
 class Mint:
-    """What the API server gives out once and never again: uids, and generated names.
+    """The API server's generator of unique UIDs and names.
 
-    ``uids``: how many uids were given; ``names``: names given, by prefix.
+    ``uids`` counts the UIDs issued, and ``names`` counts the names issued for each prefix.
     """
 
     uids: Count = 0
     names: FrozenMap[str, Count] = FrozenMap()
 
     def uid(self) -> tuple[str, Mint]:
-        """A fresh uid."""
+        """Return a new UID and the updated generator."""
         return f"uid-{self.uids + 1:04}", Mint(self.uids + 1, self.names)
 
     def name(self, prefix: str) -> tuple[str, Mint]:
-        """A fresh name. Real ones end in five random characters; ours are counted."""
+        """Return a new name and the updated generator.
+
+        Real names end in five random characters; these end in a counter.
+        """
         count = self.names.get(prefix, 0) + 1
         return f"{prefix}{count}", Mint(self.uids, self.names.set(prefix, count))
 
 
 @frozen
 class Prepared:
-    """The transaction, and what it will have done once its compares held.
+    """A transaction that is ready to run, and its effect if its compares succeed.
 
-    ``verb``: created, updated or deleted (the key is removed). ``obj``: the object as it will be;
-    for a removal as it was. ``txn``: its failure branch reads what is there instead.
-    ``by_update``: it is removed since an update has taken its last finalizer.
+    - ``verb``: "created", "updated" or "deleted" (the key is removed).
+    - ``obj``: the object after the write or, for a removal, its last state.
+    - ``txn``: the transaction. Its failure branch reads the current value.
+    - ``by_update``: the object is removed because an update dropped its last finalizer.
     """
 
     verb: str
@@ -62,19 +66,19 @@ class Prepared:
 
 
 def put_new(obj: Any) -> Prepared:
-    """The creation of ``obj``, if its key is free."""
+    """Return the transaction that creates ``obj`` if its key does not exist."""
     key = store_key_of(obj)
     return Prepared("created", obj, _if_still(key, 0, Put(key, obj)))
 
 
 def put_over(found: KeyValue, obj: Any) -> Prepared:
-    """The change of what was found to ``obj``, if it is still as it was found."""
+    """Return the transaction that replaces ``found`` with ``obj`` if it has not changed."""
     key = found.key
     return Prepared("updated", obj, _if_still(key, found.mod_revision, Put(key, obj)))
 
 
 def remove(found: KeyValue, obj: Any, *, by_update: bool = False) -> Prepared:
-    """The removal of what was found, if it is still as it was found; ``obj`` is its last state."""
+    """Return the transaction that deletes ``found`` if unchanged; ``obj`` is its last state."""
     key = found.key
     return Prepared("deleted", obj, _if_still(key, found.mod_revision, DeleteRange(key)), by_update)
 
@@ -84,9 +88,10 @@ def _if_still(key: str, mod_revision: int, write: Put | DeleteRange) -> Txn:
 
 
 def respond(prepared: Prepared, result: TxnReply, terms: Terms = IN_WORLDS) -> Response:
-    """The answer once the transaction has succeeded.
+    """Return the response for a successful transaction.
 
-    The version of what is removed is that of the removal; who updates is told the last one.
+    A removed object carries the resourceVersion of the removal or, if an update removed it, its
+    last stored version.
     """
     if prepared.verb == "deleted" and terms.in_full:
         is_last = prepared.by_update or not terms.release.tells_removal

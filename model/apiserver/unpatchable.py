@@ -1,9 +1,8 @@
-"""Why a patch cannot be applied, as the API server answers it.
+"""Errors for patches that cannot be applied.
 
-Models the errors of ``patchResource`` (apiserver/pkg/endpoints/handlers/patch.go). Rules of this
-file: functions that patch raise :class:`Unpatchable`, and whoever handles the request catches it,
-at one place. Kubernetes answers a patch that does not apply with one sentence that says nothing;
-what was wrong is the text of the exception.
+Models the errors of ``patchResource`` (apiserver/pkg/endpoints/handlers/patch.go). Patch functions
+raise :class:`Unpatchable`, and the request handler catches it in one place. Kubernetes responds to
+an inapplicable patch with a generic message; the exception's text has the specific reason.
 """
 
 from __future__ import annotations
@@ -12,10 +11,10 @@ from wavetank.model.api.causes import Cause
 
 
 class Unpatchable(ValueError):
-    """The patch is none, or does not apply to the object.
+    """Error for a patch that is malformed or does not apply to the object.
 
-    ``why``: what was wrong. ``code``, ``reason``, ``causes``: of the answer; and its ``message``,
-    where that is another.
+    ``why`` is the specific reason. ``code``, ``reason``, ``causes`` and ``message`` make up the
+    response; ``message`` defaults to ``why``.
     """
 
     def __init__(
@@ -26,27 +25,27 @@ class Unpatchable(ValueError):
 
 
 def malformed(why: str) -> Unpatchable:
-    """The body is no patch of its kind."""
+    """Return the 400 error for a body that is not a valid patch of its type."""
     return Unpatchable(400, "BadRequest", why)
 
 
 def inapplicable(why: str) -> Unpatchable:
-    """It is a patch, but not one for this object."""
+    """Return the 422 error for a well-formed patch that does not apply to the object."""
     message = "the server rejected our request due to an error in our request"
     return Unpatchable(422, "Invalid", why, message)
 
 
 def unexpected(why: str) -> Unpatchable:
-    """What Kubernetes has no answer for: the error of a library reaches the client as it is."""
+    """Return the 500 error for a library error that Kubernetes passes to the client unchanged."""
     return Unpatchable(500, "", why)
 
 
 def too_large(why: str) -> Unpatchable:
-    """The patch has more in it than one request may."""
+    """Return the 413 error for a patch that exceeds a size limit."""
     return Unpatchable(413, "RequestEntityTooLarge", why)
 
 
 def unsupported_media_type(accepted: tuple[str, ...]) -> Unpatchable:
-    """The resource takes no patches of that content type."""
+    """Return the 415 error for a content type that the resource does not accept."""
     message = "the body of the request was in an unknown format - accepted media types include: "
     return Unpatchable(415, "UnsupportedMediaType", message + ", ".join(accepted))

@@ -1,8 +1,7 @@
-"""What each verb does to an object or a collection: from the route and the data to an answer.
+"""HTTP handlers for the API verbs on objects and collections.
 
-Models ``apiserver/pkg/endpoints/handlers`` (get.go, create.go, update.go, patch.go, delete.go).
-Rules of this file: one function a verb; what it does to the store is in the handlers that the
-model's own clients use too.
+Models ``apiserver/pkg/endpoints/handlers`` (get.go, create.go, update.go, patch.go, delete.go),
+with one function per verb. The storage logic is in the handlers shared with the simulated clients.
 """
 
 from __future__ import annotations
@@ -62,11 +61,13 @@ from wavetank.model.sorts import Moment
 
 @frozen
 class Call:
-    """A request that has found its way.
+    """A routed HTTP request.
 
-    ``route``: to what. ``query``: its parameters. ``body``, ``content_type``: as they came.
-    ``now``: the server's clock, in seconds. ``release``: the server's. ``manager``: under which
-    name the client owns the fields that it writes. ``admission``: who has a say in its writes.
+    - ``route``, ``query``: the target and the query parameters.
+    - ``body``, ``content_type``: as received.
+    - ``now``: the server's clock, in seconds.
+    - ``release``, ``admission``: the server's Kubernetes release and admission configuration.
+    - ``manager``: the client's field manager name.
     """
 
     route: Route
@@ -80,7 +81,7 @@ class Call:
 
     @property
     def terms(self) -> Terms:
-        """On which it is handled."""
+        """Return the :class:`Terms` for handling this request."""
         row = self.route.row
         is_custom = row.cls is CustomResource
         return Terms(
@@ -96,19 +97,19 @@ class Call:
 
     @property
     def unknown(self) -> str:
-        """What happens to fields that the kind does not have."""
+        """Return the ``fieldValidation`` mode, which determines how unknown fields are handled."""
         return self.query.get("fieldValidation") or "Warn"
 
 
 def tracked(call: Call, obj: Any, found: KeyValue | None = None) -> Any:
-    """The object with ``managedFields``; ``found``: what is there before, None for a new one."""
+    """Return the object with updated ``managedFields``; ``found`` is None on create."""
     version, release = call.route.api_version, call.release
     live = None
     if found is not None:
         live = data_found(found, call)
     subresource = call.route.subresource if release.tracks_subresources else ""
     new = object_data(obj, 0, version, release)
-    if obj.kind == Namespace.kind and obj.spec.finalizers == ("kubernetes",):  # the server's own
+    if obj.kind == Namespace.kind and obj.spec.finalizers == ("kubernetes",):  # set by the server
         new["spec"] = {} if live is None else live["spec"]
     if obj.kind == "DaemonSet" and (
         found is None or TEMPLATE_GENERATION in found.value.metadata.annotations
@@ -127,16 +128,16 @@ def tracked(call: Call, obj: Any, found: KeyValue | None = None) -> Any:
 
 
 def data_found(found: KeyValue, call: Call) -> dict[str, Any]:
-    """The JSON data of what is there, as this client sees it."""
+    """Return the stored object as JSON data, as this client would read it."""
     route, release = call.route, call.release
     version, schema = found.mod_revision, route.row.schema
-    told = object_json(found.value, version, route.api_version, release, schema)
-    data: dict[str, Any] = thaw(told)
+    rendered = object_json(found.value, version, route.api_version, release, schema)
+    data: dict[str, Any] = thaw(rendered)
     return data
 
 
 def with_managers(obj: Any, managed: Json) -> Any:
-    """The object with these ``managedFields``, None for none."""
+    """Return the object with these ``managedFields``; None removes them."""
     rest = obj.metadata.rest.discard("managedFields")
     if managed:
         rest = rest.set("managedFields", managed)
@@ -144,7 +145,7 @@ def with_managers(obj: Any, managed: Json) -> Any:
 
 
 def answered(call: Call, response: Response, warnings: tuple[str, ...] = ()) -> HttpResponse:
-    """The answer with the object in it, or the refusal."""
+    """Render a response as HTTP: the object with its warnings, or an error Status."""
     if not response.ok:
         causes = tuple(as_named(each, call.route, call.release) for each in response.causes)
         return refusal(call.route, evolve(response, causes=causes))
@@ -160,14 +161,14 @@ def answered(call: Call, response: Response, warnings: tuple[str, ...] = ()) -> 
 
 
 def get_object(call: Call) -> Part:
-    """GET of one object: as it is now, or as a cache has it that is new enough."""
-    route, said = call.route, call.query.get("resourceVersion", "")
+    """Handle a GET of one object: from etcd, or from the cache if a resourceVersion is given."""
+    route, version = call.route, call.query.get("resourceVersion", "")
     kind = route.row.name
-    if said:
+    if version:
         cache: WatchCache = yield AllFromCache()
-        late = too_new(version_of(said, "resourceVersion", 500), cache.revision)
-        if late is not None:
-            return late
+        error = too_new(version_of(version, "resourceVersion", 500), cache.revision)
+        if error is not None:
+            return error
         cached = cache.objects.get(kind, NO_OBJECTS).get(route.key)
         if cached is None:
             return refusal(route, Response(404, "NotFound"))
@@ -179,7 +180,7 @@ def get_object(call: Call) -> Part:
 
 
 def list_objects(call: Call) -> Part:
-    """GET of a collection."""
+    """Handle a GET of a collection."""
     found = yield from listed(call.route, list_options(call.query, call.route))
     if isinstance(found, HttpResponse):
         return found
@@ -187,7 +188,7 @@ def list_objects(call: Call) -> Part:
 
 
 def create_object(call: Call) -> Part:
-    """POST to a collection."""
+    """Handle a POST to a collection."""
     data = parse(call.body)
     obj, warnings = read_object(data, call.route, call.unknown, call.body)
     obj = in_namespace(obj, call.route)
@@ -195,8 +196,8 @@ def create_object(call: Call) -> Part:
     if missing is not None:
         return missing
     request = Create(tracked(call, to_store(call.route.row.new(obj), is_new=True)))
-    said: Any = (data.get("metadata") or {}).get("resourceVersion")
-    version = int(said) if is_version(said) else 0  # what is no version is not looked at
+    sent_version: Any = (data.get("metadata") or {}).get("resourceVersion")
+    version = int(sent_version) if is_version(sent_version) else 0  # a malformed version is ignored
     return answered(call, (yield from create(request, call.now, call.terms, version)), warnings)
 
 
@@ -206,15 +207,15 @@ OTHER_NAMESPACE = (
 
 
 def in_namespace(obj: Any, route: Route) -> Any:
-    """The object in the namespace of the path. Raises :class:`Unreadable` if it says another."""
-    said = obj.metadata.namespace
-    if said not in ("", route.namespace) and route.row.namespaced:
+    """Return the object in the path's namespace. Raises :class:`Unreadable` on a mismatch."""
+    namespace = obj.metadata.namespace
+    if namespace not in ("", route.namespace) and route.row.namespaced:
         raise Unreadable(OTHER_NAMESPACE)
     return evolve(obj, metadata=evolve(obj.metadata, namespace=route.namespace))
 
 
 def as_addressed(obj: Any, route: Route) -> Any:
-    """The object in the namespace of the path, if it has the name there, too (``checkName``)."""
+    """Check the object's name against the path (``checkName``), then set the path's namespace."""
     if obj.metadata.name != route.name:
         raise Unreadable(
             f"the name of the object ({obj.metadata.name}) does not match the name on the URL "
@@ -227,7 +228,7 @@ _ALWAYS_THERE = ("default", "kube-system", "kube-public", "kube-node-lease")
 
 
 def no_namespace(namespace: str) -> Part:
-    """The refusal of a request for a namespace that is not there, None when it is."""
+    """Return a 404 response if the namespace does not exist, otherwise None."""
     if not namespace or namespace in _ALWAYS_THERE:
         return None
     cached = yield FromCache(Namespace.kind, namespace)
@@ -238,39 +239,39 @@ def no_namespace(namespace: str) -> Part:
 
 
 def said_version(data: Any) -> int:
-    """The resourceVersion in an object's data, 0 for none. Raises :class:`Unreadable`."""
-    said = data["metadata"].get("resourceVersion")
-    return version_of(said, "metadata.resourceVersion", 500)
+    """Return the resourceVersion in an object's data, or 0. Raises :class:`Unreadable`."""
+    text = data["metadata"].get("resourceVersion")
+    return version_of(text, "metadata.resourceVersion", 500)
 
 
-# -- changes ------------------------------------------------------------------------------------
+# -- updates ------------------------------------------------------------------------------------
 
 
 def to_store(obj: Any, *, is_new: bool = False) -> Any:
-    """What a client has sent, with its defaults."""
+    """Return an object sent by a client, with defaults applied."""
     sent = as_stored(obj if is_new else as_read(obj))
-    if obj.kind == "Pod" and "qosClass" not in obj.status.rest:  # given when it is created
+    if obj.kind == "Pod" and "qosClass" not in obj.status.rest:  # set only on create
         return evolve(sent, status=evolve(sent.status, rest=sent.status.rest.discard("qosClass")))
     return sent
 
 
 def rewrite_object(call: Call, make: Make) -> Part:
-    """The answer to a change of what the call is about, and the warnings about its outcome."""
+    """Update the request's target; return the response and the warnings about the result."""
     route, generations = call.route, []
 
     def made(found: KeyValue) -> Wanted | Response:
         generations.append(found.value.metadata.generation)
         return make(found)
 
-    answer = yield from rewrite(route.row.name, route.key, made, call.terms, route.subresource)
-    if not answer.ok or not call.release.warns or answer.obj.metadata.generation in generations:
-        return answer, ()
-    told = object_json(answer.obj, answer.resource_version, route.api_version, call.release)
-    return answer, tuple(warnings_on_update(told))
+    result = yield from rewrite(route.row.name, route.key, made, call.terms, route.subresource)
+    if not result.ok or not call.release.warns or result.obj.metadata.generation in generations:
+        return result, ()
+    rendered = object_json(result.obj, result.resource_version, route.api_version, call.release)
+    return result, tuple(warnings_on_update(rendered))
 
 
 def replace_object(call: Call) -> Part:
-    """PUT of an object or of its status; of some kinds it makes the object."""
+    """Handle a PUT of an object or its status. Some kinds allow create on update."""
     route, data = call.route, parse(call.body)
     obj, warnings = read_object(data, route, call.unknown, call.body)
     obj = as_addressed(obj, route)
@@ -281,14 +282,14 @@ def replace_object(call: Call) -> Part:
     def make(found: KeyValue) -> Wanted:
         return Wanted(tracked(call, sent, found), said_version(data), sent.metadata.uid)
 
-    answer, more = yield from rewrite_object(call, make)
-    if answer.code == 404:
+    response, more = yield from rewrite_object(call, make)
+    if response.code == 404:
         return (yield from _replace_nothing(call, obj))
-    return answered(call, answer, (*warnings, *more))
+    return answered(call, response, (*warnings, *more))
 
 
 def _replace_nothing(call: Call, obj: KubeObject) -> Part:
-    """PUT where there is no object."""
+    """Handle a PUT of an object that does not exist."""
     route = call.route
     early = route.row.kind == "Service" and call.release.looks_at_services_first
     early = early and not route.subresource
@@ -306,7 +307,7 @@ def _replace_nothing(call: Call, obj: KubeObject) -> Part:
 
 
 def patch_object(call: Call) -> Part:
-    """PATCH of an object or of its status."""
+    """Handle a PATCH of an object or its status."""
     route, patch = call.route, parse(call.body)
     row = route.row
     warnings: list[str] = []
@@ -323,23 +324,23 @@ def patch_object(call: Call) -> Part:
         sent = tracked(call, to_store(as_addressed(obj, route)), found)
         return Wanted(sent, said_version(after))
 
-    answer, more = yield from rewrite_object(call, make)
-    return answered(call, answer, (*warnings, *more))
+    response, more = yield from rewrite_object(call, make)
+    return answered(call, response, (*warnings, *more))
 
 
 def _with_nulls(before: Any, after: Any, patch: Any) -> Any:
-    """What an older release made of nulls where nothing was to be deleted: they stayed.
+    """Restore the nulls in newly added values, which older releases keep.
 
-    A label that is null becomes one without a value.
+    A null label becomes a label with an empty value.
     """
     if not isinstance(after, dict) or "$patch" in patch:
         return after
     out = dict(after)
     for key, value in patch.items():
         if isinstance(value, dict) and not key.startswith("$"):
-            was = before.get(key)
-            there = isinstance(was, dict)
-            out[key] = _with_nulls(was, after.get(key), value) if there else value
+            old = before.get(key)
+            existed = isinstance(old, dict)
+            out[key] = _with_nulls(old, after.get(key), value) if existed else value
     return out
 
 
@@ -347,7 +348,7 @@ def _with_nulls(before: Any, after: Any, patch: Any) -> Any:
 
 
 def delete_object(call: Call) -> Part:
-    """DELETE of an object."""
+    """Handle a DELETE of an object."""
     options = delete_options(call.query, parse(call.body) if call.body else None)
     return (yield from _deleted(call, call.route, options))
 
@@ -357,31 +358,31 @@ def _deleted(call: Call, route: Route, options: DeleteOptions) -> Part:
     request = Delete(
         kind, route.key, options.uid, options.version, options.grace, options.propagation
     )
-    terms = evolve(call.terms, dry_run=options.dry_run)  # with a body, the query does not count
+    terms = evolve(call.terms, dry_run=options.dry_run)  # a body overrides the query
     if kind == Namespace.kind:
-        answer = yield from delete_namespace(request, call.now, terms)
+        response = yield from delete_namespace(request, call.now, terms)
     elif kind == CustomResourceDefinition.kind:
-        answer = yield from delete_definition(request, call.now, terms)
+        response = yield from delete_definition(request, call.now, terms)
     else:
-        answer = yield from delete(request, call.now, terms)
-    if not answer.ok:
-        is_early = answer.reason == "Conflict" and VERSION_IS_LOST not in answer.message
+        response = yield from delete(request, call.now, terms)
+    if not response.ok:
+        is_early = response.reason == "Conflict" and VERSION_IS_LOST not in response.message
         return refusal(
             route,
-            answer,
+            response,
             of_kind=is_early and kind not in (CustomResourceDefinition.kind, Namespace.kind),
         )
     is_service = kind == "Service" and call.release.looks_at_services_first
-    if is_service or (isinstance(answer, Removed) and not row.returns_deleted):
+    if is_service or (isinstance(response, Removed) and not row.returns_deleted):
         details = {"name": route.name, "group": route.group, "kind": row.plural}
-        details["uid"] = answer.obj.metadata.uid
+        details["uid"] = response.obj.metadata.uid
         return success(200, {key: value for key, value in details.items() if value})
-    is_accepted = options.cascades and not isinstance(answer, Removed)
-    return answered(call, evolve(answer, code=202) if is_accepted else answer)
+    is_accepted = options.cascades and not isinstance(response, Removed)
+    return answered(call, evolve(response, code=202) if is_accepted else response)
 
 
 def delete_collection(call: Call) -> Part:
-    """DELETE of a collection: one after the other, each as it is then."""
+    """Handle a DELETE of a collection: delete the objects one by one, each in its current state."""
     options = delete_options(call.query, parse(call.body) if call.body else None)
     route = call.route
     found = yield from listed(route, list_options(call.query, route))
@@ -389,13 +390,13 @@ def delete_collection(call: Call) -> Part:
         return found
     for kv in found.found:
         metadata = kv.value.metadata
-        one = evolve(route, name=metadata.name)
-        answer = yield from _deleted(call, one, options)
-        if not answer.ok and answer.code != 404:
-            return answer
-        if call.release.shares_grace and answer.ok:
+        item_route = evolve(route, name=metadata.name)
+        response = yield from _deleted(call, item_route, options)
+        if not response.ok and response.code != 404:
+            return response
+        if call.release.shares_grace and response.ok:
             before = metadata.deletion_grace_period_seconds
             if before is None or (before and options.grace is None):
-                given = answer.body["metadata"].get("deletionGracePeriodSeconds")
+                given = response.body["metadata"].get("deletionGracePeriodSeconds")
                 options = evolve(options, grace=given)
     return HttpResponse(200, freeze(list_data(route, found, call.release)))

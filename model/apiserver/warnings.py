@@ -1,7 +1,7 @@
-"""What a client is warned of when it writes an object that is valid, but hardly what it wants.
+"""API warnings for objects that are valid but probably not what the client intended.
 
 Models ``pkg/api/pod/warnings.go`` and the ``WarningsOnCreate`` of the kinds with a pod template.
-Rules of this file: it reads the object as clients see it, and refuses nothing.
+The checks read the object as clients see it and never reject it.
 """
 
 from __future__ import annotations
@@ -20,23 +20,23 @@ _TEMPLATES = {
         ("spec", "template"),
     ),
 }
-"""By kind: where in the object its pod is described."""
+"""The path of the pod template in each kind."""
 
 
 def warnings_on_create(obj: Rest) -> Iterator[str]:
-    """The warnings about a new object, given as JSON."""
-    way = _TEMPLATES.get(obj.get("kind", ""))
-    if way is None:
+    """Yield the warnings for a new object, given as JSON."""
+    path = _TEMPLATES.get(obj.get("kind", ""))
+    if path is None:
         return
     if obj["kind"] != "DaemonSet" and (why := not_a_label(obj["metadata"]["name"])):
         yield f"metadata.name: hostnames are made of it, so it should be a DNS label: {why}"
-    yield from _of_template(obj, way)
+    yield from _of_template(obj, path)
 
 
 def warnings_on_update(obj: Rest) -> Iterator[str]:
-    """The same about a workload that has come to a new generation."""
-    if way := _TEMPLATES.get(obj["kind"]):
-        yield from _of_template(obj, way)
+    """Yield the warnings for a workload whose generation has changed."""
+    if path := _TEMPLATES.get(obj["kind"]):
+        yield from _of_template(obj, path)
 
 
 _OLD_LABELS = (
@@ -47,8 +47,8 @@ _OLD_LABELS = (
 _NONE = "without one no pod is matched"
 
 
-def _of_template(obj: Rest, way: tuple[str, ...]) -> Iterator[str]:
-    spec, at = within(obj, *way, "spec"), ".".join((*way, "spec"))
+def _of_template(obj: Rest, path: tuple[str, ...]) -> Iterator[str]:
+    spec, at = within(obj, *path, "spec"), ".".join((*path, "spec"))
     if spec.get("terminationGracePeriodSeconds", 0) < 0:
         yield f"{at}.terminationGracePeriodSeconds: must be >= 0; a negative one counts as 1"
     for label in within(spec, "nodeSelector"):
@@ -76,7 +76,7 @@ def _of_template(obj: Rest, way: tuple[str, ...]) -> Iterator[str]:
 
 
 def _fractions(resources: Rest, at: str) -> Iterator[str]:
-    """Bytes in thousandths: ``100m`` where ``100M`` was meant."""
+    """Warn about fractional byte quantities, such as ``100m`` instead of ``100M``."""
     for field in ("limits", "requests"):
         for name in ("memory", "ephemeral-storage"):
             if text_of(within(resources, field), name).endswith("m"):
@@ -84,7 +84,7 @@ def _fractions(resources: Rest, at: str) -> Iterator[str]:
 
 
 def _hidden(env: Sequence[Rest], at: str) -> Iterator[str]:
-    """Variables that take the place of an earlier one, and do not build on it."""
+    """Warn about environment variables that shadow an earlier definition without extending it."""
     seen = set()
     for number, each in enumerate(env):
         name, value = each.get("name"), each.get("value") or ""

@@ -1,11 +1,13 @@
-"""The watch cache of one API server: what it has received of etcd, and what its watchers can have.
+"""Watch cache of one API server: the objects received from etcd, and their recent changes.
 
-Models the cacher (apiserver/pkg/storage/cacher): the objects as of one revision, and for each
-stream a *window* of the latest changes. A stream is a kind, or a kind on one node (``Pod@n1``).
-Rules of this file: the cache is a value that only follows etcd's events; it knows no watcher. Who
-watches keeps a position (a resourceVersion) of its own and finds what comes next in the window; a
-position from before the window is too old (410 Gone): its watcher has to list again. An event costs
-the same however many watch. Left out: a window in bytes and seconds.
+Models the cacher (apiserver/pkg/storage/cacher). It holds the objects as of one revision and, for
+each stream, a *window* of the latest changes. A stream is a kind, or a kind on one node
+(``Pod@n1``).
+
+The cache is a value that depends only on etcd's events and does not track watchers, so the cost of
+an event is independent of their number. Each watcher keeps its own position (a resourceVersion) and
+looks up the next change in the window. A position before the window is too old (410 Gone), and the
+watcher must relist. Not modelled: window limits in bytes or seconds.
 """
 
 from __future__ import annotations
@@ -28,10 +30,7 @@ from wavetank.model.sorts import ObjectKey, Revision
 
 @frozen(slots=False)
 class Cached:
-    """An object in a cache.
-
-    ``obj``: the object; ``resource_version``: the revision that it was received at.
-    """
+    """A cached object, ``obj``, and the revision at which it was received, ``resource_version``."""
 
     obj: Any
     resource_version: Revision
@@ -39,11 +38,14 @@ class Cached:
 
 @frozen(slots=False)
 class Change:
-    """One event of a watch.
+    """One watch event.
 
-    ``deleted``: whether the object is gone; ``key``: its namespace and name; ``obj``: the object as
-    it is, or as it was when it was deleted; ``resource_version``: the revision of the change.
-    ``previous``: the object before it, None for a new one; follows from the changes before.
+    - ``deleted``: whether the object was deleted.
+    - ``key``: the object's namespace and name.
+    - ``obj``: the new object, or its last state if it was deleted.
+    - ``resource_version``: the revision of the change.
+    - ``previous``: the object before the change, or None if it is new; derived from earlier
+      changes.
     """
 
     deleted: bool
@@ -57,26 +59,26 @@ class Change:
 class Window:
     """The latest changes of one stream.
 
-    ``changes``: ascending by resourceVersion; ``dropped``: the resourceVersion of the last one
-    that is in it no longer, below that of the first.
+    ``changes`` is sorted by resourceVersion. ``dropped`` is the resourceVersion of the newest
+    change that is no longer in the window, and is lower than that of the first change.
     """
 
     changes: tuple[Change, ...] = ()
     dropped: Revision = 0
 
     def after(self, position: int) -> Change | None:
-        """The first change after this position, None when there is none (yet)."""
+        """Return the first change after this position, or None if there is none yet."""
         changes = self.changes
         if not changes or changes[-1].resource_version <= position:
             return None
         return changes[bisect_right(changes, position, key=_version)]
 
     def changes_after(self, position: int) -> tuple[Change, ...]:
-        """What a watcher at this position has still to receive."""
+        """Return the changes that a watcher at this position has yet to receive."""
         return self.changes[bisect_right(self.changes, position, key=_version) :]
 
     def count_after(self, position: int) -> int:
-        """How many changes a watcher at this position has still to receive."""
+        """Return the number of changes that a watcher at this position has yet to receive."""
         return len(self.changes) - bisect_right(self.changes, position, key=_version)
 
 
@@ -86,12 +88,14 @@ _version = attrgetter("resource_version")
 NO_OBJECTS: FrozenMap[str, Cached] = FrozenMap()
 
 EVERYTHING = "*"
-"""The stream of all kinds, custom ones included: its keys are ``Pod default/web-1``. It is made of
-the windows of the kinds when somebody asks for it."""
+"""The stream of all kinds, including custom ones, with keys such as ``Pod default/web-1``.
+
+It is assembled on demand from the windows of the individual kinds.
+"""
 
 
 def kind_and_key(stream: str, key: str) -> tuple[str, ObjectKey]:
-    """What a key of a stream is the key of."""
+    """Return the kind and object key that a key of this stream refers to."""
     if stream != EVERYTHING:
         return stream.partition("@")[0], key
     kind, _, key = key.partition(" ")
@@ -105,11 +109,12 @@ def _in_everything(change: Change) -> Change:
 
 @frozen(slots=False)
 class WatchCache:
-    """What one API server has seen of etcd.
+    """One API server's view of etcd.
 
-    ``revision``: the position, of the last event that was received; ``since``: the revision of the
-    list that the cache began with, at most ``revision``; ``objects``: by kind and key;
-    ``windows``: by stream, for the streams that have changed since then.
+    - ``revision``: the revision of the last event received.
+    - ``since``: the revision of the list that initialized the cache; at most ``revision``.
+    - ``objects``: the objects, by kind and key.
+    - ``windows``: the window of each stream that has changed since that list.
     """
 
     revision: Revision = 0
@@ -118,14 +123,14 @@ class WatchCache:
     windows: FrozenMap[str, Window] = FrozenMap()
 
     def is_too_old(self, stream: str, position: int) -> bool:
-        """Whether a watch of the stream cannot go on from this position (410 Gone)."""
+        """Return whether a watch of the stream cannot resume from this position (410 Gone)."""
         if stream == EVERYTHING:
             return position < max((self.since, *(each.dropped for each in self._of_kinds())))
         window = self.windows.get(stream)
         return position < (self.since if window is None else window.dropped)
 
     def next_change(self, stream: str, position: int) -> Change | None:
-        """What a watcher of the stream at this position receives next; None if it is too old."""
+        """Return the stream's next change after this position; None if caught up or too old."""
         if stream == EVERYTHING:
             if position >= self.revision:
                 return None
@@ -138,14 +143,14 @@ class WatchCache:
         return None if window is None or position < window.dropped else window.after(position)
 
     def behind(self, stream: str, position: int) -> int:
-        """How many changes a watcher of the stream at this position has still to receive."""
+        """Return the number of changes that a watcher at this position has yet to receive."""
         if stream == EVERYTHING:
             return sum(each.count_after(position) for each in self._of_kinds())
         window: Window | None = self.windows.get(stream)
         return 0 if window is None else window.count_after(position)
 
     def pending(self, stream: str, position: int) -> tuple[Change, ...]:
-        """What a watcher of the stream at this position has still to receive, in order."""
+        """Return the changes that a watcher at this position has yet to receive, in order."""
         if stream == EVERYTHING:
             found = [change for each in self._of_kinds() for change in each.changes_after(position)]
             return tuple(_in_everything(change) for change in sorted(found, key=_version))
@@ -153,17 +158,17 @@ class WatchCache:
         return () if window is None else window.changes_after(position)
 
     def _of_kinds(self) -> Iterator[Window]:
-        """The windows of whole kinds; one on a node has what is in that of its kind."""
+        """Return the per-kind windows, skipping the per-node ones, which repeat their changes."""
         return (window for stream, window in self.windows.items() if "@" not in stream)
 
     def some(self, kind: str, namespace: str = "") -> tuple[Any, ...]:
-        """The objects of a kind, in one namespace or in all, by key."""
+        """Return the objects of a kind in one namespace, or in all for "", sorted by key."""
         objects: FrozenMap[str, Cached] = self.objects.get(kind, NO_OBJECTS)
         start = f"{namespace}/" if namespace else ""
         return tuple([each.obj for key, each in objects.items() if key.startswith(start)])
 
     def list(self, stream: str) -> FrozenMap[str, Cached]:
-        """The objects of the stream, as the cache has them."""
+        """Return the cached objects of the stream."""
         if stream == EVERYTHING:
             return FrozenMap(
                 {
@@ -185,7 +190,7 @@ class WatchCache:
 
 
 def fill(revision: int, keys: Iterable[KeyValue]) -> WatchCache:
-    """A cache that begins with a list of all that etcd has at this revision."""
+    """Return a new cache, initialized from a full list of etcd at this revision."""
     by_kind: dict[str, dict[str, Cached]] = {}
     for kv in keys:
         obj = kv.value
@@ -195,7 +200,7 @@ def fill(revision: int, keys: Iterable[KeyValue]) -> WatchCache:
 
 
 def receive(cache: WatchCache, event: Event, capacity: int) -> WatchCache:
-    """The cache after one more of etcd's events; a window holds ``capacity`` changes at most."""
+    """Apply one etcd event to the cache. A window holds at most ``capacity`` changes."""
     obj = event.current.value
     key, version = key_of(obj), event.revision
     deleted = event.kind == "delete"
@@ -219,7 +224,7 @@ def _with(window: Window | None, since: int, change: Change, capacity: int) -> W
 
 
 def streams_of(obj: Any) -> tuple[str, ...]:
-    """The streams that an object's changes appear on."""
+    """Return the streams on which an object's changes appear."""
     kind: str = obj.kind
     node_of = kind_named(kind).node_of
     node = "" if node_of is None else node_of(obj)

@@ -1,9 +1,9 @@
-"""A watch as a value: where it stands in the server's cache, and what its client receives next.
+"""HTTP watches as values: a position in the watch cache, and the events that follow it.
 
-Models ``cacheWatcher`` (apiserver/pkg/storage/cacher/cache_watcher.go) and the watch handler. Rules
-of this file: a watch holds a position and nothing of the cache, so it can go on at any server that
-has come that far; an object that leaves the selectors is DELETED for this client, one that comes
-under them ADDED. A position that the cache no longer has ends the watch with an ERROR event.
+Models ``cacheWatcher`` (apiserver/pkg/storage/cacher/cache_watcher.go) and the watch handler. A
+watch holds a position but no cache data, so it can continue on any server that has reached that
+position. An object that stops matching the selectors is reported as DELETED, and one that starts
+matching as ADDED. A position that the cache has dropped ends the watch with an ERROR event.
 """
 
 from __future__ import annotations
@@ -37,13 +37,16 @@ from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Revision
 
 INITIAL_EVENTS_END = "k8s.io/initial-events-end"
-"""The annotation of the bookmark after the objects that were there when the watch began."""
+"""The annotation on the bookmark that follows a watch's initial events."""
 
 
 @frozen
 class WatchEvent:
-    """What a client receives: its ``type`` (ADDED, MODIFIED, DELETED, BOOKMARK, ERROR) and the
-    ``object`` as frozen JSON, a Status for an ERROR."""
+    """An event sent to a watch client.
+
+    ``type`` is ADDED, MODIFIED, DELETED, BOOKMARK or ERROR. ``object`` is frozen JSON, and is a
+    Status for an ERROR.
+    """
 
     type: str
     object: Json
@@ -51,13 +54,15 @@ class WatchEvent:
 
 @frozen
 class Watch:
-    """A watch that is open.
+    """An open watch.
 
-    ``route``: of which collection. ``selecting``: which of it. ``position``: the
-    resourceVersion up to which all was received. ``release``: as which the server answers.
-    ``begins``: what was there at the beginning is still to be told. ``bookmarks``: the client
-    takes bookmarks, the first of them after that. ``is_over``: nothing more comes.
-    ``admission``: how conversion webhooks behave that do not say it themselves.
+    - ``route``, ``selecting``: the watched collection and the selectors.
+    - ``position``: the resourceVersion up to which all events have been sent.
+    - ``release``: the Kubernetes release that the server emulates.
+    - ``begins``: the initial events have yet to be sent.
+    - ``bookmarks``: the client accepts bookmarks. The first one follows the initial events.
+    - ``admission``: the behaviour of conversion webhooks that no annotation configures.
+    - ``is_over``: the watch has ended.
     """
 
     route: Route
@@ -76,9 +81,9 @@ def open_watch(
     release: Release = CURRENT,
     admission: Admission = ON_BY_DEFAULT,
 ) -> Watch | HttpResponse:
-    """The watch that a request opens at a server with this cache, or its refusal.
+    """Open a watch on a server with this cache; return it, or an error response.
 
-    ``admission``: how conversion webhooks behave that do not say it themselves.
+    ``admission`` sets the behaviour of conversion webhooks that no annotation configures.
     """
     route = _at_once(find_route(request.path, release), cache)
     if route is None:
@@ -100,11 +105,11 @@ def open_watch(
 
 
 REINITIALIZING = "storage is (re)initializing"
-"""What a client is told of a watch whose cache cannot be filled."""
+"""The error message for a watch whose cache cannot be initialized."""
 
 
 def _is_unconverted(route: Route, cache: WatchCache, admission: Admission) -> bool:
-    """Whether objects cannot be had in the version of the route, since nobody converts them."""
+    """Return whether conversion to the route's API version fails."""
     row = route.row
     definitions = cache.objects.get(CustomResourceDefinition.kind, NO_OBJECTS)
     found = definitions.get(f"{row.plural}.{row.group}")
@@ -112,35 +117,35 @@ def _is_unconverted(route: Route, cache: WatchCache, admission: Admission) -> bo
 
 
 def _at_once(part: Part, cache: WatchCache) -> Any:
-    """The result of a part of a handler that asks the cache alone."""
-    answer = None
+    """Run a handler subroutine that reads only from the watch cache, and return its result."""
+    result = None
     while True:
         try:
-            asked = part.send(answer)
+            operation = part.send(result)
         except StopIteration as end:
             return end.value
-        assert isinstance(asked, FromCache)
-        answer = cache.objects.get(asked.kind, NO_OBJECTS).get(asked.key)
+        assert isinstance(operation, FromCache)
+        result = cache.objects.get(operation.kind, NO_OBJECTS).get(operation.key)
 
 
 def next_events(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEvent, ...]]:
-    """The watch after all that the cache has for it, and those events, in order.
+    """Return the watch advanced to the cache's revision, and the events up to there, in order.
 
-    Where they cannot be converted it is over, without a word.
+    If the events cannot be converted, the watch ends without an ERROR event.
     """
     if watch.is_over:
         return watch, ()
-    further, events = _what_is_there(watch, cache)
+    advanced, events = _what_is_there(watch, cache)
     if events and _is_unconverted(watch.route, cache, watch.admission):
         return evolve(watch, is_over=True), ()
-    return further, events
+    return advanced, events
 
 
 def _what_is_there(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEvent, ...]]:
     kind = watch.route.row.name
     if watch.begins:
-        if late := too_new(watch.position, cache.revision):
-            return _ended(watch, late)
+        if error := too_new(watch.position, cache.revision):
+            return _ended(watch, error)
         events = [
             _event(watch, "ADDED", each.obj, each.resource_version)
             for each in cache.objects.get(kind, NO_OBJECTS).values()
@@ -150,8 +155,8 @@ def _what_is_there(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchE
             events.append(bookmark(watch, cache.revision, {INITIAL_EVENTS_END: "true"}))
         return evolve(watch, begins=False, position=cache.revision), tuple(events)
     if cache.is_too_old(kind, watch.position) or _is_before_its_kind(watch, cache):
-        what = f"too old resource version: {watch.position} ({cache.revision})"
-        return _ended(watch, failure(410, what))
+        message = f"too old resource version: {watch.position} ({cache.revision})"
+        return _ended(watch, failure(410, message))
     window: Window = cache.windows.get(kind, Window())
     found = tuple(
         event
@@ -162,12 +167,14 @@ def _what_is_there(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchE
     return (watch if position == watch.position else evolve(watch, position=position)), found
 
 
-def _ended(watch: Watch, why: HttpResponse) -> tuple[Watch, tuple[WatchEvent, ...]]:
-    return evolve(watch, is_over=True), (WatchEvent("ERROR", why.body),)
+def _ended(watch: Watch, error: HttpResponse) -> tuple[Watch, tuple[WatchEvent, ...]]:
+    return evolve(watch, is_over=True), (WatchEvent("ERROR", error.body),)
 
 
 def _is_before_its_kind(watch: Watch, cache: WatchCache) -> bool:
-    """Whether it stands before the definition, with which the cache of a custom kind begins."""
+    """Return whether the position predates the CRD's creation, where a custom kind's cache
+    starts.
+    """
     row, window = watch.route.row, cache.windows.get(CustomResourceDefinition.kind)
     return window is not None and any(
         change.previous is None and change.key == f"{row.plural}.{row.group}"
@@ -176,7 +183,7 @@ def _is_before_its_kind(watch: Watch, cache: WatchCache) -> bool:
 
 
 def bookmark(watch: Watch, revision: int, annotations: dict[str, str] | None = None) -> WatchEvent:
-    """Tells a client that it has received everything up to this resourceVersion."""
+    """Return a BOOKMARK event: the client has received everything up to this resourceVersion."""
     metadata: dict[str, Any] = {"resourceVersion": str(revision)}
     if annotations:
         metadata["annotations"] = annotations
@@ -185,7 +192,7 @@ def bookmark(watch: Watch, revision: int, annotations: dict[str, str] | None = N
 
 
 def _takes(watch: Watch, obj: Any) -> bool:
-    """Whether the object is one that the client wants to hear of."""
+    """Return whether the object matches the watch's namespace and selectors."""
     route, metadata = watch.route, obj.metadata
     if route.namespace and metadata.namespace != route.namespace:
         return False
@@ -193,17 +200,17 @@ def _takes(watch: Watch, obj: Any) -> bool:
 
 
 def _as_seen(watch: Watch, change: Change) -> WatchEvent | None:
-    """What the client hears of a change, None when it is nothing to it."""
+    """Return the event that this watch gets for a change, or None if it is filtered out."""
     before = change.obj if change.deleted else change.previous
-    was = before is not None and _takes(watch, before)
-    now = not change.deleted and _takes(watch, change.obj)
-    if not was and not now:
+    matched = before is not None and _takes(watch, before)
+    matches = not change.deleted and _takes(watch, change.obj)
+    if not matched and not matches:
         return None
-    kind = ("MODIFIED" if was else "ADDED") if now else "DELETED"
-    return _event(watch, kind, change.obj if now else before, change.resource_version)
+    event_type = ("MODIFIED" if matched else "ADDED") if matches else "DELETED"
+    return _event(watch, event_type, change.obj if matches else before, change.resource_version)
 
 
 def _event(watch: Watch, type: str, obj: Any, version: int) -> WatchEvent:
     route = watch.route
-    told = object_json(obj, version, route.api_version, watch.release, route.row.schema)
-    return WatchEvent(type, told)
+    rendered = object_json(obj, version, route.api_version, watch.release, route.row.schema)
+    return WatchEvent(type, rendered)

@@ -1,1 +1,1 @@
-"""What has a say in what is written, before it is: one file a plugin of kube-apiserver."""
+"""Admission control, with one module per kube-apiserver admission plugin."""

@@ -1,4 +1,4 @@
-"""What admission is asked about: an operation on an object (``admission.Attributes``)."""
+"""Admission attributes: the operation and object under review (``admission.Attributes``)."""
 
 from __future__ import annotations
 
@@ -18,11 +18,13 @@ RESIZE = "resize"
 
 @frozen
 class About:
-    """An operation.
+    """The attributes of one admission request.
 
-    ``operation``: CREATE, UPDATE or DELETE. ``obj``: as it is to be, None in a deletion. ``old``:
-    as it is, None in a creation. ``subresource``: "" for the object itself. ``defined``: the row
-    of a custom kind, where its definition is known.
+    - ``operation``: CREATE, UPDATE or DELETE.
+    - ``obj``: the new object, or None on delete.
+    - ``old``: the stored object, or None on create.
+    - ``subresource``: the subresource written, or "" for the object itself.
+    - ``defined``: the :class:`Kind` of a custom resource, if its CRD is known.
     """
 
     operation: str
@@ -33,32 +35,32 @@ class About:
 
     @property
     def occasion(self) -> str:
-        """The subresource that is written, or else the operation."""
+        """Return the subresource being written or, if there is none, the operation."""
         return self.subresource or self.operation
 
     @property
     def subject(self) -> Any:
-        """The object, however it is given."""
+        """Return the new object or, on delete, the stored one."""
         return self.old if self.obj is None else self.obj
 
     @property
     def row(self) -> Kind:
-        """The kind of the object."""
+        """Return the object's :class:`Kind`."""
         return self.defined or kind_named(self.subject.kind)
 
     @property
     def name(self) -> str:
-        """What a refusal calls the object; it may not have its name yet."""
+        """Return the name for error messages: ``generateName`` if there is no name yet."""
         return str(self.subject.metadata.name or self.subject.metadata.generate_name)
 
     def refused(self, why: str) -> Response:
-        """The answer of a plugin that does not let it in."""
+        """Return the 403 Forbidden response with which a plugin rejects the request."""
         key = f"{self.subject.metadata.namespace}/{self.name}".removeprefix("/")
         return forbidden(self.subject.kind, key, why)
 
 
 def looked_up(kind: str, key: str) -> Part:
-    """An object that a plugin needs: from the cache, or from etcd if that has none; or None."""
+    """Return an object from the watch cache, or from etcd on a miss; None if it does not exist."""
     if cached := (yield FromCache(kind, key)):
         return cached.obj
     found = yield from read(store_key(kind, key))

@@ -1,7 +1,7 @@
-"""ServiceAccount: a pod runs as an account of its namespace, which has to be there.
+"""ServiceAccount admission plugin: a pod's service account must exist in its namespace.
 
-Models ``plugin/pkg/admission/serviceaccount``. Left out: the volume with the account's token, and
-accounts that allow only secrets that they list.
+Models ``plugin/pkg/admission/serviceaccount``. Not modelled: the token volume, and accounts that
+restrict pods to the secrets they list.
 """
 
 from __future__ import annotations
@@ -15,13 +15,15 @@ from wavetank.model.evolve import evolve
 
 
 def with_account(about: About) -> Part:
-    """The pod with the name of its account, or why it is refused."""
+    """Return the pod with its service account name and pull secrets set, or a rejection."""
     pod: Pod = about.obj
     rest, namespace = pod.spec.rest, pod.metadata.namespace
     if MIRROR in pod.metadata.annotations:
-        names_one = "serviceAccountName" in rest
+        names_account = "serviceAccountName" in rest
         return (
-            about.refused("a mirror pod may not reference service accounts") if names_one else pod
+            about.refused("a mirror pod may not reference service accounts")
+            if names_account
+            else pod
         )
     name = rest.get("serviceAccountName") or "default"
     key = f"{namespace}/{name}"
@@ -30,7 +32,8 @@ def with_account(about: About) -> Part:
         return about.refused(
             f'error looking up service account {key}: serviceaccount "{name}" not found'
         )
-    rest = rest.set("serviceAccountName", name)  # its older name is told, and never stored
+    # The deprecated serviceAccount field is added to responses and never stored.
+    rest = rest.set("serviceAccountName", name)
     secrets = account.rest.get("imagePullSecrets")
     if secrets and not rest.get("imagePullSecrets"):
         rest = rest.set("imagePullSecrets", secrets)

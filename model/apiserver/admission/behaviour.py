@@ -1,9 +1,9 @@
-"""How a webhook behaves: what it answers, whether anybody listens, how long it takes.
+"""Simulated webhook behaviour: the response, reachability and latency of a webhook.
 
-Rules of this file: values. A webhook is any frozen value with a method ``answer``, a pure function
-of the review; what is here covers most, and can be said in an annotation of the configuration, so
-that a user can change it while the server runs. A review is the ``request`` of an AdmissionReview
-(admission.k8s.io/v1) as frozen JSON, without its uid and without a user.
+A webhook is any frozen value with an ``answer`` method that is a pure function of the review. The
+classes here cover most cases. They can be selected by an annotation on the webhook configuration,
+so a user can change the behaviour while the server runs. A review is the ``request`` of an
+AdmissionReview (admission.k8s.io/v1) as frozen JSON, without the uid and user info.
 """
 
 from __future__ import annotations
@@ -18,10 +18,11 @@ from wavetank.model.api.wire import Json
 
 @frozen
 class Verdict:
-    """What a webhook answers.
+    """A webhook's response to a review.
 
-    ``allowed``: whether the request may go on. ``message``, ``reason``, ``code``: of the Status
-    when it may not, "" and 0 for none. ``patch``: operations of a JSON patch, as frozen JSON.
+    - ``allowed``: whether the request is admitted.
+    - ``message``, ``reason``, ``code``: the Status fields of a denial; "" or 0 if unset.
+    - ``patch``: JSON patch operations, as frozen JSON.
     """
 
     allowed: bool = True
@@ -32,17 +33,18 @@ class Verdict:
 
 
 class Webhook(Protocol):
-    """Somebody who is asked before something is written."""
+    """The interface of a simulated webhook."""
 
     def answer(self, review: Json) -> Verdict | Unanswered:
-        """What it answers to a review, or how it fails to."""
+        """Return the response to a review, or :class:`Unanswered` if it is late or missing."""
 
 
 @frozen
 class Unanswered:
-    """No answer within the time that there was.
+    """A webhook call that gets no immediate response.
 
-    ``after``: seconds after which one would come, None when nobody listens. ``late``: that answer.
+    ``after`` is the delay in seconds, or None if the webhook is unreachable. ``late`` is the
+    response that arrives after that delay.
     """
 
     after: int | None = None
@@ -51,7 +53,7 @@ class Unanswered:
 
 @frozen
 class Answers:
-    """It always gives this ``verdict``."""
+    """A webhook that always responds with ``verdict``."""
 
     verdict: Verdict = Verdict()
 
@@ -61,7 +63,7 @@ class Answers:
 
 @frozen
 class InCluster:
-    """It runs in the pods behind the Service of its configuration; while one is ready it allows."""
+    """A webhook served by the pods of its Service; allows requests while one of them is ready."""
 
     def answer(self, review: Json) -> Verdict | Unanswered:
         return Verdict()
@@ -69,7 +71,7 @@ class InCluster:
 
 @frozen
 class Down:
-    """Nobody listens."""
+    """An unreachable webhook."""
 
     def answer(self, review: Json) -> Verdict | Unanswered:
         return Unanswered()
@@ -77,7 +79,7 @@ class Down:
 
 @frozen
 class Slow:
-    """It takes ``seconds`` for what another, ``then``, answers at once."""
+    """A webhook that delays the response of another webhook, ``then``, by ``seconds``."""
 
     seconds: int
     then: Any = Answers()
@@ -88,26 +90,26 @@ class Slow:
 
 
 ANNOTATION = "webhook.wavetank/"
-"""Before the name of a webhook: the annotation of its configuration that says how it behaves."""
+"""Prefix of the configuration annotation that sets a webhook's behaviour; its name follows."""
 
 
 def behaviour_in(annotations: Mapping[str, str], name: str) -> Webhook | None:
-    """How the annotations say that a webhook behaves, None where they say nothing that is known.
+    """Return the behaviour that the annotations set for a webhook; None if missing or unknown.
 
-    ``allow``, ``deny``, ``deny: no cats here``, ``down``, ``slow 15`` (seconds, then it allows),
-    ``in-cluster``: it allows while a pod of its Service is ready.
+    The values are ``allow``, ``deny``, ``deny: no cats here``, ``down``, ``slow 15`` (allow after
+    15 seconds) and ``in-cluster`` (allow while a pod of the webhook's Service is ready).
     """
-    word, _, more = annotations.get(f"{ANNOTATION}{name}", "").partition(" ")
+    word, _, argument = annotations.get(f"{ANNOTATION}{name}", "").partition(" ")
     match word.rstrip(":"):
         case "allow":
             return Answers()
         case "deny":
-            return Answers(Verdict(False, more.strip(), "Forbidden", 403))
+            return Answers(Verdict(False, argument.strip(), "Forbidden", 403))
         case "in-cluster":
             return InCluster()
         case "down":
             return Down()
-        case "slow" if more.isdecimal() and len(more) < 10:
-            return Slow(int(more))
+        case "slow" if argument.isdecimal() and len(argument) < 10:
+            return Slow(int(argument))
         case _:
             return None

@@ -1,9 +1,9 @@
-"""Admission: everybody who has a say is asked, in order, before something is written.
+"""Admission chain: runs the admission plugins and webhooks in order before a write.
 
 Models ``pkg/kubeapiserver/options/plugins.go`` and ``apiserver/pkg/admission`` (chain.go,
-reinvocation.go). Rules of this file: first those that may change the object, then validation, which
-is not done here, then those that may only refuse; quotas last, for they are charged. Typed requests
-and those over HTTP come through the same two functions.
+reinvocation.go). Mutating admission runs first, then object validation (done elsewhere), then
+validating admission. ResourceQuota runs last because it charges the quota. Typed requests and HTTP
+requests go through the same two functions.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 
 Plugins = Mapping[tuple[str, str], Mapping[str, Callable[[About], Any]]]
-"""By kind and occasion: the plugins that are asked, by name and in order."""
+"""Admission plugins by kind and :attr:`About.occasion`, then by name, in call order."""
 
 _CHANGING: Plugins = {
     (Pod.kind, CREATE): {
@@ -70,7 +70,7 @@ _CHANGING: Plugins = {
     },
     (Ingress.kind, CREATE): {config.INGRESS_CLASS: with_ingress_class},
 }
-"""Each gives the object, or a refusal; it may ask before it does."""
+"""Mutating plugins. Each returns the object or a rejection, and may be a generator that reads."""
 
 _REFUSING: Plugins = {
     (Pod.kind, CREATE): {config.LIMIT_RANGER: within_limits},
@@ -83,68 +83,68 @@ _REFUSING: Plugins = {
     (PriorityClass.kind, CREATE): {config.PRIORITY: one_default},
     (PriorityClass.kind, UPDATE): {config.PRIORITY: one_default},
 }
-"""Each gives None, or a refusal."""
+"""Validating plugins. Each returns None or a rejection."""
 
 
 def admitted(about: About, terms: Terms) -> Part:
-    """The new object as it is let in, or why it is not."""
+    """Run mutating admission on a new object; return the mutated object or a rejection."""
     obj = about.obj
-    ending = (yield from ending_definition(terms.row)) if terms.in_full else None
-    if ending is not None:
+    terminating_crd = (yield from ending_definition(terms.row)) if terms.in_full else None
+    if terminating_crd is not None:
         return about.refused("create not allowed while custom resource definition is terminating")
     if config.LIFECYCLE in terms.admission.plugins:
-        why = yield from namespace_refuses(obj.kind, obj.metadata.namespace, about.name)
-        if why is not None:
-            return why
-    let_in = yield from _changed(about, terms)
-    if let_in is obj or not isinstance(let_in, Pod):
-        return let_in
-    rest = let_in.status.rest.set("qosClass", qos_class(let_in.spec))
-    return evolve(let_in, status=evolve(let_in.status, rest=rest))
+        rejection = yield from namespace_refuses(obj.kind, obj.metadata.namespace, about.name)
+        if rejection is not None:
+            return rejection
+    mutated = yield from _changed(about, terms)
+    if mutated is obj or not isinstance(mutated, Pod):
+        return mutated
+    rest = mutated.status.rest.set("qosClass", qos_class(mutated.spec))
+    return evolve(mutated, status=evolve(mutated.status, rest=rest))
 
 
 def _changed(about: About, terms: Terms) -> Part:
-    """What plugins and webhooks make of the object, in two rounds if a webhook changes it."""
-    let_in = yield from _built_in(about, terms)
-    if isinstance(let_in, Response) or config.MUTATING not in terms.admission.plugins:
-        return let_in
-    changed = yield from changed_by_hooks(evolve(about, obj=let_in), terms)
+    """Run the mutating plugins and webhooks, with a second pass if a webhook changes the object."""
+    mutated = yield from _built_in(about, terms)
+    if isinstance(mutated, Response) or config.MUTATING not in terms.admission.plugins:
+        return mutated
+    changed = yield from changed_by_hooks(evolve(about, obj=mutated), terms)
     if isinstance(changed, Response):
         return changed
-    if changed.obj == let_in:
-        return let_in
-    again = yield from _built_in(evolve(about, obj=changed.obj), terms)
-    if isinstance(again, Response):
-        return again
-    last = yield from changed_by_hooks(about, terms, changed.then(again))
+    if changed.obj == mutated:
+        return mutated
+    remutated = yield from _built_in(evolve(about, obj=changed.obj), terms)
+    if isinstance(remutated, Response):
+        return remutated
+    last = yield from changed_by_hooks(about, terms, changed.then(remutated))
     return last if isinstance(last, Response) else last.obj
 
 
 def _built_in(about: About, terms: Terms) -> Part:
-    """What the plugins that are part of the server make of the object."""
+    """Run the built-in mutating plugins; return the mutated object or a rejection."""
     for name, plugin in _CHANGING.get((about.subject.kind, about.occasion), {}).items():
         if name in terms.admission.plugins:
-            found = plugin(about)
-            if isinstance(found, Generator):
-                found = yield from found
-            if isinstance(found, Response):
-                return found
-            about = evolve(about, obj=found)
+            result = plugin(about)
+            if isinstance(result, Generator):
+                result = yield from result
+            if isinstance(result, Response):
+                return result
+            about = evolve(about, obj=result)
     return about.obj
 
 
 def refused(about: About, terms: Terms) -> Part:
-    """Why the object, which is valid, is not let in; None when it is, and charged."""
+    """Run validating admission on a valid object and charge quota; return a rejection or None."""
     plugins = terms.admission.plugins
-    why = too_large(about.obj, about.old) if terms.api_version and not terms.dry_run else None
+    rejection = too_large(about.obj, about.old) if terms.api_version and not terms.dry_run else None
     for name, plugin in _REFUSING.get((about.subject.kind, about.occasion), {}).items():
-        if why is None and name in plugins:
-            why = yield from plugin(about)
-    if why is None and config.VALIDATING in plugins:
-        why = yield from refused_by_hooks(about, terms)
-    if why is None and config.QUOTA in plugins:
-        why = yield from within_quota(about, terms.dry_run)
-    return why
+        if rejection is None and name in plugins:
+            rejection = yield from plugin(about)
+    if rejection is None and config.VALIDATING in plugins:
+        rejection = yield from refused_by_hooks(about, terms)
+    if rejection is None and config.QUOTA in plugins:
+        rejection = yield from within_quota(about, terms.dry_run)
+    return rejection
 
 
 def weighed(
@@ -154,23 +154,23 @@ def weighed(
     terms: Terms,
     subresource: str = "",
 ) -> Part:
-    """What is decided of a change of what was found to what is wanted, once that is let in.
+    """Run admission around an update from ``found`` to ``wanted``; return the update's decision.
 
-    ``decide``: the transaction that makes it so, or why it cannot be.
+    ``decide`` takes the mutated object and returns the transaction that writes it, or a response.
     """
     about = About(UPDATE, wanted, found.value, subresource, terms.row)
-    let_in = yield from _changed(about, terms)
-    if isinstance(let_in, Response):
-        return let_in
-    said = decide(let_in)
-    decided = said if isinstance(said, Prepared | Response) else (yield from said)
+    mutated = yield from _changed(about, terms)
+    if isinstance(mutated, Response):
+        return mutated
+    result = decide(mutated)
+    decided = result if isinstance(result, Prepared | Response) else (yield from result)
     if isinstance(decided, Response) and not decided.ok:
         return decided
     return (yield from refused(evolve(about, obj=decided.obj), terms)) or decided
 
 
 def weighed_deletion(found: KeyValue, decided: Prepared | Response, terms: Terms) -> Part:
-    """What is decided of a deletion, once webhooks have let it through."""
+    """Run admission webhooks on a deletion; return their rejection, or else ``decided``."""
     is_stopping = found.value.metadata.deletion_grace_period_seconds
     if isinstance(decided, Response) and (is_stopping or not decided.ok):
         return decided

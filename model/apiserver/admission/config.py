@@ -1,7 +1,8 @@
-"""Which admission plugins an API server has, and how the webhooks behave that it calls.
+"""Admission configuration of an API server: the enabled plugins and webhook behaviour.
 
-Models ``--enable-admission-plugins`` and ``--disable-admission-plugins`` (pkg/kubeapiserver/options
-/plugins.go). Rules of this file: a value, chosen once a server; the order of the plugins is fixed.
+Models ``--enable-admission-plugins`` and ``--disable-admission-plugins``
+(pkg/kubeapiserver/options/plugins.go). The configuration is an immutable value, chosen once per
+server. The order of the plugins is fixed.
 """
 
 from __future__ import annotations
@@ -46,19 +47,23 @@ PLUGINS = (
     VALIDATING,
     QUOTA,
 )
-"""All that there are, in the order in which they are asked."""
+"""All modelled plugins, in call order."""
 
 DEFAULT = tuple(name for name in PLUGINS if name != SERVICE_ACCOUNT)
-"""As in current releases, but for ServiceAccount: the account ``default`` may not be made yet."""
+"""The plugins enabled by default in current releases, except ServiceAccount, because the
+``default`` service account may not exist yet.
+"""
 
 
 @frozen
 class Admission:
-    """What has a say in writes.
+    """The admission configuration of an API server.
 
-    ``plugins``: those that are on. ``webhooks``: how each behaves, by its name in the cluster's
-    configurations, where these do not say it; ``others``: how all others do. ``rules``: who can
-    say whether rules in CEL hold, None when nobody can: they are not looked at then.
+    - ``plugins``: the enabled plugins.
+    - ``webhooks``: the behaviour of each webhook, by its name in the cluster's webhook
+      configurations. An annotation on the configuration takes precedence.
+    - ``others``: the behaviour of all other webhooks.
+    - ``rules``: the evaluator of CEL validation rules, or None to skip those rules.
     """
 
     plugins: tuple[str, ...] = DEFAULT
@@ -68,7 +73,10 @@ class Admission:
 
 
 def plugins(enable: Iterable[str] = (), disable: Iterable[str] = ()) -> tuple[str, ...]:
-    """The default plugins with some more, or without some. Raises ``ValueError`` for no plugin."""
+    """Return the default plugins plus ``enable``, minus ``disable``.
+
+    Raises ``ValueError`` for an unknown plugin name.
+    """
     enable, disable = tuple(enable), tuple(disable)
     for name in (*enable, *disable):
         if name not in PLUGINS:
@@ -79,10 +87,13 @@ def plugins(enable: Iterable[str] = (), disable: Iterable[str] = ()) -> tuple[st
 
 
 UNGOVERNED = Admission((LIFECYCLE,))
-"""For the model's own clients where a cluster has no limits, quotas, classes or webhooks."""
+"""Admission for simulated clients in a cluster without limits, quotas, classes or webhooks."""
 
 GOVERNED = Admission(
     (LIFECYCLE, LIMIT_RANGER, PRIORITY, RUNTIME, MUTATING, VALIDATING, QUOTA), others=Answers()
 )
-"""For the same clients where it has any. Their pods tolerate a lost node without saying so, and
-webhooks of which nothing is said let everything in."""
+"""Admission for simulated clients in a cluster with limits, quotas, classes or webhooks.
+
+Their pods tolerate a lost node implicitly, without the default tolerations. Webhooks with no
+configured behaviour allow everything.
+"""

@@ -1,8 +1,8 @@
-"""DefaultStorageClass, DefaultIngressClass: who names no class gets the cluster's default one.
+"""DefaultStorageClass and DefaultIngressClass admission plugins: set the default class.
 
 Models ``plugin/pkg/admission/storage/storageclass/setdefault`` and ``network/defaultingressclass``.
-Rules of this file: of several defaults the newest counts, of equally old ones the first by name; a
-class that was named "" is none, and stays so.
+If several classes are marked as default, the newest wins, and ties go to the first by name. An
+explicit class name of "" means no class and is left unchanged.
 """
 
 from __future__ import annotations
@@ -22,26 +22,26 @@ IS_DEFAULT_STORAGE = (
     "storageclass.beta.kubernetes.io/is-default-class",
 )
 IS_DEFAULT_INGRESS = ("ingressclass.kubernetes.io/is-default-class",)
-"""Annotations of the class, either of which says so."""
+"""Annotations that mark a class as the default; any one of them suffices."""
 
 INGRESS_CLASS = "kubernetes.io/ingress.class"
-"""The annotation by which an Ingress has named its class before there was a field."""
+"""The legacy annotation for an Ingress's class, which predates ``ingressClassName``."""
 
 
-def _default(kind: str, says_so: tuple[str, ...]) -> Part:
-    """The name of the default class of this kind, None where there is none."""
+def _default(kind: str, default_annotations: tuple[str, ...]) -> Part:
+    """Return the name of the default class of this kind, or None if there is none."""
     classes: tuple[Any, ...] = yield SomeFromCache(kind)
     defaults = [
         each.metadata
         for each in classes
-        if any(each.metadata.annotations.get(name) == "true" for name in says_so)
+        if any(each.metadata.annotations.get(name) == "true" for name in default_annotations)
     ]
     newest = min(defaults, key=lambda each: (-each.creation_timestamp, each.name), default=None)
     return None if newest is None else newest.name
 
 
 def with_storage_class(about: About) -> Part:
-    """The claim with the default StorageClass, where it names none."""
+    """Return the claim with the default StorageClass if it specifies no class."""
     claim: PersistentVolumeClaim = about.obj
     if class_name(claim) is not None:
         return claim
@@ -50,12 +50,12 @@ def with_storage_class(about: About) -> Part:
 
 
 def with_ingress_class(about: About) -> Part:
-    """The Ingress with the default IngressClass, where it names none."""
+    """Return the Ingress with the default IngressClass if it specifies no class."""
     ingress: Ingress = about.obj
-    said = ingress.spec.rest
-    if "ingressClassName" in said or INGRESS_CLASS in ingress.metadata.annotations:
+    rest = ingress.spec.rest
+    if "ingressClassName" in rest or INGRESS_CLASS in ingress.metadata.annotations:
         return ingress
     name: str | None = yield from _default(IngressClass.kind, IS_DEFAULT_INGRESS)
     if name is None:
         return ingress
-    return evolve(ingress, spec=evolve(ingress.spec, rest=said.set("ingressClassName", str(name))))
+    return evolve(ingress, spec=evolve(ingress.spec, rest=rest.set("ingressClassName", str(name))))

@@ -1,7 +1,7 @@
-"""PersistentVolumeClaimResize: a claim grows only where its class lets volumes grow.
+"""PersistentVolumeClaimResize admission plugin: expanding a claim needs its class to allow it.
 
-Models ``plugin/pkg/admission/storage/persistentvolume/resize``. Rules of this file: that it may not
-shrink, nor grow before it is bound, is validation.
+Models ``plugin/pkg/admission/storage/persistentvolume/resize``. Validation, not this plugin,
+rejects shrinking a claim or expanding an unbound one.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ def _size(claim: PersistentVolumeClaim) -> int:
 
 
 def may_grow(about: About) -> Part:
-    """Why the claim cannot have the size that is wanted, None when it can."""
+    """Return a rejection if the claim grows and its class does not allow expansion, else None."""
     claim: PersistentVolumeClaim = about.obj
     before: PersistentVolumeClaim = about.old
     if _size(claim) <= _size(before):

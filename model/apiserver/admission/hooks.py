@@ -1,9 +1,10 @@
-"""Webhooks: whoever is configured to is asked before something is written.
+"""Mutating and validating admission webhooks.
 
-Models ``apiserver/pkg/admission/plugin/webhook`` (generic, mutating, validating, predicates). Rules
-of this file: a configuration says who is asked and what happens without an answer; how a webhook
-behaves is a value (``behaviour``). Time does not pass meanwhile: an answer that takes longer than
-``timeoutSeconds`` is none. Left out: match conditions, and webhooks for bindings and evictions.
+Models ``apiserver/pkg/admission/plugin/webhook`` (generic, mutating, validating, predicates). A
+webhook configuration determines which webhooks are called and their failure policy. The behaviour
+of a webhook is a value (see ``behaviour``). No simulated time passes during a call: a response
+slower than ``timeoutSeconds`` counts as a timeout. Not modelled: match conditions, and webhooks for
+bindings and evictions.
 """
 
 from __future__ import annotations
@@ -44,32 +45,37 @@ from wavetank.model.evolve import evolve
 
 _CONFIGURATIONS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
 _BEHAVES = "(behaves)"
-"""Where a webhook, as it is asked here, has what its configuration's annotations say of it."""
+"""Internal key of a webhook entry that holds the behaviour from its configuration's annotations."""
 
 
 @frozen
 class Mutated:
-    """The ``obj`` after a round of mutating webhooks. Of those that want to see what others change
-    after them: the places of those ``asked`` since the last change, and of those ``due``."""
+    """The state of a pass over the mutating webhooks.
+
+    - ``obj``: the object as mutated so far.
+    - ``asked``: the indices of webhooks with ``reinvocationPolicy: IfNeeded`` that have been called
+      since the last change.
+    - ``due``: the indices of such webhooks that must be reinvoked.
+    """
 
     obj: Any
     asked: frozenset[int] = frozenset()
     due: frozenset[int] = frozenset()
 
     def then(self, obj: Any) -> Mutated:
-        """Somebody has made this of the object."""
+        """Record a mutation's result; a change marks the webhooks in ``asked`` for reinvocation."""
         return self if obj == self.obj else Mutated(obj, due=self.due | self.asked)
 
 
 def changed_by_hooks(about: About, terms: Terms, before: Mutated | None = None) -> Part:
-    """What the mutating webhooks make of the object, or why one does not let it in.
+    """Call the mutating webhooks; return a :class:`Mutated` or a rejection.
 
-    ``before``: the first round, where this is the second.
+    On the reinvocation pass, ``before`` is the result of the first pass.
     """
     done = before or Mutated(about.obj)
-    for place, hook in enumerate((yield from _hooks(MutatingWebhookConfiguration.kind, about))):
+    for index, hook in enumerate((yield from _hooks(MutatingWebhookConfiguration.kind, about))):
         about = evolve(about, obj=done.obj)
-        if before is not None and place not in done.due:
+        if before is not None and index not in done.due:
             continue
         if not (yield from _is_for(hook, about, terms)):
             continue
@@ -82,12 +88,14 @@ def changed_by_hooks(about: About, terms: Terms, before: Mutated | None = None) 
                 return changed
             done = done.then(changed)
         if text_of(hook, "reinvocationPolicy") == "IfNeeded":
-            done = evolve(done, asked=done.asked | {place})
+            done = evolve(done, asked=done.asked | {index})
     return done
 
 
 def refused_by_hooks(about: About, terms: Terms) -> Part:
-    """Why a validating webhook does not let it in, None when all do."""
+    """Call the validating webhooks; return the first rejection, or None if all allow the
+    request.
+    """
     for hook in (yield from _hooks(ValidatingWebhookConfiguration.kind, about)):
         if (yield from _is_for(hook, about, terms)):
             verdict = _asked((yield from _as_it_runs(hook)), about, terms)
@@ -96,11 +104,11 @@ def refused_by_hooks(about: About, terms: Terms) -> Part:
     return None
 
 
-# -- who is asked -------------------------------------------------------------------------------
+# -- webhook matching ---------------------------------------------------------------------------
 
 
 def _hooks(kind: str, about: About) -> Part:
-    """The webhooks of the cluster, in order of their configurations; none for these themselves."""
+    """Return the webhooks in configuration order; none for a request on a webhook configuration."""
     if about.subject.kind in _CONFIGURATIONS:
         return ()
     found = yield SomeFromCache(kind)
@@ -112,7 +120,7 @@ def _hooks(kind: str, about: About) -> Part:
 
 
 def _is_for(hook: Rest, about: About, terms: Terms) -> Part:
-    """Whether the webhook is to be asked of this operation on this object."""
+    """Return whether the webhook's rules and selectors match the request."""
     served = [terms.api_version or about.row.api_version]
     if text_of(hook, "matchPolicy") != "Exact":
         served += [about.row.api_version, *about.row.served]
@@ -142,7 +150,7 @@ def _selects(hook: Rest, field: str, labels: Mapping[str, str]) -> bool:
 
 
 def _names(rule: Rest, about: About, versions: tuple[str, ...]) -> bool:
-    """Whether a rule is about this operation on this resource."""
+    """Return whether a rule matches the request's operation and resource."""
     row = about.row
     scope = rule.get("scope", "*")
     if scope not in ("*", "Namespaced" if about.subject.metadata.namespace else "Cluster"):
@@ -160,29 +168,31 @@ def _has(rule: Rest, field: str, words: tuple[str, ...]) -> bool:
 
 
 def _resources(plural: str, subresource: str) -> tuple[str, ...]:
-    """The ways in which a rule can name a resource; ``*`` alone means no subresource."""
+    """Return the rule patterns that match a resource; a bare ``*`` matches no subresource."""
     if not subresource:
         return (plural, "*", f"{plural}/*", "*/*")
     return (f"{plural}/{subresource}", f"*/{subresource}", f"{plural}/*", "*/*")
 
 
 def _as_it_runs(hook: Rest) -> Part:
-    """The webhook; one that runs in the cluster is down while no pod of its Service is ready."""
+    """Return the webhook, marked as down if it runs in-cluster and its Service has no ready pod."""
     if not isinstance(hook.get(_BEHAVES), InCluster):
         return hook
     service = within(within(hook, "clientConfig"), "service")
     slices = yield SomeFromCache(EndpointSlice.kind, text_of(service, "namespace"))
     name = text_of(service, "name")
-    its = (each for each in slices if each.metadata.labels.get(SERVICE_NAME_LABEL) == name)
-    is_up = any(endpoint.ready for each in its for endpoint in each.endpoints)
+    service_slices = (
+        each for each in slices if each.metadata.labels.get(SERVICE_NAME_LABEL) == name
+    )
+    is_up = any(endpoint.ready for each in service_slices for endpoint in each.endpoints)
     return hook if is_up else hook.set(_BEHAVES, Down())
 
 
-# -- what it answers ----------------------------------------------------------------------------
+# -- webhook calls ------------------------------------------------------------------------------
 
 
 def review_of(about: About, dry_run: bool) -> Iterator[tuple[str, Any]]:
-    """The ``request`` of the AdmissionReview."""
+    """Yield the fields of the AdmissionReview's ``request``."""
     row, metadata = about.row, about.subject.metadata
     group = {"group": row.group, "version": row.version}
     yield "kind", {**group, "kind": row.kind}
@@ -198,29 +208,31 @@ def review_of(about: About, dry_run: bool) -> Iterator[tuple[str, Any]]:
 
 
 def _asked(hook: Rest, about: About, terms: Terms) -> Verdict | Response:
-    """What the webhook says, with its policy where it says nothing."""
+    """Call the webhook; return its verdict or a rejection. A failed call follows
+    ``failurePolicy``.
+    """
     name = text_of(hook, "name")
     admission = terms.admission
     webhook = hook.get(_BEHAVES) or admission.webhooks.get(name, admission.others)
-    found = webhook.answer(freeze(dict(review_of(about, terms.dry_run))))
+    result = webhook.answer(freeze(dict(review_of(about, terms.dry_run))))
     seconds = hook.get("timeoutSeconds", 10)
-    if isinstance(found, Unanswered) and found.after is not None and found.after < seconds:
-        found = found.late
-    if isinstance(found, Verdict):
-        return found if found.allowed else _denied(name, found)
+    if isinstance(result, Unanswered) and result.after is not None and result.after < seconds:
+        result = result.late
+    if isinstance(result, Verdict):
+        return result if result.allowed else _denied(name, result)
     if text_of(hook, "failurePolicy") == "Ignore":
         return Verdict()
-    post = f'Post "{address_of(hook)}?timeout={seconds}s": {why_unanswered(found)}'
+    post = f'Post "{address_of(hook)}?timeout={seconds}s": {why_unanswered(result)}'
     return internal_error(f'failed calling webhook "{name}": failed to call webhook: {post}')
 
 
 def why_unanswered(found: Unanswered) -> str:
-    """What Go says of it."""
+    """Return Go's error text for a failed webhook call."""
     return "connect: connection refused" if found.after is None else "context deadline exceeded"
 
 
 def address_of(hook: Rest) -> str:
-    """Where a webhook is called, by its ``clientConfig``."""
+    """Return the webhook's URL, derived from its ``clientConfig``."""
     client = within(hook, "clientConfig")
     service = within(client, "service")
     if not service:
@@ -230,14 +242,14 @@ def address_of(hook: Rest) -> str:
 
 
 def internal_error(why: str) -> Response:
-    """Something that the server needs has failed."""
+    """Return a 500 InternalError response for a failed dependency of the server."""
     return Told(
         500, "InternalError", f"Internal error occurred: {why}", causes=(Cause("", "", why),)
     )
 
 
 def _denied(name: str, verdict: Verdict) -> Response:
-    """The refusal of a webhook, with a code that is one."""
+    """Return the response for a webhook's denial, with a status code of at least 400."""
     why = verdict.message or verdict.reason
     text = f'admission webhook "{name}" denied the request'
     message = f"{text}: {why}" if why else f"{text} without explanation"
@@ -245,11 +257,11 @@ def _denied(name: str, verdict: Verdict) -> Response:
 
 
 def _patched(hook: Rest, about: About, verdict: Verdict) -> Any:
-    """The object after the webhook's patch, its defaults filled in."""
+    """Return the object with the webhook's patch and defaults applied, or an error response."""
     name = text_of(hook, "name")
     if about.operation == DELETE:
-        what = "attempted to modify the object, which is not supported for this operation"
-        return internal_error(f'admission webhook "{name}" {what}')
+        message = "attempted to modify the object, which is not supported for this operation"
+        return internal_error(f'admission webhook "{name}" {message}')
     try:
         data = json_patch(encode_object(about.obj), thaw(verdict.patch))
         if struct := struct_of_row(about.row):

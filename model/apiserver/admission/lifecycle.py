@@ -1,7 +1,7 @@
-"""NamespaceLifecycle: a namespace on its way out takes nothing new, whatever it is.
+"""NamespaceLifecycle admission plugin: rejects all creates in a terminating namespace.
 
-Models ``apiserver/pkg/admission/plugin/namespace/lifecycle``. Rules of this file: a namespace
-without an object is taken as there; over HTTP that was asked before.
+Models ``apiserver/pkg/admission/plugin/namespace/lifecycle``. A namespace that has no Namespace
+object is assumed to exist; for HTTP requests, its existence has already been checked.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from wavetank.model.apiserver.errors import namespace_terminating
 
 
 def definition_of(row: Kind) -> Part:
-    """The definition of a custom kind, None when the cache has none."""
+    """Return the CRD of a custom kind from the watch cache, or None if it is not cached."""
     found = yield FromCache(CustomResourceDefinition.kind, f"{row.plural}.{row.group}")
     return None if found is None else found.obj
 
 
 def ending_definition(row: Kind | None) -> Part:
-    """The definition of a custom kind, while its objects are deleted: no new ones come then."""
+    """Return the custom kind's CRD if it is terminating, which blocks creates; otherwise None."""
     found = row and (yield from definition_of(row))
     for _, each in items_of(found.status.rest, "conditions") if found else ():
         if (each.get("type"), each.get("status")) == ("Terminating", "True"):
@@ -30,7 +30,7 @@ def ending_definition(row: Kind | None) -> Part:
 
 
 def namespace_refuses(kind: str, namespace: str, name: str) -> Part:
-    """Why nothing can be created in the namespace, None when something can."""
+    """Return the rejection of a create in a terminating namespace, otherwise None."""
     if not namespace:
         return None
     found = yield FromCache(Namespace.kind, namespace)
@@ -40,5 +40,5 @@ def namespace_refuses(kind: str, namespace: str, name: str) -> Part:
 
 
 def is_terminating(namespace: Namespace) -> bool:
-    """True when the namespace is on its way out."""
+    """Return whether the namespace is in the Terminating phase."""
     return namespace.phase == "Terminating"

@@ -1,7 +1,7 @@
-"""LimitRanger: containers get what their namespace gives by default, within its bounds.
+"""LimitRanger admission plugin: applies LimitRange defaults and enforces LimitRange bounds.
 
-Models ``plugin/pkg/admission/limitranger``. Rules of this file: amounts in whole units, cpu in
-millicores; an amount that is no quantity bounds nothing.
+Models ``plugin/pkg/admission/limitranger``. Amounts are integers in base units, and CPU is in
+millicores. A bound that is not a valid quantity is ignored.
 """
 
 from __future__ import annotations
@@ -27,18 +27,20 @@ Amounts = Mapping[str, int]
 
 
 def amounts_in(said: Rest) -> dict[str, int]:
-    """Quantities by resource, as amounts."""
-    found = {}
+    """Parse quantities by resource name into integer amounts, skipping invalid ones."""
+    amounts = {}
     for name, text in said.items():
         try:
-            found[name] = parse_amount(name, str(text))
+            amounts[name] = parse_amount(name, str(text))
         except NotAQuantity:
             continue
-    return found
+    return amounts
 
 
 def _ranges(about: About) -> Part:
-    """What bounds the object: the items of every LimitRange of its namespace."""
+    """Return the items of all LimitRanges in the object's namespace; none if it is being
+    deleted.
+    """
     if about.old is not None and about.old.metadata.deletion_timestamp is not None:
         return ()
     ranges: tuple[LimitRange, ...] = yield SomeFromCache(
@@ -51,44 +53,44 @@ def _ranges(about: About) -> Part:
 
 
 def with_default_limits(about: About) -> Part:
-    """The pod with what its containers leave out."""
+    """Return the pod with default requests and limits set where its containers omit them."""
     items: tuple[Rest, ...] = yield from _ranges(about)
-    pod, told = about.obj, []
+    pod, notes = about.obj, []
     for item in items:
         if text_of(item, "type") != "Container":
             continue
         requests = amounts_in(within(item, "defaultRequest"))
         limits = amounts_in(within(item, "default"))
-        spec, said = with_defaults(pod.spec, requests, limits)
+        spec, added = with_defaults(pod.spec, requests, limits)
         pod = evolve(pod, spec=spec)
-        told += said
-    if not told:
+        notes += added
+    if not notes:
         return pod
-    text = f"LimitRanger plugin set: {'; '.join(told)}"
+    text = f"LimitRanger plugin set: {'; '.join(notes)}"
     metadata = pod.metadata
     metadata = evolve(metadata, annotations=metadata.annotations.set(ANNOTATION, text))
     return evolve(pod, metadata=metadata)
 
 
 def with_defaults(spec: PodSpec, requests: Amounts, limits: Amounts) -> tuple[PodSpec, list[str]]:
-    """The spec with these amounts where it says nothing, and what was set, in words."""
-    told: list[str] = []
-    containers = tuple(_with(each, requests, limits, "", told) for each in spec.containers)
-    init = tuple(_with(each, requests, limits, "init ", told) for each in spec.init_containers)
-    return evolve(spec, containers=containers, init_containers=init), told
+    """Return the spec with missing requests and limits defaulted, and descriptions of those set."""
+    notes: list[str] = []
+    containers = tuple(_with(each, requests, limits, "", notes) for each in spec.containers)
+    init = tuple(_with(each, requests, limits, "init ", notes) for each in spec.init_containers)
+    return evolve(spec, containers=containers, init_containers=init), notes
 
 
 def _with(
-    container: Container, requests: Amounts, limits: Amounts, sort: str, told: list[str]
+    container: Container, requests: Amounts, limits: Amounts, prefix: str, notes: list[str]
 ) -> Container:
     resources = container.resources
     for field, amounts in (("requests", requests), ("limits", limits)):
-        has = getattr(resources, field)
-        missing = {name: amount for name, amount in amounts.items() if name not in has}
+        present = getattr(resources, field)
+        missing = {name: amount for name, amount in amounts.items() if name not in present}
         if missing:
-            resources = evolve(resources, **{field: has.update(missing)})
+            resources = evolve(resources, **{field: present.update(missing)})
             names = ", ".join(sorted(missing))
-            told.append(f"{names} {field[:-1]} for {sort}container {container.name}")
+            notes.append(f"{names} {field[:-1]} for {prefix}container {container.name}")
     return container if resources is container.resources else evolve(container, resources=resources)
 
 
@@ -96,7 +98,7 @@ def _with(
 
 
 def within_limits(about: About) -> Part:
-    """Why the object is out of its namespace's bounds, None when it is within."""
+    """Return a rejection if the object violates a LimitRange of its namespace, otherwise None."""
     items: tuple[Rest, ...] = yield from _ranges(about)
     causes = [*dict.fromkeys(why for item in items for why in _out_of(item, about.obj))]
     if not causes:
@@ -105,12 +107,12 @@ def within_limits(about: About) -> Part:
 
 
 def _out_of(item: Rest, obj: Any) -> Iterator[str]:
-    """What is out of the bounds of one item."""
+    """Yield a message for each violation of one LimitRange item."""
     type = text_of(item, "type")
     if isinstance(obj, PersistentVolumeClaim):
         if type == PersistentVolumeClaim.kind:
-            asked = obj.spec.resources.requests
-            yield from _out_of_bounds(item, type, asked, asked)
+            requests = obj.spec.resources.requests
+            yield from _out_of_bounds(item, type, requests, requests)
     elif type == "Container":
         for each in (*obj.spec.containers, *obj.spec.init_containers):
             yield from _out_of_bounds(item, type, each.requests, each.limits)
@@ -120,7 +122,7 @@ def _out_of(item: Rest, obj: Any) -> Iterator[str]:
 
 
 def limits_of(spec: PodSpec) -> Amounts:
-    """The most that a pod may use: counted like what it requests."""
+    """Return the pod's total resource limits, aggregated in the same way as its requests."""
 
     def swapped(containers: Iterable[Container]) -> tuple[Container, ...]:
         return tuple(
@@ -142,21 +144,21 @@ def limits_of(spec: PodSpec) -> Amounts:
 
 
 def _out_of_bounds(item: Rest, type: str, requests: Amounts, limits: Amounts) -> Iterator[str]:
-    for name, least in sorted(amounts_in(within(item, "min")).items()):
-        start = f"minimum {name} usage per {type} is {format_amount(name, least)}"
+    for name, minimum in sorted(amounts_in(within(item, "min")).items()):
+        start = f"minimum {name} usage per {type} is {format_amount(name, minimum)}"
         if name not in requests:
             yield f"{start}.  No request is specified"
-        elif requests[name] < least:
+        elif requests[name] < minimum:
             yield f"{start}, but request is {format_amount(name, requests[name])}"
-        elif limits.get(name, least) < least:
+        elif limits.get(name, minimum) < minimum:
             yield f"{start}, but limit is {format_amount(name, limits[name])}"
-    for name, most in sorted(amounts_in(within(item, "max")).items()):
-        start = f"maximum {name} usage per {type} is {format_amount(name, most)}"
+    for name, maximum in sorted(amounts_in(within(item, "max")).items()):
+        start = f"maximum {name} usage per {type} is {format_amount(name, maximum)}"
         if name not in limits:
             yield f"{start}.  No limit is specified"
-        elif limits[name] > most:
+        elif limits[name] > maximum:
             yield f"{start}, but limit is {format_amount(name, limits[name])}"
-        elif requests.get(name, most) > most:
+        elif requests.get(name, maximum) > maximum:
             yield f"{start}, but request is {format_amount(name, requests[name])}"
     for name, text in sorted(within(item, "maxLimitRequestRatio").items()):
         start = f"{name} max limit to request ratio per {type} is {text}"

@@ -1,6 +1,7 @@
-"""TaintNodesByCondition: a new node takes no pods until somebody has seen that it is ready.
+"""TaintNodesByCondition admission plugin: taints a new node as not ready (NoSchedule).
 
-Models ``plugin/pkg/admission/nodetaint``. The node lifecycle controller takes the taint away.
+Models ``plugin/pkg/admission/nodetaint``. The node lifecycle controller removes the taint once it
+observes that the node is ready.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ NOT_READY = Taint("node.kubernetes.io/not-ready", "", "NoSchedule")
 
 
 def with_taint(about: About) -> Node:
-    """The new node with the taint."""
+    """Return the new node with the not-ready taint."""
     node: Node = about.obj
     taints = node.spec.taints
     if any((each.key, each.effect) == (NOT_READY.key, NOT_READY.effect) for each in taints):

@@ -1,7 +1,7 @@
-"""Priority: a pod goes as far ahead as the class that it names says.
+"""Priority admission plugin: sets a pod's priority from its PriorityClass.
 
-Models ``plugin/pkg/admission/priority``. Rules of this file: the number follows from the class, and
-a pod that gives another is refused; the two classes of the system are there without an object.
+Models ``plugin/pkg/admission/priority``. A pod that specifies a priority other than that of its
+class is rejected. The two system classes exist without a PriorityClass object.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _PREEMPTS = "PreemptLowerPriority"
 
 
 def with_priority(about: About) -> Part:
-    """The pod with the priority of its class, of the default class, or 0; or why it is refused."""
+    """Return the pod with the priority of its class, the default class or 0; or a rejection."""
     pod: Pod = about.obj
     spec = pod.spec
     name = text_of(spec.rest, "priorityClassName")
@@ -33,9 +33,11 @@ def with_priority(about: About) -> Part:
     priority, policy = found.value, str(found.rest.get("preemptionPolicy", _PREEMPTS))
     if _is_said(spec, "priority") and spec.priority != priority:
         return about.refused(_NOT_YOURS.format("integer", "priority", spec.priority, priority))
-    said = spec.rest.get("preemptionPolicy")
-    if said is not None and said != policy:
-        return about.refused(_NOT_YOURS.format("string", "PreemptionPolicy", said, policy))
+    requested_policy = spec.rest.get("preemptionPolicy")
+    if requested_policy is not None and requested_policy != policy:
+        return about.refused(
+            _NOT_YOURS.format("string", "PreemptionPolicy", requested_policy, policy)
+        )
     rest = spec.rest.discard("priority").set("preemptionPolicy", policy)
     if found.metadata.name:
         rest = rest.set("priorityClassName", found.metadata.name)
@@ -55,7 +57,10 @@ def _is_said(spec: PodSpec, key: str) -> bool:
 
 
 def class_of(name: str, classes: tuple[PriorityClass, ...]) -> Any:
-    """The class of that name; the default one, or one of nobody, for no name; None for none."""
+    """Return the named PriorityClass, or None if it does not exist.
+
+    For an empty name, return the default class or, without one, an unnamed class with priority 0.
+    """
     for each in classes:
         if each.metadata.name == name:
             return each
@@ -71,21 +76,21 @@ def _nobodys(value: int, name: str) -> PriorityClass:
 
 
 def with_same_priority(about: About) -> Pod:
-    """An update that leaves the priority out keeps it."""
+    """Return the updated pod, keeping the stored priority and preemption policy if omitted."""
     pod: Pod = about.obj
-    was: PodSpec = about.old.spec
+    old_spec: PodSpec = about.old.spec
     spec = pod.spec
-    if not _is_said(spec, "priority") and _is_said(was, "priority"):
-        rest = spec.rest if was.priority else spec.rest.set("priority", 0)
-        spec = evolve(spec, priority=was.priority, rest=rest)
-    policy = was.rest.get("preemptionPolicy")
+    if not _is_said(spec, "priority") and _is_said(old_spec, "priority"):
+        rest = spec.rest if old_spec.priority else spec.rest.set("priority", 0)
+        spec = evolve(spec, priority=old_spec.priority, rest=rest)
+    policy = old_spec.rest.get("preemptionPolicy")
     if policy is not None and spec.rest.get("preemptionPolicy") is None:
         spec = evolve(spec, rest=spec.rest.set("preemptionPolicy", policy))
     return evolve(pod, spec=spec)
 
 
 def one_default(about: About) -> Part:
-    """Why a PriorityClass cannot be the default one, None when it can."""
+    """Return a rejection if the PriorityClass would be a second global default, otherwise None."""
     if not about.obj.global_default:
         return None
     classes: tuple[PriorityClass, ...] = yield SomeFromCache(PriorityClass.kind)

@@ -1,10 +1,9 @@
-"""ResourceQuota: what an object uses is charged before it is written, or it is refused.
+"""ResourceQuota admission plugin: charges an object's usage before the write, or rejects it.
 
-Models ``apiserver/pkg/admission/plugin/resourcequota``. Rules of this file: the charge is a change
-of the quota's status, compared with the version that was looked at; after a lost race the quotas
-that were not charged are looked at again, three times. Nothing is given back when the object is not
-written after all: a controller counts anew. A quota whose status nobody has written yet bounds
-nothing.
+Models ``apiserver/pkg/admission/plugin/resourcequota``. A charge is an update of the quota's
+status, conditional on the version that was read. After a conflict, the quotas not yet charged are
+read again, up to three times. The charge is not rolled back if the object's write then fails; a
+controller recalculates usage. A quota whose status has not been written yet enforces nothing.
 """
 
 from __future__ import annotations
@@ -45,33 +44,33 @@ LOST = (
 
 
 def within_quota(about: About, dry_run: bool) -> Part:
-    """Why the object does not fit into the quotas of its namespace, None when it was charged."""
+    """Charge the namespace's quotas for the object; return a rejection, or None on success."""
     namespace = about.subject.metadata.namespace
     if not namespace or not _may_use_more(about):
         return None
     prefix = store_key(ResourceQuota.kind, f"{namespace}/")
-    left: set[str] | None = None
+    uncharged: set[str] | None = None
     for _ in range(RETRIES + 1):
         found: tuple[KeyValue, ...] = yield from read_all(prefix)
-        quotas = [kv for kv in found if left is None or kv.key in left]
+        quotas = [kv for kv in found if uncharged is None or kv.key in uncharged]
         charged = _charged(quotas, about)
         if isinstance(charged, Response):
             return charged
-        left = set()
+        uncharged = set()
         for kv, quota in () if dry_run else charged:
             result: TxnReply = yield put_over(kv, quota).txn
             if not result.succeeded:
-                left.add(kv.key)
-                lost = quota.metadata.name
-        if not left:
+                uncharged.add(kv.key)
+                conflicted = quota.metadata.name
+        if not uncharged:
             return None
-    return Told(409, "Conflict", LOST.format(lost))
+    return Told(409, "Conflict", LOST.format(conflicted))
 
 
 def _may_use_more(about: About) -> bool:
     if about.occasion != UPDATE:
         return about.occasion in (CREATE, RESIZE)
-    if isinstance(about.obj, Pod):  # it comes into another scope
+    if isinstance(about.obj, Pod):  # a deadline moves the pod to another quota scope
         return has_deadline(about.obj) != has_deadline(about.old)
     return isinstance(about.obj, Service | PersistentVolumeClaim)
 
@@ -79,7 +78,7 @@ def _may_use_more(about: About) -> bool:
 def _charged(
     quotas: Iterable[KeyValue], about: About
 ) -> list[tuple[KeyValue, ResourceQuota]] | Response:
-    """The quotas with what the object uses in them, or why it does not fit into one."""
+    """Return the quotas with the object's usage added, or a rejection if one does not admit it."""
     row, pertinent = about.row, []
     for kv in quotas:
         quota: ResourceQuota = kv.value
@@ -92,44 +91,50 @@ def _charged(
             return about.refused(f"failed quota: {quota.metadata.name}: must specify {missing}")
         used = amounts_in_quota(within(quota.status.rest, "used"))
         if any(name not in used for name in names):
-            why = f"status unknown for quota: {quota.metadata.name}, resources: {','.join(names)}"
-            return about.refused(why)
+            message = (
+                f"status unknown for quota: {quota.metadata.name}, resources: {','.join(names)}"
+            )
+            return about.refused(message)
         pertinent.append((kv, hard, used))
     charged = []
     for kv, hard, used in pertinent:
-        more = {name: amount for name, amount in _asked(about, kv.value).items() if name in hard}
-        over = sorted(name for name, amount in more.items() if used[name] + amount > hard[name])
-        if over:
-            texts = (f"{_text(amounts, over)}" for amounts in (more, used, hard))
-            what = "requested: {}, used: {}, limited: {}".format(*texts)
-            return about.refused(f"exceeded quota: {kv.value.metadata.name}, {what}")
-        if more:
-            charged.append((kv, _with_used(kv.value, used, more)))
+        increase = {
+            name: amount for name, amount in _asked(about, kv.value).items() if name in hard
+        }
+        exceeded = sorted(
+            name for name, amount in increase.items() if used[name] + amount > hard[name]
+        )
+        if exceeded:
+            texts = (f"{_text(amounts, exceeded)}" for amounts in (increase, used, hard))
+            details = "requested: {}, used: {}, limited: {}".format(*texts)
+            return about.refused(f"exceeded quota: {kv.value.metadata.name}, {details}")
+        if increase:
+            charged.append((kv, _with_used(kv.value, used, increase)))
     return charged
 
 
 def _asked(about: About, quota: ResourceQuota) -> Usage:
-    """What the object uses of this quota more than before."""
+    """Return the increase in usage that the request causes under this quota."""
     now = usage_of(about.obj, about.row)
     before = usage_of(about.old, about.row) if about.old and is_about(quota, about.old) else {}
     return {name: n - before.get(name, 0) for name, n in now.items() if n > before.get(name, 0)}
 
 
 def _unsaid(obj: object, names: Iterable[str]) -> str:
-    """What a quota wants every container to say, and which does not: cpu and memory."""
+    """Describe the containers that omit a CPU or memory value that the quota requires."""
     if not isinstance(obj, Pod) or obj.spec.resources is not None:
         return ""
-    found = []
+    messages = []
     for name in names:
         resource = resource_of(name)
         if resource not in COMPUTE[:2]:
             continue
         field = "limits" if name.startswith("limits.") else "requests"
         containers = (*obj.spec.containers, *obj.spec.init_containers)
-        silent = sorted(each.name for each in containers if resource not in getattr(each, field))
-        if silent:
-            found.append(f"{name} for: {','.join(silent)}")
-    return "; ".join(found)
+        omitting = sorted(each.name for each in containers if resource not in getattr(each, field))
+        if omitting:
+            messages.append(f"{name} for: {','.join(omitting)}")
+    return "; ".join(messages)
 
 
 def _text(amounts: Mapping[str, int], names: Iterable[str]) -> str:
@@ -137,8 +142,10 @@ def _text(amounts: Mapping[str, int], names: Iterable[str]) -> str:
 
 
 def _with_used(quota: ResourceQuota, used: Usage, more: Usage) -> ResourceQuota:
-    """The quota with more in use."""
-    said = within(quota.status.rest, "used").update(
+    """Return the quota with ``more`` added to ``status.used``."""
+    quantities = within(quota.status.rest, "used").update(
         said_in_quota({name: used[name] + more[name] for name in more})
     )
-    return evolve(quota, status=evolve(quota.status, rest=quota.status.rest.set("used", said)))
+    return evolve(
+        quota, status=evolve(quota.status, rest=quota.status.rest.set("used", quantities))
+    )

@@ -1,7 +1,7 @@
-"""RuntimeClass: a pod pays for the runtime that it names, and goes where that is.
+"""RuntimeClass admission plugin: applies a class's overhead and scheduling constraints to pods.
 
-Models ``plugin/pkg/admission/runtimeclass``. Rules of this file: only the class says what a pod's
-overhead is; a pod that says something else is refused.
+Models ``plugin/pkg/admission/runtimeclass``. Only the RuntimeClass determines a pod's overhead; a
+pod that specifies a different one is rejected.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from wavetank.model.evolve import evolve
 
 
 def with_runtime(about: About) -> Part:
-    """The pod with what its runtime class says, or why it is refused."""
+    """Return the pod with its RuntimeClass's overhead and scheduling applied, or a rejection."""
     pod: Pod = about.obj
     name = text_of(pod.spec.rest, "runtimeClassName")
     spec = pod.spec
@@ -34,9 +34,9 @@ def with_runtime(about: About) -> Part:
         spec = evolve(spec, overhead=runtime.overhead.pod_fixed)
     if runtime.scheduling is not None:
         for key, value in runtime.scheduling.node_selector.items():
-            said = spec.node_selector.get(key, value)
-            if said != value:
-                return about.refused(_ELSEWHERE.format(key, value, key, said))
+            pod_value = spec.node_selector.get(key, value)
+            if pod_value != value:
+                return about.refused(_ELSEWHERE.format(key, value, key, pod_value))
         spec = where_it_is(spec, runtime.scheduling)
     return evolve(pod, spec=spec)
 
@@ -49,11 +49,11 @@ _ELSEWHERE = (
 
 
 def where_it_is(spec: PodSpec, scheduling: Scheduling) -> PodSpec:
-    """The spec of a pod that goes where its runtime is."""
-    every = (*spec.tolerations, *scheduling.tolerations)
+    """Return the pod spec merged with the RuntimeClass's node selector and tolerations."""
+    tolerations = (*spec.tolerations, *scheduling.tolerations)
     needed: list[Toleration] = []
-    for number, each in enumerate(every):
-        later = [other for other in every[number:] if other != each]
+    for number, each in enumerate(tolerations):
+        later = [other for other in tolerations[number:] if other != each]
         if not any(_stands_for(other, each) for other in (*needed, *later)):
             needed.append(each)
     selector = spec.node_selector.update(scheduling.node_selector)
@@ -61,7 +61,7 @@ def where_it_is(spec: PodSpec, scheduling: Scheduling) -> PodSpec:
 
 
 def _stands_for(wide: Toleration, narrow: Toleration) -> bool:
-    """Whether the wide one tolerates all that the narrow one does, as long (``isSuperset``)."""
+    """Return whether ``wide`` tolerates all that ``narrow`` does, for as long (``isSuperset``)."""
     if wide == narrow:
         return True
     if wide.key != narrow.key and wide.key:

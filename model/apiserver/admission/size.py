@@ -1,7 +1,7 @@
-"""The model's own plugin: no client asks for more pods than the model can make.
+"""Simulator-only admission plugin: limits the number of pods that one workload may request.
 
-Rules of this file: controllers work between two requests, so with a billion replicas no further
-one would ever be answered. Kubernetes has no such bound; a dry run, which makes nothing, passes.
+Controllers run between requests, so a workload with a billion replicas would block all further
+requests. Kubernetes has no such limit. A dry run creates no pods and is exempt.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from wavetank.model.apiserver.errors import forbidden
 from wavetank.model.apiserver.requests import Response
 
 MOST_PODS = 2000
-"""Of one workload."""
+"""Maximum number of pods per workload."""
 
 
 def too_large(obj: Any, old: Any) -> Response | None:
-    """The refusal of a workload that grows beyond the bound; ``old``: None for a new one."""
+    """Return a rejection if the workload grows beyond the limit. ``old`` is None on create."""
     wanted = _pods(obj)
     if wanted <= max(MOST_PODS, _pods(old)):
         return None

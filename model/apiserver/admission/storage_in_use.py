@@ -1,7 +1,7 @@
-"""StorageObjectInUseProtection: volumes and claims begin with a finalizer that holds them in use.
+"""StorageObjectInUseProtection admission plugin: adds a finalizer to new volumes and claims.
 
-Models ``plugin/pkg/admission/storage/storageobjectinuseprotection``. Who takes it away again is in
-``controllers/volume_protection.py``.
+Models ``plugin/pkg/admission/storage/storageobjectinuseprotection``. The finalizer blocks deletion
+while the object is in use; ``controllers/volume_protection.py`` removes it.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ FINALIZERS = {
     PersistentVolume.kind: "kubernetes.io/pv-protection",
     PersistentVolumeClaim.kind: "kubernetes.io/pvc-protection",
 }
-"""By kind."""
+"""The protection finalizer of each kind."""
 
 
 def protected(obj: KubeObject) -> KubeObject:
-    """The object with its finalizer."""
+    """Return the object with its protection finalizer."""
     metadata, name = obj.metadata, FINALIZERS[obj.kind]
     if name in metadata.finalizers:
         return obj
@@ -27,5 +27,5 @@ def protected(obj: KubeObject) -> KubeObject:
 
 
 def with_protection(about: About) -> KubeObject:
-    """The new volume or claim with its finalizer."""
+    """Return the new volume or claim with its protection finalizer."""
     return protected(about.obj)

@@ -1,7 +1,7 @@
-"""DefaultTolerationSeconds: a pod stays on a node that is lost for five minutes.
+"""DefaultTolerationSeconds admission plugin: pods tolerate a lost node for five minutes.
 
-Models ``plugin/pkg/admission/defaulttolerationseconds``. The model's own controllers count with it
-without writing it into their pods.
+Models ``plugin/pkg/admission/defaulttolerationseconds``. The simulated controllers assume these
+tolerations without writing them into their pods.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _TAINTS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 
 
 def with_tolerations(about: About) -> Pod:
-    """The pod with both tolerations, unless it says for how long it stays itself."""
+    """Return the pod with the not-ready and unreachable tolerations, unless it has its own."""
     pod: Pod = about.obj
     tolerations = pod.spec.tolerations
     for key in _TAINTS:

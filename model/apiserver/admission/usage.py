@@ -1,8 +1,8 @@
-"""What an object uses of its namespace's quotas, and which quotas are about it.
+"""Quota evaluators: the quota usage of an object, and the quotas that apply to it.
 
-Models ``pkg/quota/v1/evaluator/core`` and ``apiserver/pkg/quota/v1/generic``. Rules of this file:
-amounts by name of the quota (``requests.cpu``, ``count/deployments.apps``), in whole units, cpu in
-millicores. Left out: device classes, and the scope VolumeAttributesClass.
+Models ``pkg/quota/v1/evaluator/core`` and ``apiserver/pkg/quota/v1/generic``. Usage is keyed by
+quota entry name (``requests.cpu``, ``count/deployments.apps``). Amounts are integers in base units,
+and CPU is in millicores. Not modelled: device classes and the VolumeAttributesClass scope.
 """
 
 from __future__ import annotations
@@ -40,27 +40,27 @@ _ENTRIES = {
     "Secret": "secrets",
     "Service": r"services(\.nodeports|\.loadbalancers)?",
 }
-"""By kind: a pattern of the entries that are about it, beside the one with ``count/``."""
+"""For each kind, a pattern of the quota entries that apply to it, besides its ``count/`` entry."""
 
 
 def resource_of(name: str) -> str:
-    """The resource whose units an entry of a quota has: ``cpu`` for ``requests.cpu``."""
+    """Return the resource that determines a quota entry's units: ``cpu`` for ``requests.cpu``."""
     return name.rpartition("/")[2].removeprefix("requests.").removeprefix("limits.")
 
 
 def amounts_in_quota(said: Rest) -> dict[str, int]:
-    """The entries of a quota, as amounts; one that is no quantity is left out."""
-    found = {}
+    """Parse quota entries into integer amounts, skipping invalid quantities."""
+    amounts = {}
     for name, text in said.items():
         try:
-            found[name] = parse_amount(resource_of(name), str(text))
+            amounts[name] = parse_amount(resource_of(name), str(text))
         except NotAQuantity:
             continue
-    return found
+    return amounts
 
 
 def said_in_quota(amounts: Usage) -> Rest:
-    """The same the other way round."""
+    """Format integer amounts as quota entries; the inverse of :func:`amounts_in_quota`."""
     return FrozenMap(
         {
             name: canonical(format_amount(resource_of(name), amount))
@@ -70,12 +70,12 @@ def said_in_quota(amounts: Usage) -> Rest:
 
 
 def count_name(row: Kind) -> str:
-    """How the number of a kind's objects is called: ``count/deployments.apps``."""
+    """Return the object count entry of a kind, such as ``count/deployments.apps``."""
     return f"count/{row.plural}.{row.group}" if row.group else f"count/{row.plural}"
 
 
 def usage_of(obj: Any, row: Kind) -> Usage:
-    """What the object uses."""
+    """Return the object's usage, by quota entry."""
     used = {count_name(row): 1}
     if isinstance(obj, Pod):
         if obj.status.phase not in ("Succeeded", "Failed"):
@@ -113,13 +113,13 @@ def _ports(service: Service) -> Usage:
         return {"services.nodeports": len(spec.ports)}
     if spec.type != "LoadBalancer":
         return {}
-    given = spec.rest.get("allocateLoadBalancerNodePorts", True)
-    ports = [port for port in spec.ports if given or port.rest.get("nodePort")]
+    allocates = spec.rest.get("allocateLoadBalancerNodePorts", True)
+    ports = [port for port in spec.ports if allocates or port.rest.get("nodePort")]
     return {"services.loadbalancers": 1, "services.nodeports": len(ports)}
 
 
 def counts(name: str, row: Kind) -> bool:
-    """Whether an entry of a quota is about objects of this kind."""
+    """Return whether a quota entry applies to objects of this kind."""
     return name == count_name(row) or bool(re.fullmatch(_ENTRIES.get(row.name, ""), name))
 
 
@@ -127,7 +127,7 @@ def counts(name: str, row: Kind) -> bool:
 
 
 def is_about(quota: ResourceQuota, obj: Any) -> bool:
-    """Whether the object is within the quota's scopes; only pods are ever in any."""
+    """Return whether the object matches all of the quota's scopes; only pods match any scope."""
     spec = quota.spec.rest
     scopes = [(str(scope), None) for scope in spec.get("scopes") or ()]
     selector = within(spec, "scopeSelector")
@@ -138,7 +138,7 @@ def is_about(quota: ResourceQuota, obj: Any) -> bool:
 
 
 def has_deadline(pod: Pod) -> bool:
-    """Whether the pod is in the scope Terminating."""
+    """Return whether the pod has ``activeDeadlineSeconds``, and so is in the Terminating scope."""
     return pod.spec.rest.get("activeDeadlineSeconds") is not None
 
 
@@ -166,7 +166,7 @@ def _requirement(scope: str, chosen: Rest | None) -> Requirement:
 
 
 def _looks_elsewhere(pod: Pod) -> bool:
-    """Whether the pod wants to be near pods of other namespaces, or away from them."""
+    """Return whether the pod has affinity or anti-affinity terms that span namespaces."""
     affinity = pod.spec.affinity
     if affinity is None:
         return False
