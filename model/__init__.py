@@ -1,1 +1,1 @@
-"""What the system does: pure values and functions, no I/O, no clock, no randomness."""
+"""The system model: pure values and functions, with no I/O, clock or randomness."""

@@ -1,6 +1,6 @@
-"""What happens to a world, and what can be seen of it: the classes of all actions and observations.
+"""Base classes of all actions (inputs to a model) and observations (its visible outputs).
 
-Rules of this file: it knows no world; see ``world.py`` for what is made of them.
+This module is independent of any model; ``world.py`` defines how they are used.
 """
 
 from __future__ import annotations
@@ -14,26 +14,26 @@ import attrs
 class Action:
     """One nondeterministic choice. Subclasses are ``@frozen`` attrs classes.
 
-    Fields are small and plain (int, str, bool): a trace file stores them by name. The kind's
-    name is the class name in snake_case; in a layer the row's name stands for it.
+    Fields are small scalars (int, str, bool), which a trace file stores by name. The action's kind
+    is its class name in snake_case; within a ``Layer``, the name of its rule is used instead.
     """
 
     __slots__ = ()
 
     @classmethod
     def kind(cls) -> str:
-        """``DeliverMessage`` -> ``deliver_message``."""
+        """Return the class name in snake_case: ``deliver_message`` for ``DeliverMessage``."""
         return re.sub(r"(?<!^)(?=[A-Z])", "_", cls.__name__).lower()
 
     def sentence(self) -> str:
-        """What happens, as one short English clause without a full stop."""
+        """Describe the action in one short English clause, without a full stop."""
         fields: Any = attrs.fields(type(self))  # type: ignore[arg-type]
         values = (f"{f.name}={getattr(self, f.name)}" for f in fields)
         return " ".join((self.kind().replace("_", " "), *values))
 
 
 class Observation:
-    """Something that the outside can see of a step: a response, an applied entry, an API event.
+    """An externally visible result of a step, such as a response, applied entry or API event.
 
     Subclasses are ``@frozen`` attrs classes. History invariants fold over them.
     """
@@ -41,5 +41,5 @@ class Observation:
     __slots__ = ()
 
     def sentence(self) -> str:
-        """What was seen, as one short English clause."""
+        """Describe the observation in one short English clause."""
         return str(self)

@@ -1,9 +1,8 @@
-"""What a value is made of, as the annotations of its class say: fields, items, and their sorts.
+"""The structure of model values (fields, items and their sorts), read from type annotations.
 
-Rules of this file: it reads annotations and nothing else. Of two annotations, the one of the field
-under which a value stands knows more than the value's own class: an int is an int, and only the
-field knows that it is a term. Where a field says ``Any``, or names one of several classes, the
-class of the value decides.
+This module reads only annotations. A field's annotation takes precedence over the value's own
+class: only the field says that an int is a Raft term. If a field is annotated with ``Any`` or a
+union, the value's class decides.
 """
 
 from __future__ import annotations
@@ -22,39 +21,40 @@ from wavetank.model.frozen_list import FrozenList
 from wavetank.model.sorts import ASCENDING
 
 Hint = Any
-"""An annotation, as it is at run time."""
+"""A type annotation, as a run-time object."""
 
 
 @frozen
 class Leaf:
     """A value without parts.
 
-    ``sort``: what it stands for; of a text of which nothing is said, ``str``; of all else, None.
+    ``sort`` is its semantic type. Without one, it is ``str`` for a string and None for anything
+    else.
     """
 
     sort: Hint = None
 
 
 SORT = "sort"
-"""The key in an attrs field's metadata of a function from the object to the field's annotation.
+"""The attrs field metadata key for a function that maps the object to the field's annotation.
 
-For a field whose sort another field names, as the target of a comparison does that of its value.
+Used if another field determines the sort, as a comparison's target determines that of its value.
 """
 
 
 @frozen
 class Told:
-    """An annotation that depends on the object that the field is of: ``by`` gives it."""
+    """An annotation that depends on the field's enclosing object; ``by`` computes it."""
 
     by: Callable[[Any], Hint]
 
 
 @frozen
 class Fields:
-    """An attrs object, with the annotation of each field.
+    """The structure of an attrs object: the name and annotation of each field.
 
-    ``of``: those that are part of its value; ``derived``: those that follow from them (an index, a
-    cache), and are no part of it.
+    ``of`` lists the fields that are part of its value. ``derived`` lists the fields that are
+    computed from them (indexes, caches) and are not part of it.
     """
 
     of: tuple[tuple[str, Hint], ...]
@@ -63,9 +63,9 @@ class Fields:
 
 @frozen
 class Items:
-    """A row of values that all stand under one annotation.
+    """A homogeneous sequence.
 
-    ``each``: that annotation. ``ascending``: whether it is a set, written down in this order.
+    ``each`` is the annotation of its items. ``ascending`` is true for a set stored in sorted order.
     """
 
     each: Hint
@@ -74,20 +74,14 @@ class Items:
 
 @frozen
 class Places:
-    """A row of so many values, each with an annotation of its own.
-
-    ``of``: their annotations, in order.
-    """
+    """A fixed-length tuple; ``of`` holds the annotation of each position."""
 
     of: tuple[Hint, ...]
 
 
 @frozen
 class Pairs:
-    """A mapping.
-
-    ``keys``, ``values``: the annotation of all keys and that of all values.
-    """
+    """A mapping; ``keys`` and ``values`` are the annotations of its keys and values."""
 
     keys: Hint
     values: Hint
@@ -100,20 +94,20 @@ _SCALARS = (int, str, bool, bytes, float, NoneType, Enum, type, FunctionType)
 
 @cache
 def structure(kind: type, hint: Hint = Any) -> Structure:
-    """What a value of the class ``kind`` is made of that stands under the annotation ``hint``.
+    """Return the structure of a value of class ``kind`` that is annotated with ``hint``.
 
-    Raises ``TypeError`` for a class that has no place in the model.
+    Raises ``TypeError`` for a class that is not allowed in the model.
     """
-    meant = _meant(kind, hint)
-    below = made_from(meant)
-    if below is not None:
-        inside = structure(kind, below)
-        if isinstance(inside, Items) and ASCENDING in typing.get_args(meant):
+    annotation = _meant(kind, hint)
+    base = made_from(annotation)
+    if base is not None:
+        inside = structure(kind, base)
+        if isinstance(inside, Items) and ASCENDING in typing.get_args(annotation):
             return Items(inside.each, ascending=True)
-        return Leaf(meant) if isinstance(inside, Leaf) else inside
+        return Leaf(annotation) if isinstance(inside, Leaf) else inside
     if attrs.has(kind):
-        return _fields(kind, meant)
-    inner = typing.get_args(meant)
+        return _fields(kind, annotation)
+    inner = typing.get_args(annotation)
     if issubclass(kind, Mapping):
         return Pairs(*inner) if len(inner) == 2 else Pairs(Any, Any)
     if issubclass(kind, (tuple, FrozenList)):
@@ -128,7 +122,7 @@ def structure(kind: type, hint: Hint = Any) -> Structure:
 
 
 def made_from(sort: Hint) -> Hint | None:
-    """What ``sort`` is a special case of: another sort, or int or str; None for those."""
+    """Return the base type of ``sort``: another sort, int or str. Return None for int and str."""
     if isinstance(sort, NewType):
         return sort.__supertype__
     origin: Any = typing.get_origin(sort)
@@ -136,14 +130,14 @@ def made_from(sort: Hint) -> Hint | None:
 
 
 def without_sort(hint: Hint) -> Hint:
-    """What a value under this annotation is to the interpreter: a member id is an int."""
+    """Return the run-time type behind a ``NewType`` annotation, such as int for a member id."""
     while isinstance(hint, NewType):
         hint = hint.__supertype__
     return hint
 
 
 def _meant(kind: type, hint: Hint) -> Hint:
-    """Which of the alternatives of an annotation a value of this class stands under."""
+    """Return the member of a union annotation that applies to a value of this class."""
     origin: Any = typing.get_origin(hint)
     if origin not in (typing.Union, UnionType):
         return hint
@@ -152,20 +146,26 @@ def _meant(kind: type, hint: Hint) -> Hint:
 
 
 def _run_time_class(hint: Hint) -> Any:
-    below = made_from(hint)
-    if below is not None:
-        return _run_time_class(below)
+    base = made_from(hint)
+    if base is not None:
+        return _run_time_class(base)
     origin: Any = typing.get_origin(hint)
     return origin or hint
 
 
 def _fields(kind: Any, hint: Hint) -> Fields:
     annotations = typing.get_type_hints(kind, include_extras=True)
-    given = dict(zip(getattr(kind, "__parameters__", ()), typing.get_args(hint), strict=False))
+    type_arguments = dict(
+        zip(getattr(kind, "__parameters__", ()), typing.get_args(hint), strict=False)
+    )
     value, derived = [], []
     for field in attrs.fields(kind):
-        told = field.metadata.get(SORT)
-        inner = _filled_in(annotations.get(field.name, Any), given) if told is None else Told(told)
+        compute_hint = field.metadata.get(SORT)
+        inner = (
+            _filled_in(annotations.get(field.name, Any), type_arguments)
+            if compute_hint is None
+            else Told(compute_hint)
+        )
         if not field.metadata.get("digest", True) and field.init:
             derived.append((field.name, inner))
         elif field.eq:
@@ -173,9 +173,9 @@ def _fields(kind: Any, hint: Hint) -> Fields:
     return Fields(tuple(value), tuple(derived))
 
 
-def _filled_in(hint: Hint, given: Mapping[Any, Hint]) -> Hint:
-    """The annotation of a field of a generic class, for the arguments that the class was given."""
+def _filled_in(hint: Hint, type_arguments: Mapping[Any, Hint]) -> Hint:
+    """Substitute a generic class's type arguments into the annotation of one of its fields."""
     if isinstance(hint, typing.TypeVar):
-        return given.get(hint, Any)
-    wanted = getattr(hint, "__parameters__", ())
-    return hint[tuple(given.get(each, Any) for each in wanted)] if wanted else hint
+        return type_arguments.get(hint, Any)
+    parameters = getattr(hint, "__parameters__", ())
+    return hint[tuple(type_arguments.get(each, Any) for each in parameters)] if parameters else hint

@@ -1,14 +1,13 @@
-"""The canonical form of a value: the value, with what its sorts stand for put in the place of them.
+"""Canonical forms: a value with its UIDs, terms, times and other sorts normalized.
 
-Two worlds that differ only in which uids were given, how far terms have come or what the clock
-says have one form, when these sorts are treated accordingly. What is a uid and what a term is read
-from the annotations (``model/sorts.py``). Rules of this file: it knows no world. Whatever has no
-treatment stands for itself, so that an annotation that is missing makes two forms differ, and
-never makes them equal.
+Two states that differ only in their UIDs, absolute terms or clock values have the same form if
+those sorts are normalized. Sorts are read from the annotations (``model/sorts.py``), so this module
+is independent of any model. A value without a treatment is kept as is: a missing annotation can
+make two forms differ, but never makes them equal.
 
-A *treatment* is given the distinct values of its sorts in the order in which they were met, and
-says what each is to be. It is sound if what happens next depends on no more than that: where only
-``=`` and ``<`` are asked of revisions, :func:`in_order` is; where a timer runs,
+A *treatment* takes the distinct values of its sorts, in order of first occurrence, and maps each to
+a replacement. It is sound if future behaviour depends only on what it preserves. :func:`in_order`
+is sound for revisions that are only compared with ``=`` and ``<``; a running timer needs
 :func:`counted_from`.
 """
 
@@ -31,30 +30,30 @@ from wavetank.model.annotated import (
 )
 
 Treatment = Callable[[Sequence[Any]], Mapping[Any, Hashable]]
-"""From the distinct values of a sort, in the order of their first occurrence, to what they are."""
+"""A function from a sort's distinct values, in order of first occurrence, to their replacements."""
 
 Form = tuple[Hashable, ...]
-"""A value as one flat row: classes and lengths, then what they hold."""
+"""A value flattened into one tuple: each class or length, followed by the contents."""
 
 
 def canonical(value: object, treatments: Mapping[Hint, Treatment]) -> Form:
-    """The form of ``value``; ``treatments`` by sort.
+    """Return the canonical form of ``value``, using the given treatment for each sort.
 
-    A sort without a treatment is treated together with what it was made from, if that has one: a
-    treatment of ``str`` is of all texts but those that have another.
+    A sort without a treatment is grouped with its base type if that has one. A treatment of ``str``
+    therefore covers all strings that have no more specific treatment.
     """
     row: list[Any] = []
     places: dict[Hint, list[int]] = {}
     _walk_as(Any)(value, row, places)
-    together: dict[Hint, list[int]] = {}
-    for sort, found in places.items():
-        together.setdefault(_treated_as(sort, treatments), []).extend(found)
-    together.pop(None, None)
-    for sort, found in together.items():
-        found.sort()
-        stands_for = treatments[sort](tuple(dict.fromkeys(row[place] for place in found)))
-        for place in found:
-            row[place] = stands_for[row[place]]
+    by_treatment: dict[Hint, list[int]] = {}
+    for sort, positions in places.items():
+        by_treatment.setdefault(_treated_as(sort, treatments), []).extend(positions)
+    by_treatment.pop(None, None)
+    for sort, positions in by_treatment.items():
+        positions.sort()
+        replacements = treatments[sort](tuple(dict.fromkeys(row[place] for place in positions)))
+        for place in positions:
+            row[place] = replacements[row[place]]
     return tuple(row)
 
 
@@ -65,7 +64,7 @@ def _treated_as(sort: Hint, treatments: Mapping[Hint, Treatment]) -> Hint | None
 
 
 def values_of(value: object, sort: Hint) -> tuple[Any, ...]:
-    """The distinct values of a sort in ``value``, in the order of their first occurrence."""
+    """Return the distinct values of a sort in ``value``, in order of first occurrence."""
     row: list[Any] = []
     places: dict[Hint, list[int]] = {}
     _walk_as(Any)(value, row, places)
@@ -76,16 +75,18 @@ def values_of(value: object, sort: Hint) -> tuple[Any, ...]:
 
 
 def by_occurrence(values: Sequence[Any]) -> Mapping[Any, Hashable]:
-    """The first that is met is 1, the next 2: for what is only ever compared with ``=``.
+    """Number the values from 1 by first occurrence; for sorts that are only tested for equality.
 
-    Zero and "" stand for none.
+    Zero and "" mean unset and are not numbered.
     """
-    some = (value for value in values if value)
-    return {value: number for number, value in enumerate(some, 1)} | _none_in(values)
+    non_empty = (value for value in values if value)
+    return {value: number for number, value in enumerate(non_empty, 1)} | _none_in(values)
 
 
 def in_order(values: Sequence[Any]) -> Mapping[Any, Hashable]:
-    """The lowest is 1, the next 2: for what is only ever compared. Zero and "" stand for none."""
+    """Number the values from 1 by rank; for sorts that are only compared. Zero and "" mean
+    unset.
+    """
     return by_occurrence(sorted(values))
 
 
@@ -94,40 +95,42 @@ def _none_in(values: Sequence[Any]) -> dict[Any, Hashable]:
 
 
 def left_out(values: Sequence[Any]) -> Mapping[Any, Hashable]:
-    """All are the same: for what nothing depends on."""
+    """Map all values to one; for sorts that do not affect behaviour."""
     return dict.fromkeys(values)
 
 
 def counted_from(base: int, *, zero_is_none: bool = True) -> Treatment:
-    """How far each is above ``base``: for what is counted up from there.
+    """Return a treatment that maps each value to its offset from ``base``.
 
-    What lies below is only told in its order; zero, where it stands for none, stays none.
+    Values below ``base`` keep only their relative order. With ``zero_is_none``, zero stays unset.
     """
 
     def treat(values: Sequence[Any]) -> Mapping[Any, Hashable]:
         below = sorted(value for value in values if value < base)
-        told: dict[Any, Hashable] = {value: n - len(below) for n, value in enumerate(below)}
+        replacements: dict[Any, Hashable] = {value: n - len(below) for n, value in enumerate(below)}
         for value in values:
             if value >= base:
-                told[value] = value - base
-        return told | _none_in(values) if zero_is_none else told
+                replacements[value] = value - base
+        return replacements | _none_in(values) if zero_is_none else replacements
 
     return treat
 
 
 def at_most(most: int) -> Treatment:
-    """Each as it is, above ``most`` as that: for what is only held against what is lower."""
+    """Return a treatment that caps values at ``most``; for sorts compared only with lower
+    values.
+    """
     return lambda values: {value: min(value, most) for value in values}
 
 
-# -- the walk, compiled once for each annotation ---------------------------------------------------
+# -- traversal, compiled once for each annotation --------------------------------------------------
 
 _Walk = Callable[[Any, list[Any], dict[Hint, list[int]]], None]
 
 
 @cache
 def _walk_as(hint: Hint) -> _Walk:
-    """How a value under this annotation is walked; what it is made of depends on its class."""
+    """Return the traversal for values with this annotation. It dispatches on the value's class."""
     known: dict[type, _Walk] = {}
 
     def walk(value: Any, row: list[Any], places: dict[Hint, list[int]]) -> None:

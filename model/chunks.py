@@ -1,7 +1,7 @@
-"""Many entries in key order: what a large :class:`~wavetank.model.frozen_map.FrozenMap` holds.
+"""Chunked sorted storage behind a large :class:`~wavetank.model.frozen_map.FrozenMap`.
 
-Rules of this file: entries lie in chunks, small dicts of neighbours that nobody changes; a change
-copies one of them and the short rows that list them.
+Entries are stored in chunks: small dicts of adjacent keys that are never modified. An update copies
+one chunk and the short tuples that index the chunks.
 """
 
 from __future__ import annotations
@@ -15,28 +15,28 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 SMALL = 128
-"""The number of entries up to which a map is one dict, and so the largest chunk."""
+"""Maximum number of entries in a map stored as a single dict, and in one chunk."""
 
 FULL = 64
-"""The number of entries of a new chunk; two neighbours that have no more together become one."""
+"""Number of entries in a new chunk. Adjacent chunks with at most this many in total are merged."""
 
 
 def with_new(entries: Mapping[K, V], key: K, value: V) -> dict[K, V]:
-    """A copy with one more key, in order."""
+    """Return a copy of a sorted dict with a new key inserted in order."""
     pairs = iter(entries.items())
-    made = dict(islice(pairs, before(entries, key)))
-    made[key] = value
-    made.update(pairs)
-    return made
+    result = dict(islice(pairs, before(entries, key)))
+    result[key] = value
+    result.update(pairs)
+    return result
 
 
 def before(entries: Mapping[K, Any], key: K) -> int:
-    """How many keys of a dict that is in key order are smaller than this one."""
+    """Return the number of keys in a sorted dict that are smaller than ``key``."""
     return bisect_left(list(entries), key)  # type: ignore[call-overload, no-any-return]
 
 
 class Chunk(Generic[K, V]):
-    """Some neighbouring entries in key order, at least one, and the sum of their hashes."""
+    """A non-empty run of adjacent entries in key order, with the cached sum of their hashes."""
 
     __slots__ = ("_total", "entries")
 
@@ -45,17 +45,14 @@ class Chunk(Generic[K, V]):
         self._total: int | None = None
 
     def total(self) -> int:
-        """The sum of the entries' hashes: the same in whatever chunks the entries lie."""
+        """Return the sum of the entries' hashes. Sums make a map's hash independent of chunking."""
         if self._total is None:
             self._total = sum(map(hash, self.entries.items()))
         return self._total
 
 
 class Chunks(Mapping[K, V], Generic[K, V]):
-    """Many entries in key order: each once.
-
-    ``firsts`` is the first key of each of the ``chunks``.
-    """
+    """A sorted mapping stored in ``chunks``; ``firsts`` holds the first key of each chunk."""
 
     __slots__ = ("_size", "chunks", "firsts")
     __hash__ = None  # type: ignore[assignment]
@@ -67,7 +64,7 @@ class Chunks(Mapping[K, V], Generic[K, V]):
 
     @classmethod
     def of(cls, in_order: dict[K, V]) -> Chunks[K, V]:
-        """The entries of a dict that is in key order, cut into chunks."""
+        """Split a dict that is in key order into chunks."""
         pairs = iter(in_order.items())
         chunks = []
         while taken := dict(islice(pairs, FULL)):
@@ -75,11 +72,11 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         return cls(tuple(next(iter(c.entries)) for c in chunks), tuple(chunks), len(in_order))
 
     def _place(self, key: Any) -> int:
-        """The number of the chunk in which the key is, or would be."""
+        """Return the index of the chunk that holds the key, or would hold it."""
         return max(bisect_right(self.firsts, key) - 1, 0)
 
     def _with(self, place: int, until: int, fresh: list[dict[K, V]], size: int) -> Chunks[K, V]:
-        """The same with the chunks from ``place`` to before ``until`` replaced."""
+        """Return a copy with the chunks from ``place`` up to, but excluding, ``until`` replaced."""
         firsts = tuple(next(iter(entries)) for entries in fresh)
         chunks = tuple(Chunk(entries) for entries in fresh)
         return Chunks(
@@ -89,7 +86,7 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         )
 
     def set(self, key: K, value: V) -> Chunks[K, V]:
-        """As in :class:`FrozenMap`."""
+        """Return a copy with ``key`` set to ``value``, or ``self`` if it already is."""
         place = self._place(key)
         entries = self.chunks[place].entries
         if key in entries:
@@ -106,18 +103,18 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         return self._with(place, place + 1, fresh, self._size + 1)
 
     def discard(self, key: K) -> Chunks[K, V]:
-        """The same without a key that is there; chunks that have become small are joined."""
+        """Return a copy without ``key``, which must be present. Small chunks are merged."""
         place = self._place(key)
-        left = self.chunks[place].entries.copy()
-        del left[key]
+        remaining = self.chunks[place].entries.copy()
+        del remaining[key]
         until = place + 1
-        if until < len(self.chunks) and len(left) + len(self.chunks[until].entries) <= FULL:
-            left.update(self.chunks[until].entries)
+        if until < len(self.chunks) and len(remaining) + len(self.chunks[until].entries) <= FULL:
+            remaining.update(self.chunks[until].entries)
             until += 1
-        return self._with(place, until, [left] if left else [], self._size - 1)
+        return self._with(place, until, [remaining] if remaining else [], self._size - 1)
 
     def items_from(self, first: K) -> Iterator[tuple[K, V]]:
-        """As in :class:`FrozenMap`."""
+        """Iterate in key order over the entries whose key is at least ``first``."""
         place = self._place(first)
         entries = self.chunks[place].entries
         return chain(
@@ -126,19 +123,20 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         )
 
     def without_those_of(self, other: Chunks[K, V]) -> dict[K, V]:
-        """The entries, in order, of the chunks that the other does not have too."""
+        """Return, in key order, the entries of the chunks that are not shared with ``other``."""
         shared = set(self.chunks).intersection(other.chunks)
         fresh = (chunk.entries.items() for chunk in self.chunks if chunk not in shared)
         return dict(chain.from_iterable(fresh))
 
     def total(self) -> int:
-        """The sum of the hashes of all entries."""
+        """Return the sum of the hashes of all entries."""
         return sum(chunk.total() for chunk in self.chunks)
 
     def _chunk(self, key: Any) -> dict[K, V]:
-        """The entries among which the key is if it is anywhere.
+        """Return the entries of the only chunk that can contain the key.
 
-        A key before the first, or that cannot be compared with the keys, is in none: any will do.
+        A key that is below the first key, or not comparable with the keys, is in no chunk, so any
+        chunk will do.
         """
         try:
             return self.chunks[bisect_right(self.firsts, key) - 1].entries
@@ -149,7 +147,7 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         return self._chunk(key)[key]
 
     def get(self, key: Any, default: Any = None) -> Any:
-        """The value of ``key``, or ``default``."""
+        """Return the value for ``key``, or ``default``."""
         return self._chunk(key).get(key, default)
 
     def __contains__(self, key: object) -> bool:
@@ -162,11 +160,11 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         return self._size
 
     def values(self) -> ValuesView[V]:
-        """The values, in ascending order of their keys."""
+        """Return the values in key order."""
         return _Values(self)
 
     def items(self) -> ItemsView[K, V]:
-        """The (key, value) pairs, ascending by key."""
+        """Return the (key, value) pairs in key order."""
         return _Items(self)
 
     def __eq__(self, other: object) -> bool:
@@ -181,7 +179,7 @@ class Chunks(Mapping[K, V], Generic[K, V]):
 
 
 class _Values(ValuesView[V]):
-    """The values of some chunks, without looking each key up."""
+    """A values view that iterates over the chunks directly, without a lookup per key."""
 
     __slots__ = ()
     _mapping: Chunks[Any, V]
@@ -191,7 +189,7 @@ class _Values(ValuesView[V]):
 
 
 class _Items(ItemsView[K, V]):
-    """The entries of some chunks, without looking each key up."""
+    """An items view that iterates over the chunks directly, without a lookup per key."""
 
     __slots__ = ()
     _mapping: Chunks[K, V]

@@ -1,6 +1,6 @@
-"""The values that a field of an action can take: a closed list that only grows, or any name.
+"""Domains of action fields: either a finite, append-only list of values or any name.
 
-Rules of this file: it knows no world and no action.
+This module is independent of any model or action.
 """
 
 from __future__ import annotations
@@ -10,11 +10,11 @@ from typing import Any, overload
 
 
 class OpenDomain(Sequence[str]):
-    """A domain of names without an end: every text is in it, ``""`` is its first and plain value.
+    """An unbounded domain of names: it contains every string, and its first value is ``""``.
 
-    ``""`` stands for whatever is first there, so that shrinking moves towards it. A name means the
-    same thing whatever else there is. ``there(*fields)``: the names to choose among now, for the
-    values of the fields before this one; drivers that draw at random draw from these.
+    ``""`` stands for the first name currently available, so shrinking moves towards it. A name
+    keeps its meaning regardless of which other names exist. ``there(*fields)`` returns the names
+    currently available, given the values of the preceding fields; random drivers draw from these.
     """
 
     __slots__ = ("there",)
@@ -37,7 +37,7 @@ class OpenDomain(Sequence[str]):
 
 
 def drawn(domains: Sequence[Sequence[Any]], draws: Sequence[int]) -> list[Any] | None:
-    """The values that ``draws`` stand for, one small integer a field; None if a domain is empty."""
+    """Map ``draws``, one small integer per field, to domain values; None if a domain is empty."""
     chosen: list[Any] = []
     for values, draw in zip(domains, draws, strict=False):
         if type(values) is OpenDomain:

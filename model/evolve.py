@@ -1,9 +1,9 @@
-"""A changed copy of a frozen value, several times faster than ``attrs.evolve``.
+"""Copy-with-changes for frozen values, several times faster than ``attrs.evolve``.
 
-``attrs.evolve`` finds out anew each time which fields there are, and reads one after the other.
-Here it is found out once a class. Values without slots, as a run's hottest are, are copied as the
-table that they are (a tenth of the time, for 28 fields); others are made anew from a row of their
-fields. Wherever that would not do the same it is left to ``attrs.evolve``.
+``attrs.evolve`` inspects the class on every call and reads the fields one by one. This module
+inspects each class once. Values without slots, which include the most frequently copied ones, are
+copied through their ``__dict__`` (a tenth of the time, for 28 fields). Others are constructed from
+a tuple of their fields. If neither would give the same result, ``attrs.evolve`` is used.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ _new, _set = object.__new__, object.__setattr__
 
 
 def evolve(value: T, /, **changes: Any) -> T:
-    """``value`` with some fields changed. ``TypeError`` for a name that is not a field."""
+    """Return a copy of ``value`` with fields changed. Raises ``TypeError`` for an unknown field."""
     kind: Any = type(value)
     size, places, read = _copying(kind)
     if size:
-        fields = value.__dict__ | changes  # copies the whole table at once
-        if len(fields) == size:  # else no field, or something kept beside them, which may be stale
+        fields = value.__dict__ | changes  # copies all fields at once
+        if len(fields) == size:  # otherwise: an unknown field, or a cached value that may be stale
             changed: T = _new(kind)
             _set(changed, "__dict__", fields)
             return changed
@@ -35,13 +35,15 @@ def evolve(value: T, /, **changes: Any) -> T:
         values = list(read(value))
         for name, new in changes.items():
             values[places[name]] = new
-        made: T = kind(*values)
-        return made
+        constructed: T = kind(*values)
+        return constructed
     return attrs.evolve(value, **changes)  # type: ignore[misc]
 
 
 _Copying: TypeAlias = tuple[int, dict[str, int], Callable[[Any], tuple[Any, ...]] | None]
-"""How many fields are copied as a table; else where each stands in a row, and what reads that."""
+"""A class's copy strategy: its field count if ``__dict__`` is copied; otherwise the position of
+each field and a getter that returns all fields as a tuple.
+"""
 
 
 @cache
@@ -52,7 +54,7 @@ def _copying(kind: Any) -> _Copying:
     has_slots = any(type(getattr(kind, f.name, None)) is MemberDescriptorType for f in fields)
     if not has_slots and not any(f.converter or f.validator or f.alias != f.name for f in fields):
         return len(fields), {}, None
-    if len(fields) < 2:  # of one field attrgetter makes no row
+    if len(fields) < 2:  # attrgetter does not return a tuple for a single field
         return 0, {}, None
     places = {f.alias: place for place, f in enumerate(fields)}
     return 0, places, attrgetter(*(f.name for f in fields))

@@ -1,8 +1,8 @@
-"""Fault budgets: how often each kind of fault may still strike in a run.
+"""Fault budgets: limits on how often each kind of fault can be injected in a run.
 
-A run without a bound on its faults proves nothing about what happens when they end, and shrinks
-to nothing readable. Every fault is therefore a rule with a named budget; ``fault_rule`` adds the
-book-keeping so that the fault itself only says what breaks.
+A run with unlimited faults proves nothing about recovery after they stop, and does not shrink to a
+readable trace. Every fault is therefore a rule with a named budget. ``fault_rule`` adds the
+accounting, so that the fault's own code describes only its effect.
 """
 
 from __future__ import annotations
@@ -19,25 +19,25 @@ from wavetank.model.world import Action, Rule, Transition
 
 @frozen
 class Faults:
-    """How many faults of each name are left. A name that is absent has none.
+    """The remaining fault budgets.
 
-    ``left``: by name, never negative.
+    ``left`` maps each fault name to a non-negative count. A missing name counts as zero.
     """
 
     left: FrozenMap[str, int] = FrozenMap()
 
     def is_spent(self, name: str) -> bool:
-        """Whether no fault of ``name`` is left."""
+        """Return whether the budget for ``name`` is exhausted."""
         left: int = self.left.get(name, 0)
         return left <= 0
 
     def spend(self, name: str) -> Faults:
-        """One fault of ``name`` has struck."""
+        """Return the budgets after one fault of ``name`` has been injected."""
         return Faults(self.left.set(name, self.left[name] - 1))
 
 
 class HasFaults(Protocol):
-    """A world, or a part of one, that keeps fault budgets in ``faults``."""
+    """A state, or part of one, that keeps fault budgets in ``faults``."""
 
     @property
     def faults(self) -> Faults: ...
@@ -56,7 +56,7 @@ def fault_rule(
     candidates: Callable[[W], Iterable[Action] | None] = lambda world: None,
     name: str = "",
 ) -> Rule[W]:
-    """A rule that is enabled only while the budget ``fault`` lasts, and spends one of it."""
+    """Return a rule that is enabled only while the budget ``fault`` lasts, and decrements it."""
 
     def refuse(world: W, chosen: Any) -> str | None:
         if world.faults.is_spent(fault):

@@ -1,8 +1,8 @@
-"""An immutable sequence that grows at its end and is forgotten from its beginning.
+"""Immutable sequence that is appended to at the end and truncated from the front.
 
-For histories: a change copies one chunk and the short list of chunks, never all that happened so
-far. Like a :class:`~wavetank.model.frozen_map.FrozenMap` it is a value: equal lists are equal and
-hash equal, whatever way they were made.
+Intended for histories: an update copies one chunk and the short list of chunks, never the whole
+history. Like a :class:`~wavetank.model.frozen_map.FrozenMap`, it is a value: lists with the same
+items compare and hash equal, however they were built.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from typing import Any, Generic, TypeVar, overload
 T = TypeVar("T")
 
 _FULL = 128
-"""The number of items in a chunk that is full."""
+"""Number of items in a full chunk."""
 
 
 class _Chunk(Generic[T]):
-    """Neighbouring items, and the sum of their hashes once it was asked for."""
+    """A run of adjacent items, with the lazily computed sum of their hashes."""
 
     __slots__ = ("_total", "items")
 
@@ -28,7 +28,7 @@ class _Chunk(Generic[T]):
         self._total: int | None = None
 
     def total(self) -> int:
-        """The sum of the items' hashes: the same in whatever chunks the items lie."""
+        """Return the sum of the items' hashes. Sums make a list's hash independent of chunking."""
         if self._total is None:
             self._total = sum(map(hash, self.items))
         return self._total
@@ -41,7 +41,7 @@ class FrozenList(Sequence[T], Generic[T]):
     """
 
     __slots__ = ("_chunks", "_dropped", "_hash", "_size")
-    _chunks: tuple[_Chunk[T], ...]  # all of them full but the last
+    _chunks: tuple[_Chunk[T], ...]  # all are full except the last
     _dropped: int  # items of the first chunk that are no longer part of the list
     _size: int
     _hash: int | None
@@ -56,16 +56,16 @@ class FrozenList(Sequence[T], Generic[T]):
 
     @classmethod
     def _adopt(cls, chunks: tuple[_Chunk[T], ...], dropped: int, size: int) -> FrozenList[T]:
-        made: FrozenList[T] = object.__new__(cls)
-        made._chunks, made._dropped, made._size, made._hash = chunks, dropped, size, None
-        return made
+        result: FrozenList[T] = object.__new__(cls)
+        result._chunks, result._dropped, result._size, result._hash = chunks, dropped, size, None
+        return result
 
     def append(self, item: T) -> FrozenList[T]:
-        """The list with one more item."""
+        """Return the list with one item appended."""
         return self.extend((item,))
 
     def extend(self, items: tuple[T, ...]) -> FrozenList[T]:
-        """The list with these after its own."""
+        """Return the list with the items appended."""
         if not items:
             return self
         chunks = self._chunks
@@ -77,7 +77,7 @@ class FrozenList(Sequence[T], Generic[T]):
         return self._adopt(chunks + _cut(items), self._dropped, self._size + added)
 
     def drop(self, count: int) -> FrozenList[T]:
-        """The list without its first ``count`` items."""
+        """Return the list without its first ``count`` items."""
         if count <= 0:
             return self
         if count >= self._size:
@@ -86,7 +86,7 @@ class FrozenList(Sequence[T], Generic[T]):
         return self._adopt(self._chunks[whole:], dropped, self._size - count)
 
     def since(self, position: int) -> Iterator[T]:
-        """The items from ``position`` on; what comes before costs nothing."""
+        """Iterate over the items from ``position`` on, without traversing the earlier ones."""
         whole, start = divmod(self._dropped + max(position, 0), _FULL)
         if whole >= len(self._chunks):
             return iter(())
@@ -96,13 +96,14 @@ class FrozenList(Sequence[T], Generic[T]):
         )
 
     def after(self, value: Any, key: Callable[[T], Any], until: Any = None) -> tuple[T, ...]:
-        """The items whose ``key``, which ascends along the list, is above ``value``.
+        """Return the items whose ``key`` is above ``value`` and, if given, at most ``until``.
 
-        ``until``: and not above this. Costs what it gives, not what lies around it.
+        The list must be sorted by ``key``. The cost depends on the size of the result, not of the
+        list.
         """
         chunks = self._chunks
         if self._size > 1 and len(last := chunks[-1].items) > 1 and key(last[-2]) <= value:
-            newest = key(last[-1])  # most ask for what has just happened
+            newest = key(last[-1])  # fast path: most callers want only the newest item
             return last[-1:] if newest > value and (until is None or newest <= until) else ()
         first = max(len(chunks) - 1, 0)
         if first and key(chunks[first].items[0]) > value:

@@ -1,15 +1,14 @@
-"""An immutable mapping whose iteration is always in the order of its keys.
+"""Immutable mapping that always iterates in key order.
 
-Rules of this file: a :class:`FrozenMap` is a value. Equal maps are equal, hash equal and iterate
-in the same order whatever the way they were made, so replay and shrinking never depend on hash
-seeds or on insertion order (persistent tries iterate in hash order, which differs between equal
-maps or between hash seeds).
+A :class:`FrozenMap` is a value. Maps with the same entries compare equal, hash equal and iterate in
+the same order however they were built, so replay and shrinking never depend on hash seeds or
+insertion order. (Persistent tries iterate in hash order, which can differ between equal maps or
+between hash seeds.)
 
-It is a ``dict`` that nobody can change, copied on change: at tens of entries nothing beats that,
-and looking something up costs no call of ours. With more than ``SMALL`` entries it holds chunks of
-such dicts, of which a change copies one. Which of the two it is follows from the number of entries
-alone; where the chunks begin depends on the history, so nothing that can be seen (equality, hash,
-order) depends on it.
+A small map is a read-only ``dict`` that is copied on update. That is fastest for tens of entries,
+and a lookup runs no Python code. A map with more than ``SMALL`` entries holds chunks of such dicts,
+and an update copies one chunk. The representation depends only on the number of entries. Chunk
+boundaries depend on the update history, so equality, hash and order must not depend on them.
 """
 
 from __future__ import annotations
@@ -26,12 +25,12 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 if TYPE_CHECKING:
-    _Table = Mapping  # what can be done with it: nothing that changes it
+    _Table = Mapping  # type checkers see only the read-only interface
 else:
     _Table = dict
 
 Change: TypeAlias = tuple[K, V | None, V | None]
-"""A key, its value before and its value now; None for a value that is not there."""
+"""A key, its old value and its new value. None stands for an absent value."""
 
 
 def _refuse(self: Any, *_: Any) -> NoReturn:
@@ -49,14 +48,14 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
     _way: _Way | None
 
     def __new__(cls, entries: Mapping[K, V] | Iterable[tuple[K, V]] = ()) -> FrozenMap[K, V]:
-        """The map of these entries; itself when they are one."""
+        """Return a map of these entries, or ``entries`` itself if it is already a FrozenMap."""
         if isinstance(entries, FrozenMap):
             return entries
         pairs = dict(entries)
         return _of(dict(sorted(pairs.items())) if len(pairs) > 1 else pairs)
 
     def __init__(self, entries: Mapping[K, V] | Iterable[tuple[K, V]] = ()) -> None:
-        """All was done when it was made."""
+        """Do nothing; ``__new__`` has built the map."""
 
     if TYPE_CHECKING:
 
@@ -69,11 +68,11 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
 
     @staticmethod
     def in_order(entries: dict[K, V]) -> FrozenMap[K, V]:
-        """The map of entries whose keys ascend already."""
+        """Build a map from entries that are already in key order."""
         return _of(entries)
 
     def set(self, key: K, value: V) -> FrozenMap[K, V]:
-        """The same map with ``key`` bound to ``value``; itself when it already is."""
+        """Return a copy with ``key`` set to ``value``, or ``self`` if it already is."""
         if key in self:
             if self[key] is value:
                 return self
@@ -87,35 +86,35 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         return _on(self, key, changed)
 
     def update(self, changes: Mapping[K, V]) -> FrozenMap[K, V]:
-        """The same map with every binding of ``changes``."""
+        """Return a copy with all entries of ``changes`` set."""
         if not changes:
             return self
         if len(changes) * FULL < len(self):
-            made = self
+            result = self
             for key, value in changes.items():
-                made = made.set(key, value)
-            return made
+                result = result.set(key, value)
+            return result
         return FrozenMap({**self, **changes})
 
     def discard(self, key: K) -> FrozenMap[K, V]:
-        """The same map without ``key``; itself when the key is absent."""
+        """Return a copy without ``key``, or ``self`` if the key is absent."""
         if key not in self:
             return self
-        left = _copied(self)
-        _drop(left, key)
-        return _on(self, key, left)
+        result = _copied(self)
+        _drop(result, key)
+        return _on(self, key, result)
 
     def items_from(self, first: K) -> Iterator[tuple[K, V]]:
-        """The (key, value) pairs whose key is ``first`` or greater, ascending.
+        """Iterate in key order over the (key, value) pairs whose key is at least ``first``.
 
-        Costs what it yields, not what comes before.
+        The cost depends on the number of pairs yielded, not on the number skipped.
         """
         return islice(self.items(), before(self, first), None)
 
     def items_between(self, first: K, last: K) -> Iterator[tuple[K, V]]:
-        """The (key, value) pairs with ``first <= key < last``, ascending.
+        """Iterate in key order over the (key, value) pairs with ``first <= key < last``.
 
-        Costs what it yields, not what lies around it.
+        The cost depends on the number of pairs yielded, not on the size of the map.
         """
         for pair in self.items_from(first):
             if not pair[0] < last:  # type: ignore[operator]
@@ -123,14 +122,17 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
             yield pair
 
     def changes_from(self, before: FrozenMap[K, V]) -> tuple[Change[K, V], ...]:
-        """(key, value before, value now) of every value that is not the same object as before.
+        """Return (key, old value, new value) for each value that is not identical in ``before``.
 
-        Ascending by key; None for a value that is not there. A map knows by which few changes it
-        was made out of another; else, of large maps, only the chunks that differ are looked at.
+        The result is sorted by key, with None for an absent value. A map records the last few
+        updates that produced it, which is the fast path. Otherwise, for large maps, only the chunks
+        that differ are compared.
         """
-        way = self._way
-        if way is not None and way[2] and way[0] is before._way:  # one change, as mostly
-            key = way[1]
+        history = self._way
+        if (
+            history is not None and history[2] and history[0] is before._way
+        ):  # common case: one update
+            key = history[1]
             return ((key, before.get(key), self.get(key)),)
         return _between(before, self)
 
@@ -153,31 +155,33 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
 
 
 _Way: TypeAlias = tuple[Any, Any, int]
-"""Where a map comes from: the way of the one before it, the key that was changed, and how many of
-these follow one another; the first has none before it. Ways are told apart by identity, and keep
-nothing of the maps themselves alive."""
+"""A map's update history: (the previous map's history, the changed key, the chain length).
+
+The first link has no previous history. Histories are compared by identity and hold no references to
+the maps.
+"""
 
 _KNOWN_WAY = 32
-"""Changes that a map knows of at most."""
+"""Maximum number of updates in a map's history."""
 
 
 def _on(before: FrozenMap[K, V], key: K, after: FrozenMap[K, V]) -> FrozenMap[K, V]:
-    """The map ``after`` this key has changed in the one ``before``; it remembers that."""
-    way = before._way
-    if way is None or way[2] == _KNOWN_WAY:
-        way = before._way = (None, key, 0)
-    after._way = (way, key, way[2] + 1)
+    """Record that ``after`` was derived from ``before`` by changing ``key``, and return it."""
+    history = before._way
+    if history is None or history[2] == _KNOWN_WAY:
+        history = before._way = (None, key, 0)
+    after._way = (history, key, history[2] + 1)
     return after
 
 
 def _keys_between(before: FrozenMap[K, V], after: FrozenMap[K, V]) -> set[K] | None:
-    """The keys that were changed between two maps, None if that is not known."""
-    start, way = before._way, after._way
+    """Return the keys changed between two maps, or None if the history does not connect them."""
+    start, history = before._way, after._way
     keys: set[K] = set()
-    while way is not None:
-        if way is start:
+    while history is not None:
+        if history is start:
             return keys
-        way, key, _ = way
+        history, key, _ = history
         keys.add(key)
     return None
 
@@ -189,52 +193,52 @@ _drop: Any = dict.__delitem__
 
 
 def _copied(entries: Mapping[K, V]) -> FrozenMap[K, V]:
-    """A small map of entries in key order, not yet shown to anybody."""
-    made: FrozenMap[K, V] = _new(FrozenMap)
-    made._way = None
-    _fill(made, entries)
-    return made
+    """Return a new small map of sorted entries. The caller may modify it until it is shared."""
+    result: FrozenMap[K, V] = _new(FrozenMap)
+    result._way = None
+    _fill(result, entries)
+    return result
 
 
 def _of(in_order: dict[K, V]) -> FrozenMap[K, V]:
-    """The map of entries that are in key order."""
+    """Build a map from entries that are in key order."""
     return _copied(in_order) if len(in_order) <= SMALL else _Large.of(Chunks.of(in_order))
 
 
 def _last(entries: Any) -> Any:
-    """The greatest key."""
+    """Return the greatest key."""
     return next(reversed(entries))
 
 
 class _Large(FrozenMap[K, V]):
-    """A map of more than ``SMALL`` entries. Its own table is empty: all is in ``chunks``."""
+    """A map with more than ``SMALL`` entries, all stored in ``chunks``. Its own dict is empty."""
 
     __slots__ = ("chunks",)
     chunks: Chunks[K, V]
 
     @classmethod
     def of(cls, chunks: Chunks[K, V]) -> _Large[K, V]:
-        """The map of these entries."""
-        made: _Large[K, V] = _new(cls)
-        made._way = None
-        made.chunks = chunks
-        return made
+        """Wrap the chunks in a map."""
+        result: _Large[K, V] = _new(cls)
+        result._way = None
+        result.chunks = chunks
+        return result
 
     def set(self, key: K, value: V) -> FrozenMap[K, V]:
-        """As of a small one."""
+        """See :meth:`FrozenMap.set`."""
         moved = self.chunks.set(key, value)
         return self if moved is self.chunks else _on(self, key, self.of(moved))
 
     def discard(self, key: K) -> FrozenMap[K, V]:
-        """As of a small one."""
+        """See :meth:`FrozenMap.discard`."""
         if key not in self.chunks:
             return self
         fewer = self.chunks.discard(key)
-        left = _of(dict(fewer.items())) if len(fewer) <= SMALL else self.of(fewer)
-        return _on(self, key, left)
+        result = _of(dict(fewer.items())) if len(fewer) <= SMALL else self.of(fewer)
+        return _on(self, key, result)
 
     def items_from(self, first: K) -> Iterator[tuple[K, V]]:
-        """As of a small one."""
+        """See :meth:`FrozenMap.items_from`."""
         return self.chunks.items_from(first)
 
     def _hashed(self) -> int:
@@ -244,7 +248,7 @@ class _Large(FrozenMap[K, V]):
         return self.chunks[key]
 
     def get(self, key: Any, default: Any = None) -> Any:
-        """The value of ``key``, or ``default``."""
+        """Return the value for ``key``, or ``default``."""
         return self.chunks.get(key, default)
 
     def __contains__(self, key: object) -> bool:
@@ -260,15 +264,15 @@ class _Large(FrozenMap[K, V]):
         return len(self.chunks)
 
     def keys(self) -> KeysView[K]:
-        """The keys, ascending."""
+        """Return the keys in ascending order."""
         return self.chunks.keys()
 
     def values(self) -> ValuesView[V]:
-        """The values, in ascending order of their keys."""
+        """Return the values in key order."""
         return self.chunks.values()
 
     def items(self) -> ItemsView[K, V]:
-        """The (key, value) pairs, ascending by key."""
+        """Return the (key, value) pairs in key order."""
         return self.chunks.items()
 
     def __eq__(self, other: object) -> bool:
@@ -282,31 +286,31 @@ class _Large(FrozenMap[K, V]):
 
 @once
 def _between(before: FrozenMap[K, V], after: FrozenMap[K, V]) -> tuple[Change[K, V], ...]:
-    """As :meth:`FrozenMap.changes_from`, of which several who look at one step ask."""
+    """Compute :meth:`FrozenMap.changes_from`; memoized because several callers diff each step."""
     keys = _keys_between(before, after)
     if keys is not None:
         rows = [(key, before.get(key), after.get(key)) for key in sorted(keys)]  # type: ignore[type-var]
         return tuple([row for row in rows if row[1] is not row[2]])
     found: Iterator[Change[K, V]]
     if isinstance(before, _Large) and isinstance(after, _Large):
-        was, now = before.chunks, after.chunks
-        if was.firsts == now.firsts:
-            pairs = zip(was.chunks, now.chunks, strict=True)
-            differ = ((one.entries, two.entries) for one, two in pairs if one is not two)
-            found = (change for one, two in differ for change in _changes(one, two))
+        old, new = before.chunks, after.chunks
+        if old.firsts == new.firsts:
+            pairs = zip(old.chunks, new.chunks, strict=True)
+            differ = ((left.entries, right.entries) for left, right in pairs if left is not right)
+            found = (change for left, right in differ for change in _changes(left, right))
         else:
-            found = _changes(was.without_those_of(now), now.without_those_of(was))
+            found = _changes(old.without_those_of(new), new.without_those_of(old))
     else:
         found = _changes(before, after)
     return tuple(sorted(found, key=itemgetter(0)))
 
 
-def _changes(was: Mapping[K, V], now: Mapping[K, V]) -> Iterator[Change[K, V]]:
-    """(key, value before, value now) of what is not the same object; None for not there."""
-    for key, value in now.items():
-        old = was.get(key)
+def _changes(before: Mapping[K, V], after: Mapping[K, V]) -> Iterator[Change[K, V]]:
+    """Yield (key, old value, new value) for values that are not identical; None means absent."""
+    for key, value in after.items():
+        old = before.get(key)
         if old is not value:
             yield key, old, value
-    for key, value in was.items():
-        if key not in now:
+    for key, value in before.items():
+        if key not in after:
             yield key, value, None

@@ -1,8 +1,7 @@
-"""The same value with other names: each term, uid or member replaced by another of its sort.
+"""Renaming for symmetry reduction: replaces terms, UIDs or member ids throughout a value.
 
-Rules of this file: as in ``model/canonical.py``, what is of which sort is read from the
-annotations, and what nothing is said of stays. Where names are in the keys of a map, or in a row
-that is a set (``sorts.Ascending``), it is in the order of the new ones.
+As in ``model/canonical.py``, sorts are read from the annotations, and values without a sort are
+unchanged. Map keys and sorted sets (``sorts.Ascending``) are re-sorted by their new names.
 """
 
 from __future__ import annotations
@@ -31,22 +30,27 @@ from wavetank.model.evolve import evolve
 T = TypeVar("T")
 Change = Callable[[Any], Any]
 Renaming = Mapping[Hint, Change]
-"""By sort, what each of its values becomes; by attrs class, what its objects do once renamed."""
+"""A function per sort that replaces its values, or per attrs class that runs after renaming."""
 
 _KEPT_MOST = 20_000
-"""Objects of a class of which it is kept what they have become."""
+"""Maximum number of memoized renaming results per class."""
 
 
 @frozen
 class Symmetry:
-    """Things of a world of which none is special, so that a search may exchange them.
+    """A set of interchangeable entities in a state, which a search may permute.
 
-    It is a claim, which the search checks. ``name``: what they are, in the plural. ``sort``: the
-    annotation that marks their ids; ``str`` for ids that are words within any text, as ``n1`` is in
-    ``kubelet-n1``. ``of(start)``: their ids; a tuple for a thing that has several. ``tidy(start)``:
-    a renaming that takes away what goes by their names and makes no difference. ``unless``: names
-    of actions to which that does make one. ``blurs``: the fields that it changes, by name; nobody's
-    own rule or invariant may read them.
+    A symmetry is a claim that the search verifies.
+
+    - ``name``: what the entities are, in the plural.
+    - ``sort``: the annotation that marks their ids, or ``str`` for ids that occur as words in any
+      string, such as ``n1`` in ``kubelet-n1``.
+    - ``of(start)``: their ids; a tuple for an entity with several ids.
+    - ``tidy(start)``: a renaming that erases details that depend on the names but do not affect
+      behaviour.
+    - ``unless``: the names of the actions for which those details do matter.
+    - ``blurs``: the names of the fields that it changes. Custom rules and invariants must not read
+      them.
     """
 
     name: str
@@ -57,14 +61,16 @@ class Symmetry:
     blurs: tuple[str, ...] = ()
 
     def lift(self, get: Change) -> Symmetry:
-        """The same for a larger world, out of which ``get`` takes ours."""
+        """Return this symmetry for an enclosing state, from which ``get`` extracts the inner
+        one.
+        """
         return evolve(
             self, of=lambda start: self.of(get(start)), tidy=lambda start: self.tidy(get(start))
         )
 
 
 def exchanging(start: Any, exchanges: Iterable[tuple[Symmetry, Mapping[Any, Any]]]) -> Renaming:
-    """The renaming by which, of each symmetry, things get the ids of others."""
+    """Return the renaming that applies the given permutation of ids for each symmetry."""
     renaming: dict[Hint, Change] = {}
     by_sort: dict[Hint, dict[Any, Any]] = {}
     for symmetry, things in exchanges:
@@ -83,21 +89,21 @@ def _replacing(sort: Hint, names: Mapping[Any, Any]) -> Change:
 
 
 def renamed(value: T, renaming: Renaming, hint: Hint = Any) -> T:
-    """``value`` with every value of the sorts in ``renaming`` replaced."""
+    """Return ``value`` with every value of the sorts in ``renaming`` replaced."""
     return Renamer(renaming)(value, hint)
 
 
 class Renamer:
-    """:func:`renamed` for many values that share their parts: each object is renamed once."""
+    """A memoizing :func:`renamed` for values that share parts: each object is renamed once."""
 
     def __init__(self, renaming: Renaming) -> None:
         self._renaming = renaming
         self._walks: dict[Hint, Change] = {}
 
     def __call__(self, value: T, hint: Hint = Any) -> T:
-        """The value, which stands under this annotation, with other names."""
-        made: T = self._walk(hint)(value)
-        return made
+        """Return ``value`` renamed; ``hint`` is its annotation."""
+        result: T = self._walk(hint)(value)
+        return result
 
     def _walk(self, hint: Hint) -> Change:
         by_class: dict[type, Change | None] = {}
@@ -112,7 +118,7 @@ class Renamer:
         return self._walks.setdefault(hint, walk)
 
     def _change(self, kind: Any, hint: Hint) -> Change | None:
-        """What is done to values of a class under an annotation; None for nothing."""
+        """Return the renaming function for a class and annotation, or None if none applies."""
         if kind is frozenset:
             element = self._walk(next(iter(get_args(hint)), Any))
             return lambda value: frozenset(map(element, value))
@@ -141,10 +147,10 @@ class Renamer:
         def change(value: Any) -> Any:
             changes = {}
             for name, walk in walks:
-                now = getattr(value, name)
-                then = self(now, walk.by(value)) if isinstance(walk, Told) else walk(now)
-                if then is not now:
-                    changes[name.lstrip("_")] = then
+                old = getattr(value, name)
+                new = self(old, walk.by(value)) if isinstance(walk, Told) else walk(old)
+                if new is not old:
+                    changes[name.lstrip("_")] = new
             value = evolve(value, **changes) if changes else value
             return value if tidy is None else tidy(value)
 
@@ -156,14 +162,14 @@ def _row(value: Any, items: list[Any]) -> Any:
 
 
 def _once(change: Change) -> Change:
-    kept: dict[int, tuple[Any, Any]] = {}
+    memo: dict[int, tuple[Any, Any]] = {}
 
     def changing(value: Any) -> Any:
-        known = kept.get(id(value))
+        known = memo.get(id(value))
         if known is None:
-            if len(kept) > _KEPT_MOST:
-                kept.clear()
-            known = kept[id(value)] = value, change(value)
+            if len(memo) > _KEPT_MOST:
+                memo.clear()
+            known = memo[id(value)] = value, change(value)
         return known[1]
 
     return changing

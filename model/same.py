@@ -1,4 +1,4 @@
-"""An object as a key of a cache by identity, so that large equal values need not be compared."""
+"""Caching by object identity, which avoids comparing large values."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ P = ParamSpec("P")
 
 @frozen(eq=False)
 class Same(Generic[T]):
-    """Stands for this very object; it is kept alive, so its identity is its own meanwhile.
+    """A cache key that compares the object ``it`` by identity.
 
-    ``it``: the object.
+    The key keeps the object alive, so its id cannot be reused.
     """
 
     it: T = field(repr=False)
@@ -29,32 +29,32 @@ class Same(Generic[T]):
 
 
 def once(function: Callable[P, T]) -> Callable[P, T]:
-    """A pure function that answers at once when asked again about the same objects.
+    """Memoize a pure function's most recent call, comparing the arguments by identity.
 
-    It remembers its last answer: several look at one world, one after the other.
+    One entry suffices because several callers inspect the same state in succession.
     """
     nothing = (object(),)
     takes_one = function.__code__.co_argcount == 1 and not function.__defaults__
     had: tuple[Any, ...] = nothing
     answer: Any = None
 
-    def of_one(about: Any) -> Any:
+    def of_one(args: Any) -> Any:
         nonlocal had, answer
-        if had[0] is not about:
-            answer = function(about)  # type: ignore[call-arg]
-            had = (about,)
+        if had[0] is not args:
+            answer = function(args)  # type: ignore[call-arg]
+            had = (args,)
         return answer
 
-    def of_several(*about: P.args, **named: P.kwargs) -> T:
+    def of_several(*args: P.args, **named: P.kwargs) -> T:
         nonlocal had, answer
-        if len(had) == len(about):
-            for one, other in zip(had, about):  # noqa: B905  (as many, it was just asked)
+        if len(had) == len(args):
+            for one, other in zip(had, args):  # noqa: B905  (lengths checked above)
                 if one is not other:
                     break
             else:
                 return answer  # type: ignore[no-any-return]
-        answer = function(*about, **named)
-        had = about
+        answer = function(*args, **named)
+        had = args
         return answer  # type: ignore[no-any-return]
 
     def forget() -> None:

@@ -1,17 +1,18 @@
-"""What an int or a str stands for.
+"""Sorts: semantic types for the ints and strings in a model, such as terms and revisions.
 
-Rules of this file: names of sorts, and what arithmetic they allow. At run time each value is the
-plain int or str that it always was. Whoever reads annotations (``model/canonical.py``, error texts,
-proofs) sees which is which.
+This module defines the sorts and the arithmetic that they allow. At run time each value is a plain
+int or str. Code that reads annotations (``model/canonical.py``, error messages, proofs) can tell
+them apart.
 
-The sorts of a Raft node are types of their own for the checker as well: a term is no index and a
-member no number of members. A *point* (a term, an index) stands on a line: so many steps further is
-a point of the same line, and between two of them is a number of steps, a plain int. So
-``log.last_index + 1`` is an index without saying so. A literal says its sort, ``Term(0)``, and so
-does what comes in from outside. Uids and names of processes are, too: nobody writes them
-down who brings objects or controllers. The other sorts of etcd and Kubernetes are told apart by
-readers of annotations alone; to the checker they are int and str, so that a manifest in Python is
-``ObjectMeta("web")`` and a request ``Get("Pod", "default/web")``.
+The Raft sorts are also distinct types for the type checker, so a term is not an index and a member
+id is not a count. A *point* (a term or an index) plus an offset is a point of the same sort, and
+the difference of two points is a plain int, so ``log.last_index + 1`` is an index. Literals and
+external input must state their sort, as in ``Term(0)``. UIDs and process names are distinct types
+too, because users who supply objects or controllers never write them.
+
+The other etcd and Kubernetes sorts are visible only in annotations. The type checker sees int and
+str, so a manifest in Python can be ``ObjectMeta("web")`` and a request
+``Get("Pod", "default/web")``.
 """
 
 from __future__ import annotations
@@ -30,87 +31,87 @@ if TYPE_CHECKING:
         def __sub__(self, other: int, /) -> int: ...
 
     class Term(_Point):
-        """A term of Raft, from 1; 0 before the first, and in messages that have none."""
+        """A Raft term, from 1. It is 0 before the first term and in messages without one."""
 
     class Index(_Point):
-        """A place in a replicated log, from 1; 0 before the first entry."""
+        """A position in a replicated log, from 1. It is 0 before the first entry."""
 
 else:
     Term = NewType("Term", int)
     Index = NewType("Index", int)
 
 ASCENDING = "ascending"
-"""What an annotation says of a row that is a set, written down in ascending order."""
+"""The annotation marker for a set that is stored as a sorted tuple."""
 
 S = TypeVar("S")
 Ascending = Annotated[tuple[S, ...], ASCENDING]
-"""A set of values, as a row in ascending order: it stays one under other names."""
+"""A set of values stored as a sorted tuple. Renaming keeps it sorted."""
 
 MemberId = NewType("MemberId", int)
-"""A member of a Raft group, from 1; 0: nobody; below that: a member's own threads."""
+"""A Raft member id, from 1. Zero means none; negative ids denote a member's local threads."""
 
 Ticks = NewType("Ticks", int)
 """A number of ticks of a member's own clock."""
 
 Bytes = Annotated[int, "Bytes"]
-"""A number of bytes, as they would be on the wire."""
+"""A size in bytes, as serialized on the wire."""
 
 Revision = Annotated[int, "Revision"]
-"""A revision of etcd's store, from 1; to clients of the API server, a resourceVersion. 0: none."""
+"""An etcd revision, from 1, which API clients see as a resourceVersion. Zero means none."""
 
 Version = Annotated[int, "Version"]
-"""How often a key of etcd's store was written since it was created, from 1."""
+"""The number of writes to an etcd key since its creation, from 1."""
 
 LeaseId = Annotated[int, "LeaseId"]
-"""A lease of etcd; 0: none."""
+"""An etcd lease id. Zero means none."""
 
 Generation = Annotated[int, "Generation"]
-"""How often the spec of an API object was written, from 1, and the one that somebody has seen."""
+"""An API object's generation (the number of spec writes, from 1), or an observed generation."""
 
 Moment = Annotated[int, "Moment"]
-"""A time, in seconds on the clock of whoever wrote it down: for how long it is past may matter."""
+"""A time in seconds on the writer's clock. The time elapsed since then may affect behaviour."""
 
 Stamp = Annotated[int, "Stamp"]
-"""A time that others of its sort come before or after, and of which nothing else is asked."""
+"""A timestamp that is used only for ordering against other timestamps of this sort."""
 
 Since = Annotated[int, "Since"]
-"""The time since when something has been as it is: how long it must be, an object may say."""
+"""The time at which something entered its current state; an object may set a minimum duration."""
 
 Mark = Annotated[int, "Mark"]
-"""A time of which nothing is asked but whether it is the same as another."""
+"""A timestamp that is only compared for equality."""
 
 Seconds = Annotated[int, "Seconds"]
-"""How long somebody waits after a moment before he does something."""
+"""A delay, in seconds, between a moment and the action that follows it."""
 
 Steady = Annotated[int, "Steady"]
-"""How many seconds something must have been as it is before it counts."""
+"""The number of seconds for which a state must hold before it counts."""
 
 Words = Annotated[str, "Words"]
-"""A text for people, by which nobody decides anything."""
+"""Human-readable text that does not affect behaviour."""
 
 Unread = Annotated[int, "Unread"]
-"""What nobody looks at any more."""
+"""An integer that is no longer read."""
 
 Count = Annotated[int, "Count"]
-"""How often something has happened: it only grows, and is held against others of its sort."""
+"""A counter that only increases and is compared with others of this sort."""
 
 Address = Annotated[str, "Address"]
-"""An address of a pod: one is another, or is not."""
+"""A pod's IP address, which is only compared for equality."""
 
 Uid = NewType("Uid", str)
-"""What tells an API object from all others, also from a later one of its name. "": none yet."""
+"""The unique id of an API object; a recreated object gets a new one. "" means not yet assigned."""
 
 Namespace = Annotated[str, "Namespace"]
-"""The name of a namespace. "": none, or that of whoever asks."""
+"""A namespace name. "" means none, or the caller's namespace."""
 
 ObjectName = Annotated[str, "ObjectName"]
 """The name of an API object, unique among those of its kind and namespace."""
 
 ObjectKey = Annotated[str, "ObjectKey"]
-"""What tells an API object from others of its kind: ``namespace/name``, or its name alone."""
+"""The key of an API object within its kind: ``namespace/name``, or the name alone."""
 
 NodeName = Annotated[str, "NodeName"]
-"""The name of a Node, and of the machine that it stands for. "": none."""
+"""The name of a Node and of its machine. "" means none."""
 
 ProcessName = NewType("ProcessName", str)
-"""The name of a process: a controller, the scheduler, ``kubelet-`` and its node, a user."""
+"""The name of a process: a controller, the scheduler, ``kubelet-`` plus a node name, or a user."""

@@ -1,16 +1,15 @@
-"""The contract that every layer of the model meets: world, action, rule, schedule, step.
+"""The interface that every model implements: state, action, rule, schedule and step.
 
-A *world* is one frozen value: everything that the modelled system knows, in memory, on disk and
-on the wire. An *action* is a small frozen value that says which nondeterministic choice is made
-(deliver this message, crash that member). A *rule* is one row of a layer's table: for one kind of
-action, which values it can take, when it is enabled and what it does. A *schedule* is a row whose
-action is a short word for many small steps. A *layer* (``raft``, ``etcd``, ``kube``, ``full``) is
-the table with its initial world.
+A *state* (``world`` in the code) is one frozen value that holds everything in the modelled system:
+in memory, on disk and on the network. An *action* is a small frozen value that makes one
+nondeterministic choice (deliver this message, crash that member). A *rule* defines one kind of
+action: its possible values, when it is enabled and its effect. A *schedule* defines a compound
+action that expands to many small steps. A :class:`Layer` is a model (``raft``, ``etcd``, ``kube``,
+``full``): a table of rules and schedules, and an initial state.
 
-Rules of this file: it knows no layer. ``Layer.step`` is a function: the same world and action
-give the same transition, always. What goes wrong inside the modelled system is a value in the
-world or an observation; :class:`NotEnabled` says that a *driver* asked for a step that the
-system cannot make, and leaves the world untouched.
+This module is independent of any model. ``Layer.step`` is deterministic: the same state and action
+always give the same transition. A failure inside the modelled system is a value in the state or an
+observation. :class:`NotEnabled` means that a *driver* requested an impossible step.
 """
 
 from __future__ import annotations
@@ -33,9 +32,9 @@ V = TypeVar("V")
 
 
 class NotEnabled(Exception):
-    """The action has no meaning in this world; the world is untouched.
+    """Error for an action that is not enabled in the current state, which is left unchanged.
 
-    ``action`` is the action, ``why`` the reason in words.
+    ``action`` is the action, and ``why`` is the reason.
     """
 
     def __init__(self, action: Action, why: str) -> None:
@@ -46,17 +45,17 @@ class NotEnabled(Exception):
 
 @frozen
 class Transition(Generic[W]):
-    """One step: the ``world`` that it led to, and what could be ``observed``, in order."""
+    """The result of one step: the new state, ``world``, and what was ``observed``, in order."""
 
     world: W
     observed: tuple[Observation, ...] = ()
 
 
 Steps: TypeAlias = Generator[Action, W, None]
-"""The small steps of a schedule: it yields an action and is sent the world after it."""
+"""A schedule's small steps: a generator that yields an action and is sent the resulting state."""
 
 NOT_ALLOWED = "the configuration of this world does not allow it"
-"""Why an action is not enabled that its rule's ``allowed`` excludes."""
+"""The reason given for an action that its rule's ``allowed`` excludes."""
 
 
 def _no_domains(world: Any) -> tuple[Sequence[Any], ...]:
@@ -68,7 +67,9 @@ def _always(world: Any, action: Any) -> None:
 
 
 def _guard(row: Any) -> Callable[[Any, Any], str | None]:
-    """The row's own guard, and after it what the configuration allows."""
+    """Return a guard that checks the row's own condition, then whether the configuration allows
+    it.
+    """
     own: Callable[[Any, Any], str | None] = row.guard
     allowed: Callable[[Any], bool] | None = row.may
     if allowed is None:
@@ -82,7 +83,7 @@ def _guard(row: Any) -> Callable[[Any, Any], str | None]:
 
 
 class _Row(Generic[W]):
-    """What rules and schedules have in common: which actions there are, and which are enabled."""
+    """Base class of rules and schedules: enumerates their actions and checks which are enabled."""
 
     __slots__ = ()
     action: type[Action]
@@ -93,22 +94,22 @@ class _Row(Generic[W]):
     name: str
 
     def allowed(self, world: W) -> bool:
-        """Whether an action of this kind can ever be enabled in a run that starts in ``world``."""
+        """Return whether this kind of action can ever be enabled in a run from ``world``."""
         return self.may is None or self.may(world)
 
     def enabled(self, world: W) -> Iterator[Action]:
-        """The actions of this kind that are possible now, in the order of the domains."""
-        there = None if self.candidates is None else self.candidates(world)
-        if there is None:
-            there = starmap(self.action, product(*self.domains(world)))
-        for action in there:
+        """Yield the enabled actions of this kind, in domain order."""
+        actions = None if self.candidates is None else self.candidates(world)
+        if actions is None:
+            actions = starmap(self.action, product(*self.domains(world)))
+        for action in actions:
             if self.why_not(world, action) is None:
                 yield action
 
     def pick(self, world: W, draws: Sequence[int]) -> Action | None:
-        """The action that ``draws`` (one small integer a field) stand for, enabled or not.
+        """Return the action that ``draws`` (one small integer per field) selects, enabled or not.
 
-        None when a domain is empty. Zero stands for the first, simplest value.
+        Return None if a domain is empty. Zero selects the first, simplest value.
         """
         chosen = drawn(self.domains(world), draws)
         return None if chosen is None else self.action(*chosen)
@@ -120,7 +121,7 @@ class _Row(Generic[W]):
         weight: int | None,
         prefix: str,
     ) -> dict[str, Any]:
-        """The fields of this row for a world of which ours is a part."""
+        """Return this row's constructor arguments, adapted to an enclosing state."""
         own: Any = self
         guard, candidates, may = own.why_not, own.candidates, own.may
 
@@ -147,25 +148,26 @@ def _name(row: Any) -> str:
 
 @frozen
 class Rule(_Row[W]):
-    """One row of a layer's table: everything about one kind of action.
+    """The definition of one kind of action.
 
-    ``action``: the class of its actions. ``step(world, action)`` is called on enabled actions
-    only, and is total on them. ``domains(world)`` lists, for each field of the action in order,
-    the values worth trying. A domain never depends on what happens to be enabled or in flight,
-    and only ever grows at its end (members of the configuration; names in order of creation): an
-    index into it means the same thing after another action was removed from a trace, so that
-    shrinking works. What is made and used up all the time (the keys of a work queue) is named, out
-    of an open domain (``domains.py``); ``candidates`` then lists what is there, each thing once.
-    ``why_not(world, action)`` is None when the action is enabled, else the reason. ``weight``: how
-    often random drivers choose this kind, relative to the others. ``fault``: the name of the fault
-    budget that it spends, or None for normal operation. ``candidates(world)`` lists what is there
-    to act on, a superset of what is enabled in the order of the domains, so that not every
-    combination needs to be asked; None, or a function that returns None: every combination.
-    ``allowed(world)``: whether it can ever be enabled in a run that starts in this world; what is
-    not allowed is never enabled, and drivers leave it out.
-    ``name``: how traces and the command line call it, unique within a layer; the action's kind
-    unless given. ``touches(action)``: the names of the layer's ``parts`` that its step reads or
-    writes (``tills.0``); a search checks that, and finds them out by itself where it is None.
+    - ``action``: the action class.
+    - ``step(world, action)``: the transition. Called only for enabled actions, and total on them.
+    - ``domains(world)``: the values to try for each field of the action, in order. A domain is
+      append-only (members of the configuration, names in creation order) and never depends on what
+      is enabled or in flight. An index into it thus keeps its meaning when shrinking removes
+      another action from a trace. Short-lived values (work queue keys) are names from an open
+      domain (``domains.py``); ``candidates`` then lists each existing one once.
+    - ``why_not(world, action)``: None if the action is enabled, otherwise the reason.
+    - ``weight``: the relative frequency with which random drivers choose this kind.
+    - ``fault``: the name of the fault budget that it consumes, or None for normal operation.
+    - ``candidates(world)``: a superset of the enabled actions, in domain order, which avoids
+      checking every combination. If it is None or returns None, all combinations are checked.
+    - ``allowed(world)``: whether the action can ever be enabled in a run from this state. If not,
+      it is never enabled, and drivers skip it.
+    - ``name``: its name in traces and on the command line, unique within a model. Defaults to the
+      action's kind.
+    - ``touches(action)``: the model's ``parts`` that the step reads or writes (``tills.0``). A
+      search verifies them, or infers them if this is None.
     """
 
     action: type[Action]
@@ -191,12 +193,11 @@ class Rule(_Row[W]):
         weight: int | None = None,
         prefix: str = "",
     ) -> Rule[V]:
-        """The same rule for a world of which ours is a part.
+        """Return this rule adapted to an enclosing state.
 
-        ``get`` takes our world out of the larger one, ``put`` puts the transition back and lets
-        the larger world react to what was observed. ``why_not`` adds a condition of the larger
-        world. ``prefix``: what the larger world calls ours; with ``raft``, ``crash`` is then
-        ``raft.crash``.
+        ``get`` extracts the inner state. ``put`` embeds the inner transition and lets the outer
+        state react to its observations. ``why_not`` adds a guard on the outer state. ``prefix``
+        qualifies the name: with ``raft``, ``crash`` becomes ``raft.crash``.
         """
         return Rule(
             step=lambda whole, action: put(whole, self.step(get(whole), action)),
@@ -206,14 +207,13 @@ class Rule(_Row[W]):
 
 @frozen
 class Schedule(_Row[W]):
-    """A row whose action is a short word for many small steps: a process catches up, say.
+    """A compound action that expands to many small steps, such as a process catching up.
 
-    ``steps(world, action)`` is a generator. It yields the next small action, which must be
-    enabled then, and is sent the world after it; it ends when nothing is left to do. It may yield
-    the action of another schedule. Invariants are asked after each small step, a trace keeps the
-    short word, and an exhaustive search leaves schedules out. ``sure``: it yields only what it has
-    just found to be enabled, so nobody asks again (the contract's tests do). The other fields are
-    those of :class:`Rule`.
+    ``steps(world, action)`` is a generator. It yields the next action, which must be enabled and
+    may belong to another schedule, and is sent the resulting state. Invariants are checked after
+    each small step, a trace stores only the compound action, and exhaustive search skips schedules.
+    ``sure`` means that it yields only actions that it has just found enabled, so they are not
+    checked again (except in the contract tests). For the other fields, see :class:`Rule`.
     """
 
     action: type[Action]
@@ -238,7 +238,7 @@ class Schedule(_Row[W]):
         weight: int | None = None,
         prefix: str = "",
     ) -> Schedule[V]:
-        """The same schedule for a world of which ours is a part, by the lifted small steps."""
+        """Return this schedule adapted to an enclosing state; it runs the lifted small steps."""
 
         def steps(whole: V, action: Any) -> Steps[V]:
             inner = self.steps(get(whole), action)
@@ -255,14 +255,14 @@ class Schedule(_Row[W]):
 
 
 Row: TypeAlias = Rule[W] | Schedule[W]
-"""One row of a layer's table."""
+"""An entry in a model's rule table."""
 
 
 @frozen
 class Component(Generic[W]):
-    """A part of a layer's world that invariants of that name look at (``raft`` within ``etcd``).
+    """A part of a model's state that has its own invariants, such as ``raft`` within ``etcd``.
 
-    ``name``: how invariants call it. ``of(world)``: the part.
+    ``name`` is the name that invariants refer to, and ``of(world)`` extracts the part.
     """
 
     name: str
@@ -287,24 +287,26 @@ def _by_action(layer: Any) -> Mapping[type[Action], Row[Any]]:
 
 
 SMALL_STEPS_MOST = 100_000
-"""Small steps of one schedule at most: one that makes more never ends."""
+"""Maximum number of small steps in one schedule; beyond it, the schedule counts as endless."""
 
 
 @frozen
 class Layer(Generic[W]):
-    """A system that can be put into the tank: its configuration, its start and its rules.
+    """A model that the simulator can run.
 
-    ``name``: how it is asked for. ``config`` is the frozen attrs class of its configuration, all
-    fields with defaults; ``start(config)`` the initial world; ``rules`` the table, rows with
-    names of their own (``ValueError`` otherwise); ``components`` what its world is made of, for
-    the invariants; ``calm(world)`` one round of the fair schedule after the faults have ended, as
-    actions to try in order (those not enabled when their turn comes are passed over): it heals
-    what is broken, and gives every clock, link, disk and controller its turn;
-    ``shape(world)`` what of it decides how such rounds go on: when it repeats between rounds they
-    go on for ever as they did; ``alike(one, two)`` whether that is certain of two worlds of one
-    shape, the first on the way to the second, or only seems so. For exhaustive search, and never
-    needed: ``parts``, the fields of which most steps look at few (``tills.*``: each that a tuple or
-    map holds), and the ``symmetries`` of its world.
+    - ``name``: the name by which the model is selected.
+    - ``config``: the frozen attrs class of its configuration; every field has a default.
+    - ``start(config)``: the initial state.
+    - ``rules``: the rules and schedules. Duplicate names raise ``ValueError``.
+    - ``components``: the parts of the state that invariants check.
+    - ``calm(world)``: one fair round of the calm phase (fault-free recovery), as actions to try in
+      order, skipping disabled ones. It heals faults and runs each clock, link, disk and controller.
+    - ``shape(world)``: the part of the state that determines how those rounds continue. If it
+      repeats between rounds, they cycle forever.
+    - ``alike(one, two)``: whether that cycle is certain, given a state and a later one of the same
+      shape.
+    - ``parts``, ``symmetries``: optional hints for exhaustive search. Parts are state fields of
+      which most steps touch only a few (``tills.*``: each element of a tuple or map).
     """
 
     name: str
@@ -322,21 +324,21 @@ class Layer(Generic[W]):
     )
 
     def rule_of(self, action: Action) -> Row[W] | None:
-        """The row for actions of this kind, or None if the layer has none."""
+        """Return the rule or schedule for this kind of action, or None if there is none."""
         return self._by_action.get(type(action))
 
     def name_of(self, action: Action) -> str:
-        """How the layer calls this kind of action; its own kind when it has none."""
+        """Return the model's name for this kind of action, or its kind if it has no rule."""
         row = self._by_action.get(type(action))
         return type(action).kind() if row is None else row.name
 
     def enabled(self, world: W) -> Iterator[Action]:
-        """Every action that is possible now, in the order of the table."""
+        """Yield every enabled action, in rule order."""
         for rule in self.rules:
             yield from rule.enabled(world)
 
     def why_not(self, world: W, action: Action) -> str | None:
-        """None when ``action`` is enabled in ``world``, else the reason in words."""
+        """Return None if ``action`` is enabled in ``world``, otherwise the reason."""
         rule = self._by_action.get(type(action))
         if rule is None:
             return f"the {self.name} layer has no action {type(action).kind()!r}"
@@ -345,11 +347,10 @@ class Layer(Generic[W]):
     def transitions(
         self, world: W, action: Action, *, is_enabled: bool = False
     ) -> Iterator[tuple[Action, Transition[W]]]:
-        """Every small step that ``action`` stands for, with its transition: one for a rule.
+        """Yield each small step of ``action`` with its transition; a rule has exactly one.
 
-        Raises :class:`NotEnabled` with the reason when the action is not enabled, and when a
-        schedule yields a small step that is not (which is an error of the schedule).
-        ``is_enabled``: the action is known to be, and not asked about again.
+        Raises :class:`NotEnabled` if the action is not enabled, or if a schedule yields a step that
+        is not (a bug in the schedule). ``is_enabled`` skips the check of the action itself.
         """
         row = self._by_action.get(type(action))
         why = None if is_enabled else self.why_not(world, action)
@@ -364,7 +365,7 @@ class Layer(Generic[W]):
         while small is not None:
             inner = self._by_action.get(type(small))
             if isinstance(inner, Rule) and (row.sure or inner.why_not(world, small) is None):
-                done = inner.step(world, small)  # no generator of its own
+                done = inner.step(world, small)  # avoids a nested generator
                 yield small, done
                 world = done.world
                 count += 1
@@ -381,9 +382,9 @@ class Layer(Generic[W]):
                 return
 
     def step(self, world: W, action: Action) -> Transition[W]:
-        """The transition that ``action`` makes, a schedule run to its end.
+        """Return the transition for ``action``, running a schedule to completion.
 
-        Raises :class:`NotEnabled` with the reason.
+        Raises :class:`NotEnabled` with the reason if the action is not enabled.
         """
         row = self._by_action.get(type(action))
         if isinstance(row, Rule):
@@ -398,8 +399,8 @@ class Layer(Generic[W]):
         return Transition(world, tuple(observed))
 
     def with_rules(self, *rules: Row[W]) -> Layer[W]:
-        """The same layer with further kinds of action (a user's own fault, say).
+        """Return the model with additional rules, such as a custom fault.
 
-        Raises ``ValueError`` when one has the name of another.
+        Raises ``ValueError`` if a name is already in use.
         """
         return evolve(self, rules=(*self.rules, *rules))

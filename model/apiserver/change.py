@@ -56,8 +56,8 @@ def update_status(request: UpdateStatus, terms: Terms = IN_WORLDS) -> Handler:
         if terms is IN_WORLDS:
             return status_updated(found, request)
 
-        def written(let_in: Any) -> Prepared | Response:
-            return status_updated(found, evolve(request, obj=let_in), terms)
+        def written(mutated: Any) -> Prepared | Response:
+            return status_updated(found, evolve(request, obj=mutated), terms)
 
         return weighed(found, obj, written, terms, "status")
 

@@ -78,7 +78,10 @@ LONGEST_PREFIX = 58
 
 
 def _with_addresses(about: About, now: Moment, terms: Terms, version: int) -> Handler:
-    """Create a Service. Recent releases allocate before validating, and release on rejection."""
+    """Create a Service with its addresses, and release them if the Service is rejected.
+
+    Recent releases allocate before they validate, so an invalid Service holds addresses briefly.
+    """
     causes = tuple(causes_of_new(about.obj)) if terms.release.looks_at_services_first else ()
     if causes:
         return invalid(Service.kind, key_of(about.obj), causes)

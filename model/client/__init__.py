@@ -1,1 +1,1 @@
-"""What stands between the API server and a program: informers, views, the work queue."""
+"""Client-side machinery between the API server and a controller: informers, views, work queue."""

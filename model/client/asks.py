@@ -1,8 +1,8 @@
-"""What a program of a process can ask for, beside the API server.
+"""Operations that a controller's program can yield besides API requests, and its result type.
 
-Rules of this file: what is answered by the process itself is answered at once, with nothing in
-between; so ``Recall`` and the ``Remember`` after it are one step. Only at requests to the API
-server others have their turn.
+The process completes its local operations immediately, without interleaving, so a ``Recall`` and
+the ``Remember`` after it are one atomic step. Other components can run only while a program waits
+for the API server.
 """
 
 from __future__ import annotations
@@ -22,39 +22,36 @@ from wavetank.model.world import Observation
 
 @frozen
 class Recall:
-    """What does the process remember now? Answered with its memory."""
+    """A read of the process's in-memory state. The result is its memory."""
 
 
 @frozen
 class Remember:
-    """The process remembers this from now on; it is lost when it crashes. ``memory``: all of it."""
+    """A write that replaces the process's entire ``memory``, which is lost on a crash."""
 
     memory: Hashable
 
 
 @frozen
 class Look:
-    """What have the informers received by now? Answered with a :class:`View`."""
+    """A read of the current informer caches. The result is a :class:`View`."""
 
 
 @frozen
 class Elapsed:
-    """How many seconds are since the start of the world? No jump of a wall clock moves that."""
+    """A read of the monotonic clock: seconds since the simulation began, without clock jumps."""
 
 
 @frozen
 class Stand:
-    """So the process stands in the election of its leader from now on. ``candidacy``: how."""
+    """A write that sets the process's leader election state to ``candidacy``."""
 
     candidacy: Candidacy
 
 
 @frozen
 class Spawn:
-    """Run another program beside this one. Answered with None.
-
-    ``program``: the program; ``arguments``: what it is begun with.
-    """
+    """A request to run ``program`` with ``arguments`` concurrently. The result is None."""
 
     program: Callable[..., Program[Any, Any, Any]] = field(eq=False)
     arguments: tuple[Any, ...] = ()
@@ -62,14 +59,14 @@ class Spawn:
 
 @frozen
 class Enqueue:
-    """These ``keys`` join the process's own work queue. Answered with None."""
+    """A request to add ``keys`` to the process's own work queue. The result is None."""
 
     keys: tuple[Hashable, ...]
 
 
 @frozen
 class Tell:
-    """Something that can be seen from outside has happened. ``observation``: what."""
+    """A request to emit ``observation``, an externally visible event."""
 
     observation: Observation
 
@@ -77,15 +74,16 @@ class Tell:
 Ask: TypeAlias = (
     Request | Recall | Remember | Look | Elapsed | Stand | Spawn | Enqueue | Tell | MachineCommand
 )
-"""All that a program can ask: the API server, its own process, the machine that it runs on."""
+"""Everything that a program can yield: to the API server, its own process or its machine."""
 
 
 @frozen
 class Reconciled:
-    """What came of one reconcile.
+    """The result of one reconcile.
 
-    ``requeue_after``: look at the key again so many seconds later although nothing has changed; 0
-    at once, None not at all. ``note``: one clause for the story, what was decided.
+    - ``requeue_after``: seconds after which to reconcile the key again even without a change; 0 for
+      immediately, None for never.
+    - ``note``: a short clause that describes the decision, shown in counterexample steps.
     """
 
     requeue_after: int | None = None
@@ -93,27 +91,29 @@ class Reconciled:
 
 
 Reconciling: TypeAlias = Program[Ask, Any, Reconciled | None]
-"""What ``reconcile(view, key)`` is. One that returns None has nothing to add; if the last answer
-that it had was an error, its key is tried again."""
+"""The return type of ``reconcile(view, key)``.
+
+A reconcile may return None; its key is then requeued if its last response was an error.
+"""
 
 
 def try_again(note: str = "") -> Reconciled:
-    """The reconcile has failed: look at the key again."""
+    """Return the result of a failed reconcile, which requeues the key immediately."""
     return Reconciled(requeue_after=0, note=note)
 
 
 def again_after(answer: Response) -> Reconciled:
-    """The reconcile has failed by this answer."""
+    """Return the result of a reconcile that failed with this error response."""
     return try_again(f"{answer.reason}: {answer.message}")
 
 
 def has_failed(answer: Response) -> bool:
-    """Whether a request was refused, and not just for an object that is gone."""
+    """Return whether the response is an error other than 404 NotFound."""
     return not answer.ok and answer.code != 404
 
 
 def is_value(memory: Any) -> bool:
-    """Whether it is frozen, all that is in it as well."""
+    """Return whether the memory is a deeply immutable value."""
     try:
         hash(memory)
         digest(memory)
@@ -123,7 +123,7 @@ def is_value(memory: Any) -> bool:
 
 
 def is_result(result: Any) -> bool:
-    """Whether a program has returned what a reconcile may."""
+    """Return whether a program's return value is a well-formed :class:`Reconciled`."""
     if not isinstance(result, Reconciled) or not isinstance(result.note, str):
         return False
     after: Any = result.requeue_after

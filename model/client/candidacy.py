@@ -1,11 +1,11 @@
-"""How a process stands in the election of its component's leader.
+"""Leader election state of one process.
 
-Models the state and the rules of client-go's ``LeaderElector`` (tools/leaderelection). The leader
-is whoever the component's Lease names and who renews it in time. Rules of this file: nobody trusts
-the times that are written in the Lease, which are by another's clock. Each counts from the moment
-at which it has itself seen the Lease change, in seconds since the start of the world, which no jump
-of a wall clock moves (Go's monotonic clock). What the Lease protects knows nothing of it: a write
-of one who leads no more is not refused (kubernetes/client-go#448).
+Models the state and rules of client-go's ``LeaderElector`` (tools/leaderelection). The leader is
+the holder of the component's Lease, for as long as it renews the Lease in time. Candidates do not
+trust the timestamps in the Lease, which come from another clock. Each measures from when it last
+observed a change, in seconds since the simulation began, unaffected by wall clock jumps (Go's
+monotonic clock). There is no fencing: writes from a former leader are not rejected
+(kubernetes/client-go#448).
 """
 
 from __future__ import annotations
@@ -17,32 +17,34 @@ from wavetank.model.evolve import evolve
 from wavetank.model.sorts import Moment, ProcessName, Revision
 
 LEASE_DURATION = 15
-"""Seconds without a change of the Lease after which another may take it."""
+"""Seconds without a change to the Lease after which another candidate may acquire it."""
 
 RENEW_DEADLINE = 10
-"""Seconds within which the leader must have renewed; else its process ends."""
+"""Seconds within which the leader must renew the Lease; otherwise its process exits."""
 
 RETRY_PERIOD = 2
-"""Seconds between two tries. (Real candidates wait up to 2.2 times as long, by chance.)"""
+"""Seconds between attempts. (Real candidates add jitter and wait up to 2.2 times as long.)"""
 
 ELECTION = "leader election"
-"""The key for which the programs of the election run, beside the work queue."""
+"""The key under which the election programs run, outside the work queue."""
 
 LEADER_LEASES = "kube-system"
-"""The namespace of the leases by which leaders are elected."""
+"""The namespace of the leader election Leases."""
 
 NOBODY = LeaseSpec(lease_duration_seconds=None)
 
 
 @frozen
 class Candidacy:
-    """How a process stands in the election.
+    """The leader election state of one process.
 
-    ``component``: whose leader is elected, and the name of the Lease; ``name``: of the process;
-    ``life``: how often the process has started, part of its identity. ``record``: the Lease as it
-    has last seen it, of this ``resource_version``; ``observed``: when it saw that. ``again``: when
-    it tries next. ``until``: it leads up to then unless it renews before, None when it does not
-    lead; ``tried``: when it began the try that made it so.
+    - ``component``: the component whose leader is elected, and the name of the Lease.
+    - ``name``, ``life``: the process's name and its number of starts, which form its identity.
+    - ``record``, ``resource_version``: the Lease as last observed, and its version.
+    - ``observed``: when the process observed that record.
+    - ``again``: the time of the next attempt.
+    - ``until``: when its leadership ends unless renewed, or None if it is not the leader.
+    - ``tried``: when its last successful attempt began.
     """
 
     component: ProcessName
@@ -57,24 +59,24 @@ class Candidacy:
 
     @property
     def identity(self) -> str:
-        """What it writes into the Lease; another one after each start, as with a random suffix."""
+        """Return the holder identity. It changes on each start, like upstream's random suffix."""
         return f"{self.name}_{self.life}"
 
     @property
     def leads(self) -> bool:
-        """Whether it holds itself for the leader."""
+        """Return whether the process believes that it is the leader."""
         return self.until is not None
 
     @property
     def response_delay(self) -> int:
-        """Seconds from the beginning of its last successful try to the answer."""
+        """Return the seconds from the start of the last successful attempt to its response."""
         return self.observed - self.tried
 
 
 def started_again(candidacy: Candidacy) -> Candidacy:
-    """How the process stands when it starts the next time: it knows nothing, and is somebody else.
+    """Return the election state after a restart: nothing observed, and a new identity.
 
-    So it does not take up a lease that its earlier life has held.
+    The process therefore does not resume a Lease that it held before the restart.
     """
     return Candidacy(candidacy.component, candidacy.name, candidacy.life + 1)
 
@@ -82,16 +84,16 @@ def started_again(candidacy: Candidacy) -> Candidacy:
 def having_seen(
     candidacy: Candidacy, record: LeaseSpec, resource_version: int, now: int
 ) -> Candidacy:
-    """It has read the Lease. Only a change starts its clock anew."""
+    """Record a read of the Lease. Only a changed record resets the observation time."""
     if record == candidacy.record:
         return evolve(candidacy, resource_version=resource_version)
     return evolve(candidacy, record=record, resource_version=resource_version, observed=now)
 
 
 def may_take(candidacy: Candidacy, silent_for: int) -> bool:
-    """Whether the Lease, as it has seen it, is free, its own, or has been silent for too long.
+    """Return whether the Lease, as last observed, is unheld, held by this process or expired.
 
-    ``silent_for``: seconds without a change of it.
+    ``silent_for`` is the number of seconds since the Lease was last seen to change.
     """
     record = candidacy.record
     if record.holder_identity in ("", candidacy.identity):
@@ -100,9 +102,9 @@ def may_take(candidacy: Candidacy, silent_for: int) -> bool:
 
 
 def claimed(candidacy: Candidacy, wall_clock: int) -> LeaseSpec:
-    """The Lease as it wants to write it: renewed if it holds it already, else taken over.
+    """Return the Lease record to write: a renewal if the process holds it, else an acquisition.
 
-    Two renewals within a second differ all the same, as they do with the microseconds of real ones.
+    Two renewals within one second still differ, as real ones do through their microseconds.
     """
     record = candidacy.record
     if record.holder_identity == candidacy.identity:
@@ -118,7 +120,7 @@ def claimed(candidacy: Candidacy, wall_clock: int) -> LeaseSpec:
 
 
 def released(record: LeaseSpec, wall_clock: int) -> LeaseSpec:
-    """The Lease as who gives it back writes it (``ReleaseOnCancel``): nobody's, and soon silent."""
+    """Return the record that releases the Lease (``ReleaseOnCancel``): no holder, 1 s duration."""
     return evolve(
         record,
         holder_identity="",
@@ -131,10 +133,10 @@ def released(record: LeaseSpec, wall_clock: int) -> LeaseSpec:
 def having_written(
     candidacy: Candidacy, record: LeaseSpec, resource_version: int, tried: int, now: int
 ) -> Candidacy:
-    """It has the answer that the Lease is written: it leads.
+    """Record a successful write of the Lease, which makes the process the leader.
 
-    One who led before waits for :data:`RETRY_PERIOD` until its next round of tries begins; the
-    deadline counts from there.
+    A process that was already the leader waits :data:`RETRY_PERIOD` before its next round of
+    attempts, and the renew deadline counts from then.
     """
     pause = RETRY_PERIOD if candidacy.leads else 0
     return evolve(

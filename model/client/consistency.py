@@ -1,11 +1,11 @@
-"""What a process has written of late, and whether its informers show that yet.
+"""Read-your-writes tracking: a process's recent writes, and whether its informers show them.
 
-Models ``ConsistencyStore`` (client-go util/consistency, KEP-5647, on by default since Kubernetes
-1.36 for the controllers that make pods). Rules of this file: after each object that it has created
-and each status that it has written a controller notes the resourceVersion, under the key that it
-works for. It leaves that key alone until each of its informers has come as far. What is noted is
-lost with the process, and what was done although the answer was an error is never noted. The
-EndpointSlice controller has always waited so, for all its writes (``EndpointSliceTracker``).
+Models ``ConsistencyStore`` (client-go util/consistency, KEP-5647, enabled by default since
+Kubernetes 1.36 for the controllers that create pods). After each create and status update, a
+controller records the resourceVersion under the key that it is reconciling. It skips that key until
+each of its informers has caught up. The records are lost when the process exits, and a write that
+succeeded despite an error response is never recorded. The EndpointSlice controller has always
+waited in this way, for all its writes (``EndpointSliceTracker``).
 """
 
 from __future__ import annotations
@@ -25,19 +25,19 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Revision
 
 Versions = FrozenMap[str, Revision]
-"""The last version that was written, by kind."""
+"""The last resourceVersion written, by kind."""
 
 Written = FrozenMap[Hashable, Versions]
-"""What is waited for, by key of the work queue."""
+"""The writes to wait for, by work queue key."""
 
 NOTHING_WRITTEN: Written = FrozenMap()
 
 
 OF_MAKERS = (Create, UpdateStatus)
-"""The writes that controllers wait for that make pods."""
+"""The request types that pod-creating controllers wait for."""
 
 ALL_WRITES = (Create, Update, UpdateStatus, Delete)
-"""All that change one object."""
+"""All request types that write a single object."""
 
 
 def with_answer(
@@ -48,9 +48,9 @@ def with_answer(
     response: Response,
     whole: bool = False,
 ) -> Written:
-    """The notes after this answer (``WroteAt``); of what no informer is for, none is made.
+    """Record a successful write (``WroteAt``), unless the process has no informer for its kind.
 
-    ``whole``: all writes are noted, not only those that controllers of pods wait for.
+    With ``whole``, record all writes, not only those that pod-creating controllers wait for.
     """
     if not response.ok or not isinstance(request, ALL_WRITES if whole else OF_MAKERS):
         return written
@@ -62,9 +62,9 @@ def with_answer(
 
 
 def not_shown(written: Written, key: Hashable, kinds: Sequence[str], synced: Sequence[int]) -> str:
-    """What the informers do not show yet (``EnsureReady``), "" when nothing is missing.
+    """Describe a write that the informers do not show yet (``EnsureReady``), or return "".
 
-    ``synced``: the resourceVersion up to which each of ``kinds`` is known.
+    ``synced`` holds the resourceVersion that the informer of each of ``kinds`` has reached.
     """
     versions = written.get(key)
     if versions is not None:

@@ -1,12 +1,11 @@
-"""What a controller is: what it watches, what it remembers, and its program.
+"""Controller definitions: the watched kinds, the in-memory state and the reconcile program.
 
-Models the controllers of kube-controller-manager and controller-runtime. Rules of this file: a
-controller is a value of pure functions. Its reconcile is a program (``model/program.py``): it sees
-what the informers have received so far (a :class:`View`, which may be behind), yields what it asks
-for, and sees the answers. Between any two asks anything can happen, the end of the process
-included. Its memory is lost with the process.
+Models the controllers of kube-controller-manager and controller-runtime. A controller is a value
+made of pure functions. Its reconcile is a program (``model/program.py``) that reads the informer
+caches (a :class:`View`, which may be stale), yields requests and receives the responses. Anything
+can happen between two requests, including a crash of the process, which loses its memory.
 
-A controller of your own is one function::
+A custom controller needs only one function::
 
     WEBSITE = CustomKind("example.com/v1", "Website")
 
@@ -38,12 +37,16 @@ from wavetank.model.sorts import NodeName, ObjectKey, ProcessName
 
 @frozen(slots=False)
 class WatchEvent:
-    """An informer's cache has changed: ``type`` is ADDED, MODIFIED or DELETED.
+    """A change to an informer's cache.
 
-    ``kind``, ``key``: of the object. ``obj`` is the object now (for DELETED: as it was last
-    known), ``old`` as the cache had it before, None when it did not have it;
-    ``resource_version``: of the change. A delete and a create of the same name that happened
-    while the informer was not looking are one MODIFIED event, with two uids.
+    - ``type``: ADDED, MODIFIED or DELETED.
+    - ``kind``, ``key``: the object that changed.
+    - ``obj``: the new object or, for DELETED, its last known state.
+    - ``old``: the previously cached object, or None.
+    - ``resource_version``: the version of the change.
+
+    If the informer misses the deletion and recreation of an object, it reports one MODIFIED event
+    in which ``old`` and ``obj`` have different UIDs.
     """
 
     type: str
@@ -55,7 +58,7 @@ class WatchEvent:
 
 
 def key_of_event(view: View, event: WatchEvent) -> tuple[Hashable, ...]:
-    """The key of the object that changed."""
+    """Return the key of the object that changed."""
     return (event.key,)
 
 
@@ -68,35 +71,38 @@ def _kinds(controller: Any) -> tuple[str, ...]:
 
 
 KindOfObjects: TypeAlias = type[Any] | CustomKind | str
-"""A kind, by its class (``Pod``), as a kind of the user's own, or by name."""
+"""A kind, given as its class (``Pod``), as a custom kind or by name."""
 
 
 def name_of(kind: KindOfObjects) -> str:
-    """What objects of the kind call themselves."""
+    """Return the kind's name, as in the ``kind`` attribute of its objects."""
     name: str = kind if isinstance(kind, str) else kind.kind
     return name
 
 
 @frozen
 class Controller:
-    """One process of the control plane: what it watches, remembers and does.
+    """The definition of a control plane process: its watches, memory and reconcile program.
 
-    ``name``: of its process. ``watches``: the kinds that it has informers for, ``Pod@n1`` for
-    those of one node only. ``reconcile(view, key)``: its program. ``keys(view, event)``: which
-    keys an event puts into its work queue, after the cache has changed. ``start``: its memory when
-    it starts; ``first_keys``: keys in its queue when it starts, for what it does periodically.
-    ``observe(memory, event)`` keeps its memory up to date. ``workers``: on how many keys it works
-    at once, at least 1. ``node``: the node that it runs on and whose machine it works, "" for
-    those of the control plane. ``reads_its_writes``: it leaves a key alone while its informers do
-    not show what it has written for it (``consistency.py``), where the world has that;
-    ``tracks_its_writes``: in every world, and of all its writes. ``for_kinds``: it runs only in
-    worlds where there can be an object of one of these kinds; empty: in all. ``reconciles``: the
-    kind whose objects its keys name, "" where that is not said. ``may_watch``: further kinds, that
-    it has informers for where there can be an object of them. ``wakes(memory, view, event)``:
-    further keys for its queue, by what it remembers. ``pop(memory, view, keys)``: which is next;
-    None: first come, first served. ``configured(config)``: its memory at the start where that
-    depends on the world's configuration. ``kinds``: of what it
-    watches everywhere, in that order.
+    - ``name``: the process name.
+    - ``watches``: the kinds that it has informers for; ``Pod@n1`` watches one node's pods only.
+    - ``reconcile(view, key)``: the reconcile program.
+    - ``keys(view, event)``: the keys to enqueue for an event, called after the cache is updated.
+    - ``start``: the initial memory.
+    - ``first_keys``: the keys enqueued at startup, for periodic work.
+    - ``observe(memory, event)``: returns the memory updated for an event.
+    - ``workers``: the number of keys reconciled concurrently, at least 1.
+    - ``node``: the node that it runs on and whose machine it operates; "" for the control plane.
+    - ``reads_its_writes``: it skips a key until its informers show its writes for that key
+      (``consistency.py``), if the configuration enables this.
+    - ``tracks_its_writes``: it waits in that way in every configuration, and for all its writes.
+    - ``for_kinds``: it runs only if an object of one of these kinds can exist; if empty, always.
+    - ``reconciles``: the kind that its keys refer to, or "" if unspecified.
+    - ``may_watch``: further kinds that it watches only if objects of them can exist.
+    - ``wakes(memory, view, event)``: further keys to enqueue, based on its memory.
+    - ``pop(memory, view, keys)``: chooses the next key; None for FIFO order.
+    - ``configured(config)``: the initial memory, if that depends on the configuration.
+    - ``kinds``: the kinds in ``watches``, in the same order.
     """
 
     name: ProcessName
@@ -126,17 +132,19 @@ class Controller:
 
 
 def owner_key(kind: str, event: WatchEvent) -> tuple[str, ...]:
-    """The keys of the objects of ``kind`` that manage the changed object, or did before."""
-    found = []
+    """Return the keys of the changed object's current and previous controller owners of
+    ``kind``.
+    """
+    keys = []
     for obj in (event.obj, event.old):
         key = None if obj is None else key_of_owner(kind, obj)
         if key is not None:
-            found.append(key)
-    return tuple(dict.fromkeys(found))
+            keys.append(key)
+    return tuple(dict.fromkeys(keys))
 
 
 def key_of_owner(kind: str, obj: KubeObject) -> str | None:
-    """The key of the object of ``kind`` that manages ``obj``, None when none does."""
+    """Return the key of the controller owner of ``obj`` if it is of ``kind``, otherwise None."""
     owner = controller_of(obj)
     if owner is None or not kind.startswith(owner.kind) or owners_kind(owner) != kind:
         return None
@@ -153,15 +161,15 @@ def controller(
     watches: tuple[KindOfObjects, ...] = (),
     depends_on: tuple[KindOfObjects, ...] = (),
 ) -> Controller:
-    """A controller from one function: ``reconcile(view, key)`` yields what it asks for.
+    """Build a controller from one generator function, ``reconcile(view, key)``.
 
-    It is called with the key of an object of ``for_kind`` whenever that object, or one of the
-    kinds that it ``owns`` (by owner reference), has changed. ``watches``: further kinds that it
-    looks at without being woken by them. ``depends_on``: kinds of which a change wakes it for
-    all its objects.
+    The function is called with the key of an object of ``for_kind`` whenever that object changes,
+    or a dependent (by owner reference) of one of the kinds in ``owns`` does. ``watches`` lists
+    further kinds that it reads but that trigger no reconcile. A change to a kind in ``depends_on``
+    triggers a reconcile of all its objects.
 
-    Raises :class:`wavetank.model.program.NoProgram`, with file and line, when ``reconcile`` is
-    none.
+    Raises :class:`wavetank.model.program.NoProgram`, with file and line, if ``reconcile`` is not a
+    valid program.
     """
     reconciled, owned = name_of(for_kind), tuple(map(name_of, owns))
     needed = tuple(map(name_of, depends_on))
@@ -169,12 +177,12 @@ def controller(
     def keys(view: View, event: WatchEvent) -> tuple[Hashable, ...]:
         if event.kind == reconciled:
             return (event.key,)
-        there = view.cache(reconciled).objects
+        cached = view.cache(reconciled).objects
         if event.kind in needed:
-            return tuple(there)
+            return tuple(cached)
         owners = owner_key(reconciled, event) if event.kind in owned else ()
-        # An owner of the whole cluster is not in the namespace of what it owns.
-        return tuple(name if (name := key.rpartition("/")[2]) in there else key for key in owners)
+        # The key of a cluster-scoped owner does not include its dependent's namespace.
+        return tuple(name if (name := key.rpartition("/")[2]) in cached else key for key in owners)
 
     kinds = tuple(dict.fromkeys((reconciled, *owned, *needed, *map(name_of, watches))))
     return Controller(ProcessName(name), kinds, program(reconcile), keys, reconciles=reconciled)

@@ -1,7 +1,7 @@
-"""What processes of the control plane are told on their command lines.
+"""Command-line flags of the control plane processes.
 
-Rules of this file: data. A flag is named as kube-controller-manager names it; it has a row here
-when a world may want another value than Kubernetes has by default, a smaller one mostly.
+Flags have the same names as in kube-controller-manager. A flag is listed here if a configuration
+may need a value other than the Kubernetes default, usually a smaller one.
 """
 
 from __future__ import annotations
@@ -18,11 +18,13 @@ FLAGS: FrozenMap[str, int] = FrozenMap(
         "terminated-pod-gc-threshold": 12_500,
     }
 )
-"""Each flag with its default; periods in seconds."""
+"""The default value of each flag. Periods are in seconds."""
 
 
 def are_flags(config: Any, attribute: Any, flags: FrozenMap[str, int]) -> None:
-    """The validator of a field that holds flags. Raises ``ValueError`` for an unknown one."""
+    """Validate an attrs field of flags. Raises ``ValueError`` for an unknown or non-positive
+    one.
+    """
     for name, value in flags.items():
         if name not in FLAGS:
             raise ValueError(f"{attribute.name}: no flag {name!r}; there are: {', '.join(FLAGS)}")

@@ -1,8 +1,8 @@
-"""An informer's objects, with indexes: by owner, by node.
+"""Informer cache with indexes by owner, node and label.
 
-Models client-go's ``Indexer`` (tools/cache/thread_safe_store.go). Rules of this file: a cache is
-a value; the indexes follow from its objects and are kept up to date with each change, so that
-nobody who looks for the pods of a ReplicaSet or of a node goes through all pods.
+Models client-go's ``Indexer`` (tools/cache/thread_safe_store.go). A cache is a value. Its indexes
+are derived from its objects and updated on every change, so finding the pods of a ReplicaSet or a
+node does not scan all pods.
 """
 
 from __future__ import annotations
@@ -20,27 +20,28 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import ObjectKey
 
 Index = FrozenMap[str, tuple[str, ...]]
-"""The keys of the objects with this value, ascending, by value."""
+"""A map from an indexed value to the sorted keys of the objects that have it."""
 
 ORPHANS = ""
-"""In place of an owner's uid: what nobody manages, of the kinds that controllers take in."""
+"""The owner UID under which objects of adoptable kinds without a controller are indexed."""
 
 _TAKEN_IN = frozenset({"Pod", "ReplicaSet", "ControllerRevision"})
 
 _GOES_WITH = "PersistentVolumeClaim"
-"""Objects that nobody manages, but that go with their one owner."""
+"""The kind that is indexed under its single owner even if that owner is not its controller."""
 
 _DERIVED: Any = {"digest": False}
 
 
 @frozen(eq=False)
 class Cache(Mapping[str, Cached]):
-    """The objects of one kind that an informer has received, by key; it may be behind.
+    """An informer's cached objects of one kind, by key. They may be stale.
 
-    ``objects``: all of them. ``owners``, ``nodes``: which of them are managed by the owner with
-    this uid (:data:`ORPHANS`: by nobody), are bound to this node (pods that are not bound: to "").
-    ``others``: which of them also name the owner with this uid, which does not manage them.
-    ``labels``: which have a label (``default/app=web``), of those that somebody has asked for.
+    - ``objects``: all the objects.
+    - ``owners``: the index by controller UID; :data:`ORPHANS` for objects without a controller.
+    - ``nodes``: the index by node name; "" for unbound pods.
+    - ``others``: the index by the UIDs of owners other than the controller.
+    - ``labels``: the index by label (``default/app=web``), for the requested labels only.
     """
 
     objects: FrozenMap[ObjectKey, Cached] = FrozenMap()
@@ -51,7 +52,7 @@ class Cache(Mapping[str, Cached]):
 
     @classmethod
     def of(cls, objects: FrozenMap[ObjectKey, Cached]) -> Cache:
-        """The cache of these objects."""
+        """Build a cache and its indexes from these objects."""
         found: tuple[dict[str, list[str]], ...] = ({}, {}, {})
         for key, cached in objects.items():
             manager, node, others = _places(cached)
@@ -59,15 +60,15 @@ class Cache(Mapping[str, Cached]):
                 for value in values:
                     if value is not None:
                         index.setdefault(value, []).append(key)
-        made = (FrozenMap({value: tuple(keys) for value, keys in i.items()}) for i in found)
-        return cls(objects, *made)
+        indexes = (FrozenMap({value: tuple(keys) for value, keys in i.items()}) for i in found)
+        return cls(objects, *indexes)
 
     def of_node(self, node: str) -> Cache:
-        """The cache of the pods that are bound to this node."""
+        """Return a cache of only the pods bound to this node."""
         return Cache.of(FrozenMap({key: self.objects[key] for key in self.nodes.get(node, ())}))
 
     def indexed_for(self, selectors: Iterable[tuple[str, LabelSelector | None]]) -> Cache:
-        """The same cache, in which what these select in their namespaces is found at once."""
+        """Return the cache with a label index for these (namespace, selector) pairs."""
         found: dict[str, list[str]] = {
             label: []
             for namespace, selector in selectors
@@ -81,7 +82,7 @@ class Cache(Mapping[str, Cached]):
         return Cache(self.objects, self.owners, self.nodes, self.others, labels)
 
     def selected(self, namespace: str, selector: LabelSelector | None) -> list[Any]:
-        """The objects of this namespace with such labels, by key."""
+        """Return the objects in the namespace that match the selector, sorted by key."""
         among, index = self.in_namespace(namespace), self.labels
         if index is not None and selector is not None:
             known = [index[e] for e in _labels(namespace, selector.match_labels) if e in index]
@@ -90,12 +91,12 @@ class Cache(Mapping[str, Cached]):
         return [obj for obj in among if matches(selector, obj.metadata.labels)]
 
     def set(self, key: str, cached: Cached) -> Cache:
-        """The cache with this object under this key."""
+        """Return the cache with the object added or replaced."""
         old = self.objects.get(key)
         return self._with(self.objects.set(key, cached), key, old, cached)
 
     def discard(self, key: str) -> Cache:
-        """The cache without the object of this key; itself when it has none."""
+        """Return the cache without this key, or ``self`` if the key is absent."""
         old = self.objects.get(key)
         return self if old is None else self._with(self.objects.discard(key), key, old, None)
 
@@ -107,34 +108,34 @@ class Cache(Mapping[str, Cached]):
         new: Cached | None,
     ) -> Cache:
         owners, nodes, others = self.owners, self.nodes, self.others
-        was, now = _places(old), _places(new)
-        if was != now:
-            owners = _moved(owners, key, was[0], now[0])
-            nodes = _moved(nodes, key, was[1], now[1])
-            if was[2] != now[2]:
-                for uid in was[2]:
+        old_values, new_values = _places(old), _places(new)
+        if old_values != new_values:
+            owners = _moved(owners, key, old_values[0], new_values[0])
+            nodes = _moved(nodes, key, old_values[1], new_values[1])
+            if old_values[2] != new_values[2]:
+                for uid in old_values[2]:
                     others = _moved(others, key, uid, None)
-                for uid in now[2]:
+                for uid in new_values[2]:
                     others = _moved(others, key, None, uid)
         labels = self.labels and _relabelled(self.labels, key, old, new)
         return Cache(objects, owners, nodes, others, labels)
 
     def managed_by(self, uid: str) -> Iterator[Any]:
-        """The objects whose controller has this uid, by key."""
+        """Iterate over the objects whose controller has this UID, in key order."""
         return self._found(self.owners.get(uid, ()))
 
     def owned_by(self, uid: str) -> Iterator[Cached]:
-        """What names the owner with this uid, be it managed by it or not."""
+        """Iterate over the objects with an owner reference to this UID, controller or not."""
         objects = self.objects
         managed = self.owners.get(uid, ())
         return (objects[key] for key in (*managed, *self.others.get(uid, ())))
 
     def on_node(self, node: str) -> Iterator[Any]:
-        """The pods that are bound to this node ("": to none), by key."""
+        """Iterate over the pods bound to this node (unbound pods for ""), in key order."""
         return self._found(self.nodes.get(node, ()))
 
     def in_namespace(self, namespace: str) -> Iterator[Any]:
-        """The objects of this namespace, by key."""
+        """Iterate over the objects in this namespace, in key order."""
         between = self.objects.items_between(f"{namespace}/", f"{namespace}0")
         return (cached.obj for _, cached in between)
 
@@ -149,11 +150,11 @@ class Cache(Mapping[str, Cached]):
         return iter(self.objects)
 
     def items(self) -> ItemsView[str, Cached]:
-        """(key, cached object), by key."""
+        """Return the (key, cached object) pairs, in key order."""
         return self.objects.items()
 
     def values(self) -> ValuesView[Cached]:
-        """The cached objects, by key."""
+        """Return the cached objects, in key order."""
         return self.objects.values()
 
     def __contains__(self, key: object) -> bool:
@@ -172,8 +173,10 @@ class Cache(Mapping[str, Cached]):
 
 
 def _places(cached: Cached | None) -> tuple[str | None, str | None, tuple[str, ...]]:
-    """(uid of its owner, its node, uids of its other owners), the first two None for none; a pod
-    that is not bound is on node ""."""
+    """Return an object's index values: (owner UID, node name, UIDs of its other owners).
+
+    The first two are None if they do not apply. An unbound pod has the node name "".
+    """
     if cached is None:
         return None, None, ()
     obj = cached.obj
@@ -201,13 +204,13 @@ def _labels_of(cached: Cached | None) -> list[str]:
 
 
 def _relabelled(index: Index, key: str, old: Cached | None, new: Cached | None) -> Index:
-    """A label that nobody has any more stays in the index."""
-    was, now = _labels_of(old), _labels_of(new)
-    for label in now:
-        if label not in was and label in index:
+    """Update the label index for a changed object. A label with no objects left stays indexed."""
+    old_labels, new_labels = _labels_of(old), _labels_of(new)
+    for label in new_labels:
+        if label not in old_labels and label in index:
             index = _moved(index, key, None, label)
-    for label in was:
-        if label not in now and label in index:
+    for label in old_labels:
+        if label not in new_labels and label in index:
             index = index.set(label, _without(index[label], key))
     return index
 
@@ -217,15 +220,15 @@ def _without(keys: tuple[str, ...], key: str) -> tuple[str, ...]:
     return keys[:at] + keys[at + 1 :]
 
 
-def _moved(index: Index, key: str, was: str | None, now: str | None) -> Index:
-    """The index after the object of this key has changed its value."""
-    if was == now:
+def _moved(index: Index, key: str, old: str | None, new: str | None) -> Index:
+    """Return the index with the key moved from its old value to its new one."""
+    if old == new:
         return index
-    if was is not None:
-        left = _without(index[was], key)
-        index = index.set(was, left) if left else index.discard(was)
-    if now is not None:
-        keys = index.get(now, ())
+    if old is not None:
+        remaining = _without(index[old], key)
+        index = index.set(old, remaining) if remaining else index.discard(old)
+    if new is not None:
+        keys = index.get(new, ())
         at = bisect_left(keys, key)
-        index = index.set(now, (*keys[:at], key, *keys[at:]))
+        index = index.set(new, (*keys[:at], key, *keys[at:]))
     return index

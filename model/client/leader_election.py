@@ -1,8 +1,8 @@
-"""The programs of leader election: try to get or keep the Lease; give it back.
+"""Leader election programs: acquire, renew and release the Lease.
 
-Models ``tryAcquireOrRenew``, ``renew`` and ``release`` (client-go tools/leaderelection). Rules of
-this file: each write names the resourceVersion that it is based on, so of two who try at once one
-is refused. Between any two requests time may pass; what time it is is asked after each answer.
+Models ``tryAcquireOrRenew``, ``renew`` and ``release`` (client-go tools/leaderelection). Each write
+carries the resourceVersion that it is based on, so one of two concurrent attempts is rejected. Time
+may pass between any two requests, so the clock is read after each response.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ from wavetank.model.program import Program, program
 
 @program
 def campaign(candidacy: Candidacy) -> Reconciling:
-    """One try. Who has just become the leader renews at once, as the loop of renewals begins."""
-    led = candidacy.leads
+    """Make one election attempt. A new leader renews immediately, as its renew loop starts."""
+    was_leader = candidacy.leads
     candidacy = yield from try_acquire_or_renew(candidacy)
-    if candidacy.leads and not led:
+    if candidacy.leads and not was_leader:
         yield Stand(candidacy)
         candidacy = yield from try_acquire_or_renew(candidacy)
     now: int = yield Elapsed()
@@ -45,10 +45,13 @@ def campaign(candidacy: Candidacy) -> Reconciling:
 
 
 def try_acquire_or_renew(candidacy: Candidacy) -> Program[Ask, Any, Candidacy]:
-    """How the process stands after one try; unless it succeeds, it leads no longer than before."""
+    """Try once to acquire or renew the Lease; return the new election state.
+
+    A failed attempt does not extend the process's leadership.
+    """
     tried: int = yield Elapsed()
     view: View = yield Look()
-    if candidacy.record.holder_identity == candidacy.identity:  # most likely it still is so
+    if candidacy.record.holder_identity == candidacy.identity:  # fast path: probably unchanged
         renewed: Response = yield change(candidacy, claimed(candidacy, view.now))
         if renewed.ok:
             return (yield from _succeeded(candidacy, renewed, tried))
@@ -68,7 +71,7 @@ def try_acquire_or_renew(candidacy: Candidacy) -> Program[Ask, Any, Candidacy]:
 
 
 def silence(candidacy: Candidacy) -> Program[Ask, Any, int]:
-    """For how many seconds it has not seen the Lease change."""
+    """Return the number of seconds since the process last saw the Lease change."""
     now: int = yield Elapsed()
     return now - candidacy.observed
 
@@ -80,18 +83,20 @@ def _succeeded(candidacy: Candidacy, written: Response, tried: int) -> Program[A
 
 
 def change(candidacy: Candidacy, record: LeaseSpec) -> Update:
-    """The update of the Lease, refused if somebody else has written it since it was last seen."""
+    """Return an update of the Lease that fails if it has been written since it was last read."""
     return Update(lease_of(candidacy, record), candidacy.resource_version)
 
 
 def lease_of(candidacy: Candidacy, record: LeaseSpec) -> Lease:
-    """The Lease of the component."""
+    """Return the component's Lease with this record."""
     return Lease(ObjectMeta(name=candidacy.component, namespace=LEADER_LEASES), record)
 
 
 @program
 def release(candidacy: Candidacy) -> Reconciling:
-    """The last request of a leader that was told to end: the Lease is nobody's."""
+    """Release the Lease by clearing its holder; the last request of a leader that shuts down."""
     view: View = yield Look()
-    done: Response = yield change(candidacy, released(candidacy.record, view.now))
-    return Reconciled(note="its lease is given back" if done.ok else "its lease stays as it was")
+    response: Response = yield change(candidacy, released(candidacy.record, view.now))
+    return Reconciled(
+        note="its lease is given back" if response.ok else "its lease stays as it was"
+    )

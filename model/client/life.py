@@ -1,6 +1,6 @@
-"""What happens to a process from outside: events, the passing of time, its end and its start.
+"""External events in a process's lifecycle: informer events, timers, crashes and restarts.
 
-Rules of this file: none of it lets the process do anything but note what there is to do.
+These only update the process's memory and work queue; none of them runs a reconcile.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from wavetank.model.evolve import evolve
 def notice(
     controller: Controller, process: Process, view: View, events: Iterable[WatchEvent]
 ) -> Process:
-    """The handlers run: memory observes each event, and the keys concerned join the queue."""
+    """Run the event handlers: update the memory for each event and enqueue the affected keys."""
     memory, queue = process.memory, process.queue
     for event in events:
         memory = controller.observe(memory, event)
@@ -30,7 +30,7 @@ def notice(
 
 
 def due(process: Process, now: int) -> Process:
-    """Keys whose time has come, on the process's clock, join its queue."""
+    """Enqueue the delayed keys that are due on the process's clock."""
     later = process.later
     if not later or later[0][0] > now:
         return process
@@ -39,11 +39,11 @@ def due(process: Process, now: int) -> Process:
 
 
 def crashed(controller: Controller, process: Process) -> Process:
-    """The process ends: its queue, its programs and its memory are gone."""
+    """Return the process after a crash, which loses its queue, running programs and memory."""
     candidacy = process.candidacy and started_again(process.candidacy)
     return Process(process.name, controller.start, up=False, skew=process.skew, candidacy=candidacy)
 
 
 def started(controller: Controller, process: Process) -> Process:
-    """The process runs again, with what it always has to do in its queue."""
+    """Return the process restarted, with the controller's initial keys enqueued."""
     return evolve(process, up=True, queue=enqueue(process.queue, controller.first_keys))

@@ -1,4 +1,4 @@
-"""What can be seen of the processes: what they look at, what they ask for, what they hear."""
+"""Observations of processes: informer events, reconciles, API requests and responses."""
 
 from __future__ import annotations
 
@@ -16,10 +16,11 @@ from wavetank.model.world import Observation
 
 @frozen(slots=False)
 class Notified(Observation):
-    """The handlers of an informer are told how its objects have changed.
+    """The delivery of events to an informer's handlers.
 
-    ``process``, ``stream``: whose informer, and of what; ``events``: in this order, none when the
-    change was to what the informer never had.
+    - ``process``, ``stream``: the informer's process and the stream that it watches.
+    - ``events``: the events in order; empty if the change concerned an object that the informer
+      never had.
     """
 
     process: ProcessName
@@ -27,16 +28,13 @@ class Notified(Observation):
     events: tuple[WatchEvent, ...]
 
     def sentence(self) -> str:
-        told = ", ".join(f"{each.type} {each.key}" for each in self.events) or "nothing"
-        return f"{self.process} is told of its {self.stream.partition('@')[0]} objects: {told}"
+        events = ", ".join(f"{each.type} {each.key}" for each in self.events) or "nothing"
+        return f"{self.process} is told of its {self.stream.partition('@')[0]} objects: {events}"
 
 
 @frozen(slots=False)
 class ReconcileBegan(Observation):
-    """A process begins to look at a key.
-
-    ``process``, ``key``; ``view`` and ``memory``: what it knows then.
-    """
+    """The start of a reconcile of ``key`` by ``process``, with its ``view`` and ``memory`` then."""
 
     process: ProcessName
     key: Hashable
@@ -49,11 +47,13 @@ class ReconcileBegan(Observation):
 
 @frozen(slots=False)
 class Asked(Observation):
-    """A process wants something of the API server.
+    """An API request issued by a process.
 
-    ``process``, the ``key`` that it works on, its ``request``; ``first``: nothing was asked before
-    for this key in this reconcile; ``view``: what its reconcile looked at; ``memory``: what it
-    remembers when it asks.
+    - ``process``, ``key``: the process and the key that it is reconciling.
+    - ``request``: the request.
+    - ``first``: whether this is the first request of the reconcile.
+    - ``view``: the view that the reconcile read.
+    - ``memory``: the process's memory at the time of the request.
     """
 
     process: ProcessName
@@ -69,10 +69,7 @@ class Asked(Observation):
 
 @frozen(slots=False)
 class Answered(Observation):
-    """A process has received the API server's answer.
-
-    ``process``, its ``request`` and the ``response`` to it.
-    """
+    """The API server's ``response`` to a ``request``, as received by ``process``."""
 
     process: ProcessName
     request: Request
@@ -85,10 +82,11 @@ class Answered(Observation):
 
 @frozen(slots=False)
 class ReconcileRan(Observation):
-    """A process is done with a key for now.
+    """The end of a reconcile.
 
-    ``process``, ``key``; ``note``: one clause, what was decided; ``requeue_after``: seconds until
-    it looks again, None when it waits for a change.
+    - ``process``, ``key``: the process and the reconciled key.
+    - ``note``: a short clause that describes the decision.
+    - ``requeue_after``: seconds until the next reconcile, or None to wait for a change.
     """
 
     process: ProcessName
@@ -103,9 +101,9 @@ class ReconcileRan(Observation):
 
 @frozen(slots=False)
 class OfElection(Observation):
-    """What a process asks, hears and ends for its Lease: no part of its work.
+    """A wrapper around an observation, ``seen``, that belongs to leader election.
 
-    ``seen``: that. Whoever watches the syncs of a controller is not told of it.
+    It hides Lease requests, responses and results from observers of a controller's reconciles.
     """
 
     seen: Observation
@@ -116,10 +114,12 @@ class OfElection(Observation):
 
 @frozen(slots=False)
 class MakesRoom(Observation):
-    """The scheduler has decided which pods have to go so that one fits.
+    """A preemption decision by the scheduler.
 
-    ``pod``: the key of the pod that waits. ``node``: where room is made for it. ``victims``: the
-    keys of those that have to go. ``view``, ``memory``: what the scheduler knew.
+    - ``pod``: the key of the pending pod.
+    - ``node``: the node on which capacity is freed for it.
+    - ``victims``: the keys of the pods to preempt.
+    - ``view``, ``memory``: the scheduler's state when it decided.
     """
 
     pod: ObjectKey
@@ -129,15 +129,16 @@ class MakesRoom(Observation):
     memory: Any = field(eq=False, repr=False)
 
     def sentence(self) -> str:
-        gone = ", ".join(self.victims) or "nobody"
-        return f"the scheduler makes room for {self.pod} on {self.node}: {gone} must go"
+        victims = ", ".join(self.victims) or "nobody"
+        return f"the scheduler makes room for {self.pod} on {self.node}: {victims} must go"
 
 
 @frozen(slots=False)
 class Reserves(Observation):
-    """A scheduler has chosen a node for a pod whose binding may have to wait.
+    """A scheduler's reservation of a node for a pod whose binding may be delayed.
 
-    ``pod``: its key. ``node``: where. ``view``, ``memory``: what the scheduler knew.
+    - ``pod``, ``node``: the pod's key and the chosen node.
+    - ``view``, ``memory``: the scheduler's state when it decided.
     """
 
     pod: ObjectKey

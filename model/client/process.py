@@ -1,11 +1,10 @@
-"""Processes at work: take a key, run its program, ask, hear, go on.
+"""Controller workers: take a key from the work queue and run its reconcile program.
 
-Models the workers of a controller over client-go's work queue. Rules of this file: a process is a
-value; each function here is one of its steps, and knows nothing of the world but what is
-:class:`Around` it. A program that asks the process itself (what do you remember, what have you
-received) is answered at once; one that asks the API server waits: whoever runs the world takes the
-request from :attr:`Running.request`, hands it to an API server (``sent``), and brings the answer
-back (:func:`hear`). A program that comes to its end says when its key is looked at again.
+Models a controller's workers on client-go's work queue. A process is a value, and each function
+here is one of its steps; it sees only the inputs in :class:`Around`. Local operations (reading
+memory or caches) complete immediately. An API request suspends the program: the caller takes it
+from :attr:`Running.request`, passes it to an API server (``sent``) and delivers the response
+(:func:`hear`). A finished program's result determines when its key is requeued.
 """
 
 from __future__ import annotations
@@ -63,31 +62,33 @@ from wavetank.model.sorts import Moment, ProcessName, Revision
 from wavetank.model.world import Observation
 
 ASKED_MOST = 10_000
-"""Questions to its own process after which a program counts as one that never comes to an end."""
+"""Maximum number of consecutive local operations before a program counts as non-terminating."""
 
 SKIPPED_FOR = 1
-"""Seconds after which a key is looked at again whose own writes the caches do not show. (Its work
-queue begins with milliseconds; an event that shows them brings the key back at once.)"""
+"""Seconds until a key is retried if the caches do not show its writes yet. (The real backoff starts
+at milliseconds. An event that shows the writes requeues the key immediately.)
+"""
 
 REQUESTS = frozenset(get_args(Request))
-"""All kinds of request to the API server."""
+"""All API request types."""
 
 _ABOUT_AN_OBJECT = (Create, Update, UpdateStatus)
 
 _OURS = "wavetank.model."
-"""Where the programs are that the type checker has seen: what they remember is frozen."""
+"""Module prefix of the built-in programs, which are type-checked to store only frozen memory."""
 
 Step = Waiting[Any, Any, Reconciled | None] | Finished[Reconciled | None]
 
 
 @frozen(slots=False)
 class Running:
-    """A program of a process, which waits for an answer.
+    """A program that is waiting for an API response.
 
-    ``key``: of the work queue, that it works on; ``beside``: it runs beside the queue, so that the
-    key may be worked on meanwhile; ``nth``: which of those that work for this key, from 1, kept
-    while it runs. ``waiting``: the program and what it asks. ``sent``: an API
-    server has its request. ``answer``: under way to it, None while there is none.
+    - ``key``: the work queue key that it runs for.
+    - ``waiting``: the suspended program and its request.
+    - ``beside``: it runs outside the work queue, so the key can be reconciled meanwhile.
+    - ``sent``, ``answer``: whether an API server has the request; the response in transit, or None.
+    - ``nth``: its number among the programs for this key, from 1; fixed while it runs.
     """
 
     key: Hashable
@@ -99,26 +100,28 @@ class Running:
 
     @property
     def name(self) -> str:
-        """How actions call it: the key that it works for, numbered if it is not the first."""
+        """Return its name in actions: the key, numbered unless it is the first for that key."""
         return str(self.key) if self.nth == 1 else f"{self.key} #{self.nth}"
 
     @property
     def request(self) -> Request:
-        """What it asks the API server for."""
-        asked: Request = self.waiting.asked
-        return asked
+        """Return the pending API request."""
+        request: Request = self.waiting.asked
+        return request
 
 
 @frozen(slots=False)
 class Process:
-    """One process: up or down, with its memory, its work queue and its programs.
+    """The state of one process.
 
-    ``name``: unique in the world. ``memory``: lost when it crashes. ``up``: whether it runs.
-    ``skew``: seconds by which its clock is ahead. ``queue``: keys, each at most once, first come
-    first served. ``later``: (when on its clock, key) for what it wants to look at again,
-    ascending. ``running``: the programs that wait, by a number that each keeps while it runs, from
-    0. ``written``: what it has written and waits to see in its caches, by key. ``candidacy``: how
-    it stands in the election of a leader, None where none is elected.
+    - ``name``, ``up``: its unique name, and whether it is running.
+    - ``memory``: its in-memory state, lost on a crash.
+    - ``skew``: the seconds by which its clock is ahead.
+    - ``queue``: the FIFO work queue, without duplicates.
+    - ``later``: the delayed keys, as (due time on its clock, key), in ascending order.
+    - ``running``: the waiting programs, each under a number from 0 that it keeps while it runs.
+    - ``written``: the writes that it waits to see in its caches, by key.
+    - ``candidacy``: its leader election state, or None without leader election.
     """
 
     name: ProcessName
@@ -132,21 +135,22 @@ class Process:
     candidacy: Candidacy | None = None
 
     def works_on(self, key: Hashable) -> bool:
-        """Whether one of its workers is busy with this key."""
+        """Return whether one of its workers is reconciling this key."""
         return any(each.key == key and not each.beside for each in self.running.values())
 
     def unsent(self) -> tuple[int, ...]:
-        """The numbers of the programs whose request no API server has yet, ascending."""
+        """Return the numbers of the programs whose request has not been sent, ascending."""
         return tuple(number for number, each in self.running.items() if not each.sent)
 
 
 @frozen(slots=False)
 class Around:
-    """What is around a process when it makes a step.
+    """The environment of a process during one step.
 
-    ``view``: what its informers have received; ``machine``: what it runs on, None except for what
-    runs on a node. ``synced``: up to which resourceVersion it knows each kind of the view; None for
-    a process that does not wait for its own writes. ``tracks``: it waits for all of them.
+    - ``view``: its informer caches.
+    - ``machine``: the machine that it runs on, or None unless it runs on a node.
+    - ``synced``: each informer's resourceVersion, or None if it does not wait for its own writes.
+    - ``tracks``: whether it waits for all its writes.
     """
 
     view: View
@@ -157,8 +161,7 @@ class Around:
 
 @frozen(slots=False)
 class Stepped:
-    """What a step of a process has led to: the ``process``, its ``machine``, what was
-    ``observed``."""
+    """The result of a step: the new ``process`` and ``machine``, and what was ``observed``."""
 
     process: Process
     machine: Machine | None
@@ -166,16 +169,16 @@ class Stepped:
 
 
 def free_keys(process: Process) -> tuple[Hashable, ...]:
-    """The keys in its queue that none of its workers is busy with, the oldest first."""
+    """Return the queued keys that no worker is reconciling, oldest first."""
     if not process.running:
         return process.queue
     return tuple(key for key in process.queue if not process.works_on(key))
 
 
 def why_not_reconcile(controller: Controller, process: Process, name: str = "") -> str | None:
-    """Why the process cannot take the key of this name from its queue, None when it can.
+    """Return the reason why the process cannot dequeue the named key, or None if it can.
 
-    ``""``: the oldest that it does not work on.
+    An empty name means the oldest key that is not being reconciled.
     """
     queue = process.queue
     if not queue:
@@ -196,9 +199,9 @@ def why_not_reconcile(controller: Controller, process: Process, name: str = "") 
 
 
 def reconcile(controller: Controller, process: Process, around: Around, name: str = "") -> Stepped:
-    """The process takes the key of this name from its queue, looks, and asks or decides.
+    """Dequeue the named key and run its reconcile until it sends a request or finishes.
 
-    ``""``: the oldest that it does not work on.
+    An empty name means the oldest key that is not being reconciled.
     """
     free = free_keys(process)
     key = next(key for key in free if str(key) == name) if name else free[0]
@@ -228,19 +231,19 @@ def spawn(
     *,
     beside: bool = False,
 ) -> Stepped:
-    """The process begins a program, on behalf of this key."""
+    """Start a program in the process, on behalf of this key."""
     name = f"{function.__module__}:{function.__qualname__}"
     return _run(process, around, key, name, begin(function, *arguments), observed, beside=beside)
 
 
 def changed(process: Process, number: int, **changes: Any) -> Process:
-    """The process with some fields of one of its programs changed (sent, answer...)."""
+    """Return the process with fields of one running program changed, such as ``sent``."""
     running = evolve(process.running[number], **changes)
     return evolve(process, running=process.running.set(number, running))
 
 
 def hear(process: Process, around: Around, number: int, response: Response) -> Stepped:
-    """A program gets its answer, and goes on until it asks again or has come to its end."""
+    """Deliver a response to a program and run it until its next request or its end."""
     running = process.running[number]
     step: Step = resume(running.waiting, response)
     seen = (Answered(process.name, running.waiting.asked, response),)
@@ -276,29 +279,29 @@ def _run(
     nth: int | None = None,
     response: Response | None = None,
 ) -> Stepped:
-    """Let a program run until it waits for somebody else; begin what it spawns."""
-    seen = list(observed)
+    """Run a program until it sends a request or finishes, then start the programs it spawned."""
+    events = list(observed)
     machine, view = around.machine, around.view
     spawned: list[Spawn] = []
     count = 0
     while isinstance(step, Waiting):
-        asked = step.asked
-        if type(asked) in REQUESTS:
-            if isinstance(asked, _ABOUT_AN_OBJECT) and not hasattr(asked.obj, "metadata"):
+        ask = step.asked
+        if type(ask) in REQUESTS:
+            if isinstance(ask, _ABOUT_AN_OBJECT) and not hasattr(ask.obj, "metadata"):
                 raise NoProgram(
-                    f"{place_of(step)}: yields {asked!r:.80}, which is about no API object; "
+                    f"{place_of(step)}: yields {ask!r:.80}, which is about no API object; "
                     "write Create(ConfigMap(ObjectMeta(name=...))), say"
                 )
             looked = _looked_at(step, view)
             first = number is None
-            seen.append(Asked(process.name, key, asked, first, looked, process.memory))
+            events.append(Asked(process.name, key, ask, first, looked, process.memory))
             which = _free_nth(process, key) if nth is None else nth
             process = _waits(process, number, Running(key, step, beside, nth=which))
             break
-        answer: Any = None
-        match asked:
+        reply: Any = None
+        match ask:
             case Recall():
-                answer = process.memory
+                reply = process.memory
             case Remember(memory):
                 if not step.program.startswith(_OURS) and not is_value(memory):
                     raise NoProgram(
@@ -307,32 +310,32 @@ def _run(
                     )
                 process = evolve(process, memory=memory)
             case Look():
-                answer = view
+                reply = view
             case Elapsed():
-                answer = view.now - process.skew
+                reply = view.now - process.skew
             case Stand(candidacy):
                 process = evolve(process, candidacy=candidacy)
             case Tell(observation):
-                seen.append(observation)
+                events.append(observation)
             case Enqueue(keys):
                 process = evolve(process, queue=enqueue(process.queue, keys))
             case Spawn():
-                spawned.append(asked)
-            case _ if isinstance(asked, MachineCommand):
+                spawned.append(ask)
+            case _ if isinstance(ask, MachineCommand):
                 if machine is None:
                     raise NoProgram(f"{place_of(step)}: {process.name} runs on no machine")
-                machine, happened = perform(machine, asked)
-                seen.extend(happened)
-                answer = machine if isinstance(asked, Inspect) else None
+                machine, happened = perform(machine, ask)
+                events.extend(happened)
+                reply = machine if isinstance(ask, Inspect) else None
             case _:
                 raise NoProgram(
-                    f"{place_of(step)}: yields {asked!r}, which is no request; "
+                    f"{place_of(step)}: yields {ask!r}, which is no request; "
                     "a reconcile yields Create(...), Update(...), Delete(...), Get(...)"
                 )
         count += 1
         if count > ASKED_MOST:
             raise NoProgram(f"{place_of(step)}: asks its own process for ever")
-        step = resume(step, answer)
+        step = resume(step, reply)
     else:
         result = step.result
         if result is None and response is not None and not response.ok:
@@ -343,8 +346,10 @@ def _run(
                 "it returns a Reconciled, or nothing; requeue_after: whole seconds, note: a text"
             )
         process, ran = _finish(process, key, result, view.now)
-        seen.append(ran)
-    stepped = Stepped(process, machine, tuple(map(OfElection, seen) if key == ELECTION else seen))
+        events.append(ran)
+    stepped = Stepped(
+        process, machine, tuple(map(OfElection, events) if key == ELECTION else events)
+    )
     for each in spawned:
         stepped = spawn(
             stepped.process,
@@ -359,7 +364,7 @@ def _run(
 
 
 def _looked_at(step: Waiting[Any, Any, Any], view: View) -> View:
-    """The view that the program was begun with; the one of now if it was begun without."""
+    """Return the view that the program was started with, or else the current one."""
     for argument in step.arguments[:1]:
         if isinstance(argument, View):
             return argument
@@ -367,7 +372,7 @@ def _looked_at(step: Waiting[Any, Any, Any], view: View) -> View:
 
 
 def _free_nth(process: Process, key: Hashable) -> int:
-    """The lowest number that no program which works for this key bears."""
+    """Return the lowest number not used by a running program for this key."""
     if not process.running:
         return 1
     taken = {each.nth for each in process.running.values() if each.key == key}
@@ -375,7 +380,7 @@ def _free_nth(process: Process, key: Hashable) -> int:
 
 
 def _waits(process: Process, number: int | None, running: Running) -> Process:
-    """The process with one more program that waits, under its own number or the lowest free one."""
+    """Add a waiting program to the process, under its existing number or the lowest free one."""
     if number is None:
         number = next(n for n in range(len(process.running) + 1) if n not in process.running)
     return evolve(process, running=process.running.set(number, running))
@@ -384,7 +389,7 @@ def _waits(process: Process, number: int | None, running: Running) -> Process:
 def _finish(
     process: Process, key: Hashable, result: Reconciled | None, now: int
 ) -> tuple[Process, ReconcileRan]:
-    """The program has come to its end: when does its key come back?"""
+    """Finish a program and requeue its key as its result specifies."""
     result = result or Reconciled()
     ran = ReconcileRan(process.name, key, result.note, result.requeue_after)
     again = result.requeue_after
@@ -402,7 +407,7 @@ def _when(due: tuple[int, Hashable]) -> tuple[int, str]:
 
 
 def enqueue(queue: tuple[Hashable, ...], keys: Iterable[Hashable]) -> tuple[Hashable, ...]:
-    """The queue with the keys at its end; one that waits already keeps its place."""
+    """Append the keys to the queue; a key that is already queued keeps its position."""
     for key in keys:
         if key not in queue:
             queue = (*queue, key)

@@ -1,7 +1,7 @@
-"""What a process knows of the API: what its informers have received so far.
+"""A process's view of the cluster: a snapshot of its informer caches.
 
-Models client-go's listers. Rules of this file: a view may be behind, and says nothing of what it
-has not received. It is a value, so that who decided from it can be held to what it knew.
+Models client-go's listers. A view may be stale and says nothing about objects that it has not
+received. It is a value, so a decision can be checked against exactly the data it was based on.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ NOTHING = Cache()
 
 @frozen(slots=False)
 class View:
-    """What one process's informers have received so far.
+    """A snapshot of one process's informer caches.
 
-    ``kinds``: what is watched; ``caches``: what was received of each of them, in the same order.
-    ``now``: seconds on the process's own clock when it looked. ``flags``: what its command line
-    says that is not the default.
+    - ``kinds``, ``caches``: the watched kinds and the cache of each, in the same order.
+    - ``now``: the time of the snapshot, in seconds on the process's own clock.
+    - ``flags``: the command-line flags that differ from their defaults.
     """
 
     kinds: tuple[str, ...] = ()
@@ -37,11 +37,11 @@ class View:
     flags: FrozenMap[str, int] = field(default=FrozenMap(), repr=False, metadata={"digest": False})
 
     def flag(self, name: str) -> int:
-        """What the process was told on its command line, the default where nothing was said."""
+        """Return the value of a command-line flag, or its default if it is not set."""
         return self.flags.get(name, FLAGS[name])
 
     def cache(self, kind: type[Any] | CustomKind | str) -> Cache:
-        """All that was received of a kind. Raises ``LookupError`` for one that is not watched."""
+        """Return the cache of a kind. Raises ``LookupError`` if the kind is not watched."""
         name = kind if isinstance(kind, str) else kind.kind
         if name not in self.kinds:
             raise LookupError(
@@ -57,9 +57,9 @@ class View:
     @overload
     def get(self, kind: str, key: str) -> Any: ...
     def get(self, kind: type[Any] | CustomKind | str, key: str) -> Any:
-        """The object of this key (``default/web``), None when the cache has none.
+        """Return the object with this key (``default/web``), or None if it is not cached.
 
-        ``kind`` is a class (``Pod``), a kind of the user's own, or a name.
+        ``kind`` is a class (``Pod``), a custom kind or a kind name.
         """
         cached = self.cache(kind).objects.get(key)
         return None if cached is None else cached.obj
@@ -75,7 +75,7 @@ class View:
     def list(
         self, kind: type[Any] | CustomKind | str, namespace: str | None = None
     ) -> tuple[Any, ...]:
-        """The objects of a kind, by key; of one namespace unless it is None."""
+        """Return the objects of a kind, sorted by key; only those in ``namespace`` if given."""
         cache = self.cache(kind)
         if namespace is None:
             return tuple(cached.obj for cached in cache.objects.values())
@@ -88,7 +88,7 @@ class View:
     @overload
     def managed_by(self, kind: str, uid: str) -> tuple[Any, ...]: ...
     def managed_by(self, kind: type[Any] | CustomKind | str, uid: str) -> tuple[Any, ...]:
-        """The objects of a kind whose controller has this uid, by key."""
+        """Return the objects of a kind whose controller has this UID, sorted by key."""
         return tuple(self.cache(kind).managed_by(uid))
 
     @overload
@@ -96,25 +96,26 @@ class View:
     @overload
     def on_node(self, kind: str, node: str) -> tuple[Any, ...]: ...
     def on_node(self, kind: type[Any] | CustomKind | str, node: str) -> tuple[Any, ...]:
-        """The pods that are bound to a node ("": to none yet), by key."""
+        """Return the pods bound to a node (unbound pods for ""), sorted by key."""
         return tuple(self.cache(kind).on_node(node))
 
     def resource_version(self, obj: KubeObject) -> int | None:
-        """The version at which the cache has the object of this kind and name, None if it has not.
+        """Return the resourceVersion of the cached object with this kind and key, or None.
 
-        It is asked by name, so a changed copy of a cached object gives the version it is based on.
+        The lookup is by name, so a modified copy of a cached object gives the version it is based
+        on.
         """
         cached = self.cache(obj.kind).objects.get(key_of(obj))
         return None if cached is None else cached.resource_version
 
     def update(self, obj: KubeObject) -> Update:
-        """The update of a cached object to ``obj``, refused if somebody was faster."""
+        """Return an update to ``obj``, conditional on the cached resourceVersion."""
         return Update(obj, self.resource_version(obj))
 
     def update_status(self, obj: KubeObject) -> UpdateStatus:
-        """The same for its status."""
+        """Return a status update to ``obj``, conditional on the cached resourceVersion."""
         return UpdateStatus(obj, self.resource_version(obj))
 
     def delete(self, obj: KubeObject) -> Delete:
-        """The deletion of exactly this object, not of a later one that bears its name."""
+        """Return a deletion with a UID precondition, so it cannot delete a recreated object."""
         return Delete(obj.kind, key_of(obj), uid=obj.metadata.uid)
