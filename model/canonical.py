@@ -84,9 +84,7 @@ def by_occurrence(values: Sequence[Any]) -> Mapping[Any, Hashable]:
 
 
 def in_order(values: Sequence[Any]) -> Mapping[Any, Hashable]:
-    """Number the values from 1 by rank; for sorts that are only compared. Zero and "" mean
-    unset.
-    """
+    """Number the values from 1 by rank, for sorts only compared. Zero and "" mean unset."""
     return by_occurrence(sorted(values))
 
 
@@ -117,8 +115,9 @@ def counted_from(base: int, *, zero_is_none: bool = True) -> Treatment:
 
 
 def at_most(most: int) -> Treatment:
-    """Return a treatment that caps values at ``most``; for sorts compared only with lower
-    values.
+    """Return a treatment that caps values at ``most``.
+
+    Use it for sorts that are compared only with lower values.
     """
     return lambda values: {value: min(value, most) for value in values}
 

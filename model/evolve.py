@@ -41,8 +41,10 @@ def evolve(value: T, /, **changes: Any) -> T:
 
 
 _Copying: TypeAlias = tuple[int, dict[str, int], Callable[[Any], tuple[Any, ...]] | None]
-"""A class's copy strategy: its field count if ``__dict__`` is copied; otherwise the position of
-each field and a getter that returns all fields as a tuple.
+"""A class's copy strategy.
+
+It holds the field count if ``__dict__`` is copied; otherwise the position of each field and a
+getter that returns all fields as a tuple.
 """
 
 

@@ -61,9 +61,7 @@ class Symmetry:
     blurs: tuple[str, ...] = ()
 
     def lift(self, get: Change) -> Symmetry:
-        """Return this symmetry for an enclosing state, from which ``get`` extracts the inner
-        one.
-        """
+        """Return this symmetry for an enclosing state; ``get`` extracts the inner one."""
         return evolve(
             self, of=lambda start: self.of(get(start)), tidy=lambda start: self.tidy(get(start))
         )

@@ -51,7 +51,7 @@ MemberId = NewType("MemberId", int)
 """A Raft member id, from 1. Zero means none; negative ids denote a member's local threads."""
 
 Ticks = NewType("Ticks", int)
-"""A number of ticks of a member's own clock."""
+"""A number of ticks of a Raft member's logical clock."""
 
 Bytes = Annotated[int, "Bytes"]
 """A size in bytes, as serialized on the wire."""

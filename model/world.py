@@ -67,9 +67,7 @@ def _always(world: Any, action: Any) -> None:
 
 
 def _guard(row: Any) -> Callable[[Any, Any], str | None]:
-    """Return a guard that checks the row's own condition, then whether the configuration allows
-    it.
-    """
+    """Return a guard that checks the row's own condition, then its ``allowed`` predicate."""
     own: Callable[[Any, Any], str | None] = row.guard
     allowed: Callable[[Any], bool] | None = row.may
     if allowed is None:

@@ -102,9 +102,7 @@ def _fields_of(value: Any, shape: Shape, path: Path) -> Iterator[Path]:
 
 
 def with_named(fields: Fields, shape: Shape) -> Fields:
-    """Return the set plus the struct fields that enclose its members, which are not owned as
-    such.
-    """
+    """Return the set plus the enclosing struct fields, which are not owned by themselves."""
     found = set(fields)
     for path in fields:
         at = shape
@@ -120,9 +118,7 @@ def with_named(fields: Fields, shape: Shape) -> Fields:
 
 @frozen
 class Comparison:
-    """The difference between two objects: fields ``written`` (added or modified) and
-    ``removed``.
-    """
+    """A diff of two objects: the fields ``written`` (added or modified) and ``removed``."""
 
     written: Fields
     removed: Fields

@@ -151,9 +151,7 @@ def _objects_of(definition: CustomResourceDefinition) -> Part:
 
 
 def _finish(definition: CustomResourceDefinition, terms: Terms) -> Part:
-    """If no custom resources remain, drop the cleanup finalizer; remove the CRD if it has no
-    other.
-    """
+    """Drop the cleanup finalizer of an empty CRD, and remove the CRD if it has no other."""
 
     def decide(found: KeyValue) -> Prepared:
         emptied = _saying(found.value, terms.now, "Terminating", *_EMPTIED)

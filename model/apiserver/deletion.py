@@ -29,11 +29,10 @@ from wavetank.model.sorts import Moment
 FOREGROUND = "foregroundDeletion"
 ORPHAN = "orphan"
 VERSION_IS_LOST = "the version in the precondition is compared with none"
-"""Conflict message for a deletion that has a resourceVersion precondition and removes the last
-finalizer.
+"""Conflict message for a conditional deletion that removes the last finalizer.
 
-Upstream loses the version to compare with and rejects the request (``Store.Delete``, where ``out``
-is still empty).
+Upstream loses the version to compare with the resourceVersion precondition, and rejects the request
+(``Store.Delete``, where ``out`` is still empty).
 """
 _FINALIZER_OF: dict[str | None, str] = {"Foreground": FOREGROUND, "Orphan": ORPHAN}
 
@@ -141,9 +140,7 @@ def finalizers_left(obj: Any, request: Delete) -> tuple[str, ...]:
 def _marked(
     metadata: ObjectMeta, finalizers: tuple[str, ...], grace: int, now: Moment
 ) -> ObjectMeta:
-    """Return the metadata marked for deletion; a later request can only shorten the grace
-    period.
-    """
+    """Mark the metadata for deletion; a later request can only shorten the grace period."""
     if metadata.deletion_timestamp is None:
         return evolve(
             metadata,

@@ -91,9 +91,7 @@ def _told_and_deleted(request: Delete, now: Moment, terms: Terms) -> Handler:
 
 
 def _marked(found: KeyValue, now: Moment) -> Prepared | Response:
-    """Return the transaction that adds the DisruptionTarget condition, or a response if it is
-    set.
-    """
+    """Return the transaction that sets DisruptionTarget, or a response if it is already set."""
     pod: Pod = found.value
     before = pod.status.conditions
     conditions = with_pod_condition(before, evolve(EVICTED, last_transition_time=now))

@@ -193,9 +193,7 @@ def _verb(method: str, route: Route, release: Release) -> Verb | None:
 
 
 def find_route(path: str, release: Release) -> Part:
-    """Resolve a path to a :class:`Route`, or None. Custom kinds are looked up in the watch
-    cache.
-    """
+    """Resolve a path to a :class:`Route`, or None. Custom kinds come from the watch cache."""
     place = take_apart(path)
     if place is None:
         return None

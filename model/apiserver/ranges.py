@@ -139,9 +139,7 @@ def take(range_: str, wanted: int | None, holder: Holder | None = None) -> Part:
 
 
 def _in_order(before: RangeAllocation) -> Iterator[int]:
-    """Return the candidates: the upper band, wrapping around after ``last``, then the lower
-    band.
-    """
+    """Return the candidates: the upper band, cyclically after ``last``, then the lower band."""
     numbers, upper = _BANDS[before.metadata.name]
     start = max(before.last + 1, upper)
     return chain(range(start, numbers.stop), range(upper, start), numbers)

@@ -132,9 +132,7 @@ def failure(
     details: Mapping[str, Any] | None = None,
     causes: Iterable[Cause] = (),
 ) -> HttpResponse:
-    """Return an error response with a Status body. ``reason`` defaults to the code's usual
-    reason.
-    """
+    """Return an error response with a Status body. The default ``reason`` follows ``code``."""
     all_details = dict(details or {})
     rendered_causes = [
         ({"reason": cause.reason} if cause.reason else {})

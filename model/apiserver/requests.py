@@ -122,7 +122,7 @@ class Finalize:
     """A PUT to a namespace's ``finalize`` subresource, sent by a controller after its cleanup.
 
     ``key`` is the namespace's name, and ``finalizers`` are the remaining finalizers. If none
-    remain, the namespace is removed.
+    remain, a terminating namespace is removed.
     """
 
     kind: ClassVar[str] = "Namespace"

@@ -49,9 +49,7 @@ class Route:
 
     @property
     def resource(self) -> str:
-        """Return the resource, such as ``pods`` or ``pods/binding``; status counts as the
-        object.
-        """
+        """Return the resource (``pods``, ``pods/binding``); status counts as the object."""
         plural = self.row.plural
         return f"{plural}/{self.subresource}" if self.subresource not in _WHOLE else plural
 
@@ -107,9 +105,7 @@ def served_rows(release: Release) -> Mapping[tuple[str, str], Kind]:
 
 
 def route_of(place: Place, row: Kind) -> Route | None:
-    """Return the route to a resource of this kind, or None if the path is not valid for the
-    kind.
-    """
+    """Return the route to a resource of this kind, or None if the path does not fit the kind."""
     parts = place.within
     namespace = "" if parts == place.parts else place.parts[1]
     if namespace and not row.namespaced:

@@ -167,9 +167,7 @@ def parse_fields(text: str, route: Route) -> tuple[tuple[str, str, bool], ...]:
 
 
 def _at(data: Any, path: str) -> str:
-    """Return a field's value as the string that selectors compare; its zero value if it is
-    unset.
-    """
+    """Return a field as the string that selectors compare, using its zero value if unset."""
     for key in _CALLED_OTHERWISE.get(path, path).split("."):
         data = data.get(key) if isinstance(data, dict) else None
     if data is None:

@@ -62,9 +62,7 @@ def as_kept(obj: Any) -> Any:
 
 
 def _with_first_address(status: PodStatus) -> PodStatus:
-    """Sync ``podIP`` with ``podIPs``. ``podIP`` wins; the list is kept only if it adds
-    information.
-    """
+    """Sync ``podIP``, which wins, with ``podIPs``; keep the list only if it adds information."""
     first, *more = (each.get("ip", "") for each in status.rest["podIPs"])
     if (first and not more) or status.pod_ip not in ("", first):
         status = evolve(status, rest=status.rest.discard("podIPs"))

@@ -233,9 +233,7 @@ def _merge_in_order(current: Object, patch: Object, key: str, order: Json, type:
 
 
 def _check_order(patch: list[Json], order: list[Json], key: str) -> None:
-    """Check that the patch's items all appear in the ``$setElementOrder`` list, in the same
-    order.
-    """
+    """Check that the patch's items appear in ``$setElementOrder``, in the same order."""
     if not order:
         return
     left = iter([_mark(item, key) for item in order])

@@ -64,9 +64,7 @@ def body_of(data: Any, kind: str, route: Route) -> Mapping[str, Any]:
 
 
 def part(data: Mapping[str, Any], key: str) -> Mapping[str, Any]:
-    """Return a nested object of the data, or an empty one if it is absent. Raises
-    ``Unreadable``.
-    """
+    """Return a nested object, or an empty one if it is absent. Raises ``Unreadable``."""
     found = data.get(key)
     if found is None:
         return {}
@@ -182,9 +180,7 @@ _PRECONDITION = "Precondition failed"
 
 
 def path_of_binding(path: str, body: str) -> str:
-    """Return the pod's binding path for a Binding posted to its namespace, as older schedulers
-    do.
-    """
+    """Return the pod's path for a Binding posted to its namespace, as older schedulers do."""
     data = parse(body)
     name = part(data, "metadata").get("name") if isinstance(data, dict) else None
     if not isinstance(name, str) or not name or "/" in name:

@@ -172,9 +172,7 @@ def _ended(watch: Watch, error: HttpResponse) -> tuple[Watch, tuple[WatchEvent, 
 
 
 def _is_before_its_kind(watch: Watch, cache: WatchCache) -> bool:
-    """Return whether the position predates the CRD's creation, where a custom kind's cache
-    starts.
-    """
+    """Return whether the position predates the CRD, with which a custom kind's cache starts."""
     row, window = watch.route.row, cache.windows.get(CustomResourceDefinition.kind)
     return window is not None and any(
         change.previous is None and change.key == f"{row.plural}.{row.group}"

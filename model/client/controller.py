@@ -132,9 +132,7 @@ class Controller:
 
 
 def owner_key(kind: str, event: WatchEvent) -> tuple[str, ...]:
-    """Return the keys of the changed object's current and previous controller owners of
-    ``kind``.
-    """
+    """Return the keys of the object's current and previous controller owners of ``kind``."""
     keys = []
     for obj in (event.obj, event.old):
         key = None if obj is None else key_of_owner(kind, obj)

@@ -22,9 +22,7 @@ FLAGS: FrozenMap[str, int] = FrozenMap(
 
 
 def are_flags(config: Any, attribute: Any, flags: FrozenMap[str, int]) -> None:
-    """Validate an attrs field of flags. Raises ``ValueError`` for an unknown or non-positive
-    one.
-    """
+    """Validate a field of flags. Raises ``ValueError`` for an unknown or non-positive flag."""
     for name, value in flags.items():
         if name not in FLAGS:
             raise ValueError(f"{attribute.name}: no flag {name!r}; there are: {', '.join(FLAGS)}")

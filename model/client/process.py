@@ -65,8 +65,9 @@ ASKED_MOST = 10_000
 """Maximum number of consecutive local operations before a program counts as non-terminating."""
 
 SKIPPED_FOR = 1
-"""Seconds until a key is retried if the caches do not show its writes yet. (The real backoff starts
-at milliseconds. An event that shows the writes requeues the key immediately.)
+"""Seconds until a key is retried if the caches do not show its writes yet.
+
+The real backoff starts at milliseconds. An event that shows the writes requeues the key at once.
 """
 
 REQUESTS = frozenset(get_args(Request))

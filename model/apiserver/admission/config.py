@@ -50,8 +50,9 @@ PLUGINS = (
 """All modelled plugins, in call order."""
 
 DEFAULT = tuple(name for name in PLUGINS if name != SERVICE_ACCOUNT)
-"""The plugins enabled by default in current releases, except ServiceAccount, because the
-``default`` service account may not exist yet.
+"""The plugins enabled by default in current releases, except ServiceAccount.
+
+ServiceAccount is left out because the ``default`` service account may not exist yet.
 """
 
 

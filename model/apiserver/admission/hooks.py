@@ -50,7 +50,7 @@ _BEHAVES = "(behaves)"
 
 @frozen
 class Mutated:
-    """The state of a pass over the mutating webhooks.
+    """The state of one round of calls to the mutating webhooks.
 
     - ``obj``: the object as mutated so far.
     - ``asked``: the indices of webhooks with ``reinvocationPolicy: IfNeeded`` that have been called
@@ -93,9 +93,7 @@ def changed_by_hooks(about: About, terms: Terms, before: Mutated | None = None) 
 
 
 def refused_by_hooks(about: About, terms: Terms) -> Part:
-    """Call the validating webhooks; return the first rejection, or None if all allow the
-    request.
-    """
+    """Call the validating webhooks; return the first rejection, or None if all allow."""
     for hook in (yield from _hooks(ValidatingWebhookConfiguration.kind, about)):
         if (yield from _is_for(hook, about, terms)):
             verdict = _asked((yield from _as_it_runs(hook)), about, terms)
@@ -208,9 +206,7 @@ def review_of(about: About, dry_run: bool) -> Iterator[tuple[str, Any]]:
 
 
 def _asked(hook: Rest, about: About, terms: Terms) -> Verdict | Response:
-    """Call the webhook; return its verdict or a rejection. A failed call follows
-    ``failurePolicy``.
-    """
+    """Call the webhook; return its verdict or a rejection. Failures follow ``failurePolicy``."""
     name = text_of(hook, "name")
     admission = terms.admission
     webhook = hook.get(_BEHAVES) or admission.webhooks.get(name, admission.others)

@@ -38,9 +38,7 @@ def amounts_in(said: Rest) -> dict[str, int]:
 
 
 def _ranges(about: About) -> Part:
-    """Return the items of all LimitRanges in the object's namespace; none if it is being
-    deleted.
-    """
+    """Return the LimitRange items of the object's namespace; none for a terminating object."""
     if about.old is not None and about.old.metadata.deletion_timestamp is not None:
         return ()
     ranges: tuple[LimitRange, ...] = yield SomeFromCache(
