@@ -1,0 +1,52 @@
+"""An operator with a bug: each Website gets a Deployment and a Service.
+
+    wavetank hunt --operator examples/operator/forgetful.py examples/operator
+
+It tests well, and works for months. Then it is killed at the wrong moment.
+"""
+
+from typing import Any
+
+import kopf
+from kubernetes import client, config
+
+
+@kopf.on.startup()
+def configure(settings: kopf.OperatorSettings, **_: Any) -> None:
+    """Find the cluster as any client does."""
+    config.load_kube_config()
+    settings.posting.enabled = False
+
+
+@kopf.on.create("example.com", "v1", "websites")
+def create(spec: kopf.Spec, name: str, namespace: str, **_: Any) -> None:
+    """Make what a Website needs."""
+    labels = {"website": name}
+    container = {"name": "web", "image": spec.get("image", "web:1")}
+    deployment = {
+        "metadata": {"name": name, "labels": labels},
+        "spec": {
+            "replicas": spec.get("replicas", 1),
+            "selector": {"matchLabels": labels},
+            "template": {"metadata": {"labels": labels}, "spec": {"containers": [container]}},
+        },
+    }
+    service = {
+        "metadata": {"name": name, "labels": labels},
+        "spec": {"selector": labels, "ports": [{"port": 80}]},
+    }
+    kopf.adopt([deployment, service])
+    try:
+        client.AppsV1Api().create_namespaced_deployment(namespace, deployment)
+    except client.ApiException as error:
+        if error.status == 409:
+            return  # we have been here before: it is all there
+        raise
+    client.CoreV1Api().create_namespaced_service(namespace, service)
+
+
+@kopf.on.update("example.com", "v1", "websites", field="spec.replicas")
+def scale(new: int, name: str, namespace: str, **_: Any) -> None:
+    """As many pods as the Website says now."""
+    body = {"spec": {"replicas": new}}
+    client.AppsV1Api().patch_namespaced_deployment(name, namespace, body)

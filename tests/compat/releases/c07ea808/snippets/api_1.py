@@ -1,0 +1,6 @@
+@frozen
+class ServiceAccount:
+    kind: ClassVar[str] = "ServiceAccount"
+
+    metadata: ObjectMeta
+    rest: Rest = NOTHING
