@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import always, eventually
-from wavetank.invariants.kube.needs import sees_single_files
+from wavetank.invariants.kube.kubelet.pod_dependencies import sees_single_files
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import counts
 from wavetank.invariants.kube.views import machines

@@ -10,8 +10,8 @@ from collections.abc import Generator, Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.kube.back_offs import begun
 from wavetank.invariants.kube.job_statuses import CLEANER
+from wavetank.invariants.kube.kubelet.container_restarts import begun
 from wavetank.invariants.kube.owners import COLLECTORS
 from wavetank.invariants.kube.retries import SERVER_ERROR
 from wavetank.model.api.meta import key_of

@@ -13,7 +13,7 @@ from typing import Any
 from wavetank.invariants.counted import counted
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, sometimes, transition
-from wavetank.invariants.kube.back_offs import has_struck
+from wavetank.invariants.kube.kubelet.container_restarts import has_struck
 from wavetank.invariants.kube.letting_in import is_let_in
 from wavetank.invariants.kube.patience import is_waited_for, rounds_to_rest
 from wavetank.invariants.kube.pods import counts, has_ended, in_all

@@ -37,9 +37,7 @@ from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.world import Action, Layer, Transition
 from wavetank.model.worlds.served import served_layer
-
-LOOKING_ON = "back_offs kubelet_work kubelets needs node_pressure pod_statuses terminations"
-"""The files of the invariants that are about kubelets alone."""
+from wavetank.support.discovery import subcomponent_of
 
 FAULTS = ("crash process", "crash node", "unwell pod", "refuse write", "lose answer")
 
@@ -55,9 +53,8 @@ def layer() -> Layer[ControlPlane]:
 
 @cache
 def _checker() -> Checker[ControlPlane]:
-    files = [f"wavetank.invariants.kube.{name}" for name in LOOKING_ON.split()]
-    own = [each for each in invariants_for(layer()) if each.check.__module__ in files]
-    return Checker.of(layer(), own)
+    selected = [each for each in invariants_for(layer()) if subcomponent_of(each) == "kubelet"]
+    return Checker.of(layer(), selected)
 
 
 def _config(story: Any, driven: bool) -> KubeConfig:

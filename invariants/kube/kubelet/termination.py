@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.back_offs import is_static
-from wavetank.invariants.kube.pod_statuses import phase
+from wavetank.invariants.kube.kubelet.container_restarts import is_static
+from wavetank.invariants.kube.kubelet.pod_status import phase
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.probing import container_of, hook_takes, life_of
 from wavetank.invariants.kube.views import machines

@@ -14,7 +14,7 @@ from attrs import frozen
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.back_offs import (
+from wavetank.invariants.kube.kubelet.container_restarts import (
     BackOffs,
     back_offs,
     goes_on,
@@ -22,9 +22,9 @@ from wavetank.invariants.kube.back_offs import (
     is_up,
     runs_again_from,
 )
+from wavetank.invariants.kube.kubelet.termination import has_to_stop, killed_at
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.probing import Life, container_of, life_of
-from wavetank.invariants.kube.terminations import has_to_stop, killed_at
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Notified, ReconcileBegan, ReconcileRan

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.back_offs import has_struck, is_static
-from wavetank.invariants.kube.kubelet_work import Look, is_just_now, last_look
-from wavetank.invariants.kube.kubelets import without_room_at_a_start
+from wavetank.invariants.kube.kubelet.admission import without_room_at_a_start
+from wavetank.invariants.kube.kubelet.container_restarts import has_struck, is_static
+from wavetank.invariants.kube.kubelet.probes import Look, is_just_now, last_look
 from wavetank.invariants.kube.pods import asks_for, has_ended
 from wavetank.invariants.kube.views import machines
 from wavetank.invariants.selection import stands

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.back_offs import goes_on, is_static
+from wavetank.invariants.kube.kubelet.container_restarts import goes_on, is_static
 from wavetank.invariants.kube.pods import has_ended, is_ready
 from wavetank.invariants.kube.wellness import gates_to_open
 from wavetank.model.api.container_status import ContainerStatus

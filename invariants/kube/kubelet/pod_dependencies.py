@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually, transition
-from wavetank.invariants.kube.back_offs import begun
+from wavetank.invariants.kube.kubelet.container_restarts import begun
+from wavetank.invariants.kube.kubelet.termination import known_pod
 from wavetank.invariants.kube.patience import rounds_to_rest
 from wavetank.invariants.kube.pods import has_ended
 from wavetank.invariants.kube.probing import container_of
-from wavetank.invariants.kube.terminations import known_pod
 from wavetank.invariants.kube.views import machines
 from wavetank.invariants.kube.wellness import (
     has_key,

@@ -1,0 +1,1 @@
+"""Invariants of the kubelet. The kubelet conformance suite checks every file in this folder."""
