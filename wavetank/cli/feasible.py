@@ -6,8 +6,6 @@ import argparse
 import gc
 import json
 import math
-import signal
-import threading
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
@@ -22,6 +20,7 @@ from wavetank.invariants.counted import counted
 from wavetank.invariants.feasibility import Feasible, Infeasible, Step, Undecided
 from wavetank.invariants.feasibility.deadline import OutOfTime, within
 from wavetank.invariants.feasibility.words import some
+from wavetank.support.deadlines import timer
 from wavetank.support.errors import BadInput
 
 EPILOG = """\
@@ -133,21 +132,15 @@ def _reading(seconds: float | None) -> Iterator[None]:
     Nothing that is read is garbage; looking for some would take as long again.
     """
 
-    def ring(*_: object) -> None:
+    def interrupt() -> None:
         raise OutOfTime
 
-    can_ring = (
-        hasattr(signal, "setitimer") and threading.current_thread() is threading.main_thread()
-    )
     with ExitStack() as afterwards:
         if gc.isenabled():
             gc.disable()
             afterwards.callback(gc.enable)
             afterwards.callback(gc.freeze)
-        if seconds and can_ring:
-            afterwards.callback(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, ring))
-            afterwards.callback(signal.setitimer, signal.ITIMER_REAL, 0)
-            signal.setitimer(signal.ITIMER_REAL, seconds)
+        afterwards.enter_context(timer(seconds or None, interrupt))
         yield
 
 

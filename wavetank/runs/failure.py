@@ -7,20 +7,18 @@ is how long it has computed, not the time of day: on a crowded machine any step 
 
 from __future__ import annotations
 
-import signal
-import threading
 import time
 import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from types import FrameType
 from typing import NoReturn
 
 from wavetank.invariants.asking import Finding
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.program import NeverEnds, NoProgram, ProgramError, program
 from wavetank.model.world import Action
+from wavetank.support import deadlines
 from wavetank.support.errors import BadInput
 
 HANGS_AFTER = 5.0
@@ -94,6 +92,7 @@ class _Stepping:
     computed = 0.0
     looks = 0
     period = 0.0
+    watcher: object = None
 
 
 _stepping = _Stepping()
@@ -128,6 +127,9 @@ def stepping(action: Action) -> Iterator[None]:
 PROGRAMS = program.__code__.co_filename
 """The file that runs programs."""
 
+_WATCHDOG = (__file__, deadlines.__file__)
+"""Files whose frames are on top of the stack when a step is interrupted."""
+
 BROKEN_OFF = (Exception, StepHangs)
 """What ends a step that leads nowhere: it throws, or it is broken off because it hangs."""
 
@@ -156,14 +158,14 @@ def failure(action: Action, error: BaseException) -> Finding:
 
 def _where(error: StepHangs) -> str:
     """The line at which it was broken off: of the program that was run, if there is one."""
-    frames = [f for f in traceback.extract_tb(error.__traceback__) if f.filename != __file__]
+    frames = [f for f in traceback.extract_tb(error.__traceback__) if f.filename not in _WATCHDOG]
     of_program = [frames[at + 1] for at, f in enumerate(frames[:-1]) if f.filename == PROGRAMS]
     if of_program:
         frames = [f for f in frames if f.filename == of_program[-1].filename]
     return f" at {frames[-1].filename}:{frames[-1].lineno}, {frames[-1].name}" if frames else ""
 
 
-def _look(_number: int, _frame: FrameType | None) -> None:
+def _look() -> None:
     """Break the step off that has computed since the last look, or waits since many."""
     if _stepping.action is None or _stepping.number != _stepping.seen:
         _stepping.seen, _stepping.looks = _stepping.number, 0
@@ -181,28 +183,17 @@ def watched(seconds: float = HANGS_AFTER) -> Iterator[None]:
 
     So does one that neither ends nor computes, after ``WAITS_FOR_EVER`` times as long.
 
-    Blocks may be nested; the inner one says how often one looks. Where there are no timers, in
-    another thread than the main one, or where somebody else uses the timer, nothing is watched.
+    Blocks may be nested; the innermost sets the period. Only the main thread can be watched.
     """
-    possible = (
-        hasattr(signal, "setitimer")
-        and threading.current_thread() is threading.main_thread()
-        and signal.getsignal(signal.SIGALRM) in (signal.SIG_DFL, None, _look)
-    )
-    if not possible:
-        yield
-        return
-    before = _stepping.period
-    signal.signal(signal.SIGALRM, _look)
-    _look_every(seconds)
+
+    def check() -> None:
+        if _stepping.watcher is check:
+            _look()
+
+    outer = _stepping.watcher, _stepping.period
+    _stepping.watcher, _stepping.period, _stepping.seen = check, seconds, -1
     try:
-        yield
+        with deadlines.timer(seconds, check, repeat=True):
+            yield
     finally:
-        _look_every(before)
-        if not before:
-            signal.signal(signal.SIGALRM, signal.SIG_DFL)
-
-
-def _look_every(seconds: float) -> None:
-    _stepping.period, _stepping.seen = seconds, -1
-    signal.setitimer(signal.ITIMER_REAL, seconds, seconds)
+        (_stepping.watcher, _stepping.period), _stepping.seen = outer, -1

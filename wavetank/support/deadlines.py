@@ -1,63 +1,167 @@
-"""An end to what takes too long: after so many seconds the work is interrupted as by Ctrl-C.
+"""Timers and deadlines that interrupt running code. The only user of ``SIGALRM``.
 
-A budget is asked between runs; in a large world a single run can take longer than all of it.
+A process has one alarm, so all timers share it: it is always set for the timer that is due next,
+and timers may be nested freely. An alarm that another library has set (pytest-timeout, for example)
+still fires on time, and is handed back after the last timer ends.
+
+Python delivers signals only to the main thread. In other threads, and on systems without
+``setitimer``, timers never fire, and work is bounded only by its own checks of the clock.
 """
 
 from __future__ import annotations
 
+import os
 import signal
 import threading
-from collections.abc import Iterator
+import time
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from types import FrameType
+from typing import Any
 
 from attrs import define
 
+_SOONEST = 0.001
+"""Shortest alarm, in seconds. ``setitimer`` treats 0 as "never"."""
+
+
+@define(eq=False)
+class _Timer:
+    """Calls ``fire`` at the monotonic time ``due``, and then every ``period`` seconds unless 0."""
+
+    due: float
+    period: float
+    fire: Callable[[], object]
+
+
+class _Alarm:
+    """The pending timers, and the handler that was installed before the first one."""
+
+    def __init__(self) -> None:
+        self.timers: list[_Timer] = []
+        self.users = 0
+        self.previous_handler: Any = signal.SIG_DFL
+
+    def add(self, timer: _Timer) -> None:
+        if not self.users:
+            self._take_over()
+        self.users += 1
+        self.timers.append(timer)
+        self._arm()
+
+    def remove(self, timer: _Timer) -> None:
+        self.timers = [each for each in self.timers if each is not timer]
+        self.users -= 1
+        self._arm()
+        if not self.users:
+            self._hand_back()
+
+    def _take_over(self) -> None:
+        delay, period = signal.setitimer(signal.ITIMER_REAL, 0)
+        self.previous_handler = signal.signal(signal.SIGALRM, self._ring) or signal.SIG_DFL
+        previous = _Timer(time.monotonic() + delay, period, self._ring_previous)
+        self.timers = [previous] if delay else []
+
+    def _hand_back(self) -> None:
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        signal.signal(signal.SIGALRM, self.previous_handler)
+        for timer in self.timers:  # only the previous owner's can be left
+            signal.setitimer(signal.ITIMER_REAL, self._delay(timer), timer.period)
+        self.timers = []
+
+    def _ring_previous(self) -> None:
+        if callable(self.previous_handler):
+            self.previous_handler(signal.SIGALRM, None)
+        elif self.previous_handler is signal.SIG_DFL:
+            signal.signal(signal.SIGALRM, signal.SIG_DFL)
+            signal.raise_signal(signal.SIGALRM)
+
+    @staticmethod
+    def _delay(timer: _Timer) -> float:
+        return max(timer.due - time.monotonic(), _SOONEST)
+
+    def _arm(self) -> None:
+        signal.setitimer(signal.ITIMER_REAL, min(map(self._delay, self.timers), default=0))
+
+    def _ring(self, _signal: int, _frame: FrameType | None) -> None:
+        """Fire the earliest due timer. The alarm is set again first, because firing may raise."""
+        now = time.monotonic()
+        timer = min(self.timers, key=lambda each: each.due, default=None)
+        if timer is None or timer.due > now:
+            self._arm()
+            return
+        if timer.period:
+            timer.due = now + timer.period
+        else:
+            self.timers.remove(timer)
+        self._arm()
+        timer.fire()
+
+    def forget_timers(self) -> None:
+        """Drop the parent's timers in a forked child, as the kernel does with the alarm."""
+        self.timers = []
+
+
+_alarm = _Alarm()
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_alarm.forget_timers)
+
+
+@contextmanager
+def timer(
+    seconds: float | None, fire: Callable[[], object], *, repeat: bool = False
+) -> Iterator[None]:
+    """Call ``fire`` after ``seconds`` within the block, wherever the code is; None for never.
+
+    An exception that ``fire`` raises appears in the interrupted code. With ``repeat`` it is called
+    every ``seconds``.
+    """
+    is_main = threading.current_thread() is threading.main_thread()
+    if seconds is None or not is_main or not hasattr(signal, "setitimer"):
+        yield
+        return
+    pending = _Timer(time.monotonic() + seconds, seconds if repeat else 0, fire)
+    try:
+        _alarm.add(pending)
+        yield
+    finally:
+        _alarm.remove(pending)
+
 
 class TimeIsUp(KeyboardInterrupt):
-    """The deadline has passed; whoever keeps what they have on Ctrl-C keeps it now too."""
+    """A deadline has passed. Code that saves its results on Ctrl-C saves them now too."""
 
 
 @define
 class Deadline:
-    """``passed``: whether it has interrupted the work."""
+    """The state of a deadline: ``passed`` is set once it has interrupted the work."""
 
     passed: bool = False
 
 
 @contextmanager
 def deadline(seconds: float | None) -> Iterator[Deadline]:
-    """Interrupt the block after so many seconds; None for never.
+    """Raise :class:`TimeIsUp` within the block after ``seconds``; None for never.
 
-    It needs the alarm of the process: where that is in use, or in another thread than the main
-    one, nothing is interrupted.
+    Budgets are checked between runs, but in a large cluster one run can outlast the whole budget.
     """
-    found = Deadline()
-    is_main = threading.current_thread() is threading.main_thread()
-    if seconds is None or not is_main or signal.getsignal(signal.SIGALRM) is not signal.SIG_DFL:
-        yield found
-        return
+    state = Deadline()
 
-    def ring(_signal: int, _frame: FrameType | None) -> None:
-        found.passed = True
+    def interrupt() -> None:
+        state.passed = True
         raise TimeIsUp
 
-    signal.signal(signal.SIGALRM, ring)
-    signal.setitimer(signal.ITIMER_REAL, max(seconds, 0.01))
-    try:
-        yield found
-    finally:
-        signal.setitimer(signal.ITIMER_REAL, 0)
-        signal.signal(signal.SIGALRM, signal.SIG_DFL)
+    with timer(None if seconds is None else max(seconds, 0.01), interrupt):
+        yield state
 
 
 @contextmanager
 def at_most(seconds: float | None) -> Iterator[Deadline]:
-    """Leave the block after so many seconds, and go on behind it."""
-    end = Deadline()
+    """Leave the block after ``seconds`` and continue after it."""
+    state = Deadline()
     try:
-        with deadline(seconds) as end:
-            yield end
+        with deadline(seconds) as state:
+            yield state
     except KeyboardInterrupt:
-        if not end.passed:
+        if not state.passed:
             raise
