@@ -69,3 +69,20 @@ def test_only_the_command_line_prints() -> None:
             if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("rich"):
                 found.append(f"{name}:{node.lineno}: rich")
     assert not found
+
+
+def test_only_the_backend_imports_hypothesis_internals() -> None:
+    users = {
+        name
+        for name in TEXTS
+        if "hypothesis.internal" in TEXTS[name]
+        for node in nodes(name)
+        if isinstance(node, ast.Import | ast.ImportFrom)
+        and "hypothesis.internal" in ast.unparse(node)
+    }
+    assert users == {"wavetank/drivers/backend.py"}
+
+
+def test_one_module_owns_the_alarm() -> None:
+    users = {name for name, text in TEXTS.items() if "SIGALRM" in text or "setitimer" in text}
+    assert users == {"wavetank/support/deadlines.py"}

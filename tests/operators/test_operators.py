@@ -160,6 +160,16 @@ def test_what_is_no_operator_is_bad_input(tmp_path: Path, text: str, told: str) 
         hunt(tmp_path / "operator.py").go(Budget(steps=1), 0)
 
 
+def test_a_kopf_with_another_registry_gets_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    kopf = pytest.importorskip("kopf", reason="pip install kopf")
+    classes = type(kopf.OperatorRegistry()._watching).__mro__
+    monkeypatch.delattr(
+        next(c for c in classes if "get_all_handlers" in vars(c)), "get_all_handlers"
+    )
+    with pytest.warns(RuntimeWarning, match="cannot list handlers"):
+        Program(str(EXAMPLES / "websites.py")).start().close()
+
+
 def test_an_operator_needs_something_to_look_after() -> None:
     with pytest.raises(BadInput, match="at least one resource of that kind"):
         Hunt(Program(str(EXAMPLES / "websites.py")), config_of([]))

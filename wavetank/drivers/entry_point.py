@@ -1,10 +1,21 @@
-"""Tells Hypothesis of our backend when it is imported; nothing is loaded until a test asks."""
+"""Registers wavetank's Hypothesis backend. The backend is imported only when a test selects it."""
+
+import sys
+from importlib import import_module
 
 BACKEND = "wavetank"
 
+_PROVIDERS = "hypothesis.internal.conjecture.providers"
+"""The module with Hypothesis's table of backends. Hypothesis itself imports it."""
+
 
 def register() -> None:
-    """From now on there is ``settings(backend="wavetank")``."""
-    from hypothesis.internal.conjecture.providers import AVAILABLE_PROVIDERS
+    """Make ``settings(backend="wavetank")`` available.
 
-    AVAILABLE_PROVIDERS[BACKEND] = "wavetank.drivers.backend.TankProvider"
+    This runs in every program that imports Hypothesis, so it must not fail. If a release of
+    Hypothesis moves its table, only selecting the backend fails, with Hypothesis's own error.
+    """
+    import_module("hypothesis")
+    backends = getattr(sys.modules.get(_PROVIDERS), "AVAILABLE_PROVIDERS", None)
+    if backends is not None:
+        backends[BACKEND] = "wavetank.drivers.backend.TankProvider"

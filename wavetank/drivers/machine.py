@@ -20,14 +20,13 @@ from itertools import chain, islice
 from keyword import iskeyword
 from pathlib import Path
 from random import Random
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from hypothesis import Phase, event, settings, target
 from hypothesis import strategies as st
 from hypothesis.control import current_build_context, currently_in_test_context
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule, run_state_machine_as_test
 
-from wavetank.drivers.backend import TankProvider
 from wavetank.drivers.corpus import actions_of, read_corpus, way_of, ways_in
 from wavetank.drivers.entry_point import BACKEND, register
 from wavetank.drivers.known_steps import KnownSteps
@@ -39,6 +38,9 @@ from wavetank.model.same import once
 from wavetank.model.world import Action, Layer, Row
 from wavetank.runs.run import Run
 from wavetank.runs.shrink import shrink
+
+if TYPE_CHECKING:
+    from wavetank.drivers.backend import TankProvider
 
 register()  # also where Hypothesis loads no plugins
 
@@ -95,11 +97,13 @@ class LayerMachine(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         start = _start(self.layer, self.layer_config, self.checker)
-        test = current_build_context().wrapped_test if currently_in_test_context() else self
+        context = current_build_context() if currently_in_test_context() else None
+        test = getattr(context, "wrapped_test", self)
         self.tank: Run[Any] = Run.resume(start)
         self.known = _known_steps(test, start)
         self.known.make_room()
-        if "places" in vars(type(self)):  # a subclass may have rules of its own
+        has_only_our_rules = "places" in vars(type(self))  # a subclass may add its own
+        if has_only_our_rules and _can_select_rules(self, getattr(context, "data", None)):
             self._rules_strategy = _NextStep(self)  # type: ignore[assignment]
         self._possible = self.tank.readings.unreached
         self._is_enabled: dict[int, bool] = {}
@@ -111,6 +115,8 @@ class LayerMachine(RuleBasedStateMachine):
 
     def _begin(self) -> None:
         """The way to a situation is the first choice of the case, so Hypothesis can replay it."""
+        from wavetank.drivers.backend import TankProvider
+
         data = current_build_context().data
         if isinstance(data.provider, TankProvider):
             self._offer_a_way(data.provider)
@@ -175,17 +181,24 @@ class LayerMachine(RuleBasedStateMachine):
         self.on_run(self.tank)
 
 
-class _Enabled(st.SearchStrategy[Action]):
-    """One of the actions of a row that are enabled now; no strategy is made anew at each step."""
+def _enabled_actions(row: Row[Any]) -> st.SearchStrategy[Action]:
+    """Return a strategy for the actions of a row that are enabled in the machine's state."""
+    return st.runner().flatmap(
+        lambda machine: st.sampled_from(machine.known.enabled(row, machine.tank.world))
+    )
 
-    def __init__(self, row: Row[Any]) -> None:
-        super().__init__()
-        self._row = row
 
-    def do_draw(self, data: Any) -> Action:
-        enabled = list(self._row.enabled(data.hypothesis_runner.tank.world))
-        action: Action = enabled[data.draw_integer(0, len(enabled) - 1)]
-        return action
+def _can_select_rules(machine: LayerMachine, data: object) -> bool:
+    """Return whether Hypothesis has the private attributes that :class:`_NextStep` uses.
+
+    Without them the machine uses Hypothesis's own rule selection, which is slower.
+    """
+    return (
+        hasattr(machine, "_rules_strategy")
+        and hasattr(st.SearchStrategy, "do_draw")
+        and all(hasattr(each, "function") for each in getattr(machine, "rules", (None,)))
+        and all(hasattr(data, name) for name in ("draw", "draw_bytes", "draw_integer", "choice"))
+    )
 
 
 class _NextStep(st.SearchStrategy[Any]):
@@ -241,7 +254,7 @@ def _method(number: int, layer_rule: Row[Any]) -> Any:
         self.act(layer_rule, action)
 
     act.__name__ = act.__qualname__ = _name_of(layer_rule)
-    return precondition(is_enabled)(rule(action=_Enabled(layer_rule))(act))
+    return precondition(is_enabled)(rule(action=_enabled_actions(layer_rule))(act))
 
 
 def machine_for(

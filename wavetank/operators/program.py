@@ -10,6 +10,7 @@ import importlib
 import importlib.util
 import inspect
 import sys
+import warnings
 from collections.abc import Coroutine
 from pathlib import Path
 from typing import Any
@@ -54,7 +55,7 @@ class Program:
                 f"{self.name}: has no `async def main()`, and kopf is not installed: "
                 "pip install 'wavetank[operator]'"
             )
-        if not _has_handlers(registry):
+        if _lacks_handlers(registry):
             raise BadInput(
                 f"{self.name}: is no operator: expected handlers of kopf's, or `async def main()`"
             )
@@ -102,6 +103,19 @@ def _from_file(path: Path) -> Any:
     return module
 
 
-def _has_handlers(registry: Any) -> bool:
+def _lacks_handlers(registry: Any) -> bool:
+    """Return whether kopf's registry is known to be empty.
+
+    kopf has no public way to ask. If its private attributes have changed, the check is skipped with
+    a warning.
+    """
     kinds = ("_watching", "_changing", "_spawning", "_indexing")
-    return any(getattr(registry, kind).get_all_handlers() for kind in kinds)
+    try:
+        return not any(getattr(registry, kind).get_all_handlers() for kind in kinds)
+    except AttributeError:
+        warnings.warn(
+            "cannot list handlers with this version of kopf; assuming the operator has some",
+            RuntimeWarning,
+            stacklevel=1,
+        )
+        return False
