@@ -125,8 +125,32 @@ def test_a_truncated_trace_is_one_failing_test_with_one_message(
 
 def test_other_peoples_json_is_left_alone(session: pytest.Pytester) -> None:
     (session.path / "traces").mkdir()
-    (session.path / "traces" / "other.json").write_text('{"spans": []}')
+    others = {
+        "spans": b'{"spans": []}',
+        "empty": b"",
+        "number": b"3",
+        "lines": b'{"a": 1}\n{"a": 2}\n{"a"',
+        "chrome": b'[{"name": "x", "ph": "B"},',
+        "binary": b"\x1f\x8b\xff\xfe\x00",
+        "utf-16": '{"spans": []}'.encode("utf-16"),
+        "nested": b'{"attachment": {"format": "wavetank trace"}}',
+        "raft-spans-0123abcd": b'{"spans": []}',
+    }
+    for name, content in others.items():
+        (session.path / "traces" / f"{name}.json").write_bytes(content)
     assert _run(session).ret == pytest.ExitCode.NO_TESTS_COLLECTED
+    assert "::" not in _run(session, "--collect-only", "-q", "traces/spans.json").stdout.str()
+
+
+def test_a_reformatted_trace_is_still_collected(session: pytest.Pytester, found: Trace) -> None:
+    path = save_trace(found, session.path / "traces")
+    path.write_text(json.dumps(json.loads(path.read_text()), sort_keys=True, separators=",:"))
+    _run(session).assert_outcomes(passed=2)
+
+
+def test_an_emptied_trace_fails(session: pytest.Pytester, found: Trace) -> None:
+    save_trace(found, session.path / "traces").write_text("")
+    _run(session).assert_outcomes(failed=1)
 
 
 def test_options_hunt_and_nothing_else_runs(session: pytest.Pytester) -> None:

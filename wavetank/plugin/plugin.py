@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from wavetank.hunts import DEFAULT_BUDGET
+from wavetank.plugin.trace_files import is_trace_file
 
 if TYPE_CHECKING:
     from wavetank.hunts.order import Order
@@ -39,9 +40,6 @@ HUNTING = ("world", "layer", "defect", "invariant", "budget")
 
 PROFILES = ("quick", "soak")
 """Hypothesis profiles of ours, which ``--hypothesis-profile`` can name."""
-
-TRACE_MARK = '"format": "wavetank trace"'
-"""What a trace file begins with; a file in a folder of traces may be anybody's."""
 
 _ORDERS = pytest.StashKey[list["Order"]]()
 
@@ -95,25 +93,16 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> TraceFile | None:
-    """JSON files in a folder of traces, and those that are named on the command line."""
+    """Collect wavetank traces that are in a ``traces`` folder or named on the command line."""
     if file_path.suffix != ".json":
         return None
     named = parent.session.isinitpath(file_path)
-    if named or (file_path.parent.name == "traces" and _may_be_a_trace(file_path)):
+    if (named or file_path.parent.name == "traces") and is_trace_file(file_path):
         from wavetank.plugin.items import TraceFile
 
         collected: TraceFile = TraceFile.from_parent(parent, path=file_path)
         return collected
     return None
-
-
-def _may_be_a_trace(path: Path) -> bool:
-    """Whether a JSON file says that it is a trace, or is too broken to say what it is."""
-    try:
-        text = path.read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError):
-        return True
-    return TRACE_MARK in text[:400] or not text.rstrip().endswith(("}", "]"))
 
 
 def pytest_collection_modifyitems(

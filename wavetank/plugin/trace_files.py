@@ -1,0 +1,43 @@
+"""Tells wavetank's trace files from other JSON files, which the pytest plugin leaves alone."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+TRACE_MARK = '"format": "wavetank trace"'
+"""The field that identifies a trace, as wavetank writes it."""
+
+_MARK = re.compile(TRACE_MARK.replace(": ", r"\s*:\s*"))
+_SAVED_NAME = re.compile(r"(?P<model>[\w-]+?)-[\w.-]+-[0-9a-f]{8}(-\d+)?\.json")
+
+
+def is_trace_file(path: Path) -> bool:
+    """Return whether a file is a wavetank trace, whole or damaged.
+
+    A damaged trace must fail as a test and not vanish. A file that is not valid JSON therefore
+    counts if it begins like a trace or is named like one.
+    """
+    try:
+        content = path.read_bytes()
+    except OSError:
+        return _has_trace_name(path)
+    text = content.decode(json.detect_encoding(content), errors="replace")
+    if not _MARK.search(text) and not _has_trace_name(path):
+        return False
+    try:
+        data = json.loads(text)
+    except (ValueError, RecursionError):
+        return bool(_MARK.search(text[:400])) or _has_trace_name(path)
+    return isinstance(data, dict) and data.get("format") == "wavetank trace"
+
+
+def _has_trace_name(path: Path) -> bool:
+    """Return whether the name is one that wavetank gives: ``MODEL-INVARIANT-DIGEST.json``."""
+    match = _SAVED_NAME.fullmatch(path.name)
+    if match is None:
+        return False
+    from wavetank.worlds import SHIPPED
+
+    return any(match["model"] == world.name for world in SHIPPED)
