@@ -7,7 +7,6 @@ import sys
 import pytest
 
 from tests.paths import ROOT
-from wavetank.cli.compiled import OURS, Compiled
 
 LISTED = """
 import sys
@@ -37,12 +36,3 @@ def test_a_command_loads_nothing_that_it_can_do_without(command: str, spared: se
     loaded = set(done.stderr.splitlines()[-1].split())
     assert "wavetank.cli" in loaded
     assert not loaded & spared
-
-
-def test_what_attrs_writes_for_a_class_of_ours_is_compiled_once_for_all_processes() -> None:
-    text = "def __hash__(self):\n    return hash((\n        {},\n        self.a,\n    ))"
-    first, ours = Compiled({}), f"{OURS}model.A>"
-    code = first.compile(text.format(-421234567), ours, "exec")
-    second = Compiled(first.used)
-    assert second.compile(text.format(987654321), ours, "exec") is code
-    assert second.compile(text.format(987654321), "<attrs generated methods a.A>", "exec") != code

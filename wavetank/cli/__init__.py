@@ -22,6 +22,7 @@ from pathlib import Path
 from traceback import extract_tb, print_exception
 from typing import Any, NamedTuple
 
+from wavetank.cli.streams import discard_output, tolerate_closed_pipes
 from wavetank.support.errors import BadInput, nearest, shortened
 from wavetank.support.interrupts import ended_as_interrupted
 from wavetank.version import __version__
@@ -78,9 +79,6 @@ WITH_COMMAND = ("serve",)
 
 def parser(*names: str) -> argparse.ArgumentParser:
     """The command line with these commands."""
-    from wavetank.cli.compiled import keep_compiled
-
-    keep_compiled()
     top, commands = _outline()
     for module in dict.fromkeys(COMMANDS[name].module for name in names):
         added: Any = import_module(f"wavetank.cli.{module}")
@@ -173,8 +171,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
+    with tolerate_closed_pipes():
+        return _run(sys.argv[1:] if arguments is None else arguments)
+
+
+def _run(arguments: Sequence[str]) -> int:
+    """Run one command, and turn each kind of failure into one line and an exit code."""
     try:
-        options = _parsed(sys.argv[1:] if arguments is None else arguments)
+        options = _parsed(arguments)
         _refuse_null(options)
         with ended_as_interrupted():
             code = _carried_out(options)
@@ -183,9 +187,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return _said(_within(str(error)), 2)
     except KeyboardInterrupt:
         return _said("interrupted", 130)
-    except BrokenPipeError:
-        _drop_output()
-        return 0
     except Exception as error:
         return _crashed(error)
     return code
@@ -230,16 +231,11 @@ def _said(words: str, code: int) -> int:
     return code
 
 
-def _drop_output() -> None:
-    """What is still buffered cannot be written, and must not be tried again at exit."""
-    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-
-
 def _crashed(error: Exception) -> int:
     """One line for what nobody has foreseen; a user's own file is named before ours."""
     if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EIO, errno.EBADF):
         with suppress(OSError, ValueError):
-            _drop_output()
+            discard_output(sys.stdout)
         return _said(f"the output cannot be written: {error.strerror}", FAILED)
     if isinstance(error, OSError) and error.errno == errno.ENAMETOOLONG:
         return _said(f"{shortened(str(error.filename))}: {error.strerror}", 2)

@@ -25,14 +25,10 @@ CONTROLS = {code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32), *rang
 
 @cache
 def _console(stderr: bool = False) -> Console:
-    """A console that leaves it to the command line what a reader that has gone away means."""
-    from rich import console
+    """Return the console for standard output or error, with markup and highlighting off."""
+    from rich.console import Console
 
-    class Broken(console.Console):
-        def on_broken_pipe(self) -> None:
-            raise BrokenPipeError
-
-    return Broken(stderr=stderr, highlight=False, soft_wrap=True, markup=False, emoji=False)
+    return Console(stderr=stderr, highlight=False, soft_wrap=True, markup=False, emoji=False)
 
 
 def say(text: str = "", style: str | None = None) -> None:

@@ -1,0 +1,56 @@
+"""Standard output and error that survive a reader that has gone away (``wavetank ... | head``).
+
+The command runs to its end with its output discarded. Its traces are therefore still saved, and its
+exit code is still its verdict.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Any, TextIO
+
+
+def discard_output(stream: TextIO) -> None:
+    """Send all further output of the stream, including what it has buffered, to the null device."""
+    null = os.open(os.devnull, os.O_WRONLY)
+    os.dup2(null, stream.fileno())
+    os.close(null)
+
+
+class _PipeTolerantStream:
+    """A text stream that discards its output once its pipe is closed."""
+
+    def __init__(self, stream: TextIO) -> None:
+        self._stream = stream
+
+    def write(self, text: str) -> int:
+        try:
+            self._stream.write(text)
+        except BrokenPipeError:
+            discard_output(self._stream)
+        return len(text)
+
+    def flush(self) -> None:
+        try:
+            self._stream.flush()
+        except BrokenPipeError:
+            discard_output(self._stream)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stream, name)
+
+
+@contextmanager
+def tolerate_closed_pipes() -> Iterator[None]:
+    """Within the block, writing to a closed standard output or error does not raise."""
+    before = sys.stdout, sys.stderr
+    sys.stdout, sys.stderr = (stream and _PipeTolerantStream(stream) for stream in before)
+    try:
+        yield
+    finally:
+        with suppress(OSError, ValueError):  # any other failure to write has been reported
+            sys.stdout.flush()
+        sys.stdout, sys.stderr = before
