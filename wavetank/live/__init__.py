@@ -1,6 +1,6 @@
-"""A real etcd of three members under faults, and whether it keeps what it promises.
+"""Fault-injection testing of a real three-member etcd cluster against etcd's guarantees.
 
-``members`` runs the processes, ``links`` is the network between them, ``clients``, ``watchers`` and
-``leases`` ask and write ``notes``, ``faults`` strikes, ``run`` is all of that. ``judged`` reads
-what was written, ``explained`` has the model do the same.
+The package runs the member processes behind a proxy that can partition them, drives them with
+register, watch and lease clients, injects faults and records a history. It then checks the history,
+and tries to reproduce any divergence between members in the model.
 """

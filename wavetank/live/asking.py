@@ -1,4 +1,4 @@
-"""What members say of themselves: who they are, and a hash of all that they store."""
+"""Client for etcd's Maintenance API: member status and the hash of the key-value store."""
 
 from __future__ import annotations
 
@@ -14,9 +14,13 @@ TIMEOUT = 2.0
 
 @frozen
 class Status:
-    """``member``: its id, hexadecimal as in the headers of its requests. ``version``: its release.
+    """A member's Status response.
 
-    ``revision``: that of its store; ``term``: its own; ``applied``: up to which log index.
+    - ``member``: the member ID, in hexadecimal as in the headers of peer requests.
+    - ``version``: the etcd version.
+    - ``revision``: the store's current revision.
+    - ``term``: the member's Raft term.
+    - ``applied``: the applied Raft index.
     """
 
     member: str
@@ -26,26 +30,32 @@ class Status:
     applied: int
 
 
-def _ask(address: str, what: str, request: Any) -> Any:
+def _ask(address: str, method: str, request: Any) -> Any:
     with grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0)]) as channel:
         try:
-            return getattr(stubs.MaintenanceStub(channel), what)(request, timeout=TIMEOUT)
+            return getattr(stubs.MaintenanceStub(channel), method)(request, timeout=TIMEOUT)
         except grpc.RpcError:
             return None
 
 
 def status_of(address: str) -> Status | None:
-    """What the member there says; None when it does not answer."""
-    said = _ask(address, "Status", pb.StatusRequest())
-    if said is None or not said.leader:
+    """Return the status of the member at ``address``; None if it is unreachable or has no
+    leader.
+    """
+    response = _ask(address, "Status", pb.StatusRequest())
+    if response is None or not response.leader:
         return None
-    member = said.header.member_id
+    member = response.header.member_id
     return Status(
-        f"{member:x}", said.version, said.header.revision, said.raftTerm, said.raftAppliedIndex
+        f"{member:x}",
+        response.version,
+        response.header.revision,
+        response.raftTerm,
+        response.raftAppliedIndex,
     )
 
 
 def hash_of(address: str, revision: int) -> int | None:
-    """The member's hash up to ``revision``; None when it does not answer."""
-    said = _ask(address, "HashKV", pb.HashKVRequest(revision=revision))
-    return None if said is None else int(said.hash)
+    """Return the member's HashKV up to ``revision``, or None if it does not respond."""
+    response = _ask(address, "HashKV", pb.HashKVRequest(revision=revision))
+    return None if response is None else int(response.hash)

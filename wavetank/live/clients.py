@@ -1,7 +1,7 @@
-"""Clients that write, read, and compare and set; all that they ask and hear is written down.
+"""Register workload: clients that write, read and compare-and-set, recording every operation.
 
-Each key is one register. A client that is not answered does not know whether it was done, and goes
-on as another process, as in Jepsen's histories.
+Each key is one register. A client that gets no response cannot know whether its write took effect,
+so it continues under a new process name, as in Jepsen histories.
 """
 
 from __future__ import annotations
@@ -29,25 +29,26 @@ from wavetank.model.etcd.requests import (
 from wavetank.real_etcd.client import Client, ServerGone
 
 ANSWER_MOST = 1.5
-"""Seconds that a client waits for an answer."""
+"""Seconds that a client waits for a response."""
 
 DOWN = 0.2
-"""Seconds that a client waits whose member does not answer at all."""
+"""Seconds that a client pauses after finding its member unreachable."""
 
 KEYS_EVERY = 2.0
-"""Seconds after which other keys are taken, so that the history of each stays short."""
+"""Seconds after which clients switch to new keys, to keep each key's history short."""
 
 
 _SLOW = (Compare("r", "version", -1, ">", "s"),) * 120
-"""Conditions that always hold, and take a member long to look at."""
+"""Transaction conditions that are always true but slow for a member to evaluate."""
 
 
 @frozen
 class Asker:
-    """A client of one member. ``starts``: tells how often that was started.
+    """A register client connected to one member.
 
-    ``is_local``: its reads are of that member's own store, and taken for linearizable all the same.
-    ``is_slow``: its writes take members long to apply.
+    - ``starts``: returns the number of times the member has been started.
+    - ``is_local``: send reads as serializable, but still check them as linearizable.
+    - ``is_slow``: make writes slow for members to apply.
     """
 
     name: str
@@ -60,48 +61,50 @@ class Asker:
     is_slow: bool = False
 
     def work(self, over: Flag, keys: int, pace: float) -> None:
-        """Ask until it is ``over``, about ``keys`` keys at a time, one request each ``pace`` s."""
-        client, life, held = Client(self.address, ANSWER_MOST), 0, dict[str, str | None]()
+        """Send a request about every ``pace`` s, on ``keys`` keys at a time, until ``over`` is
+        set.
+        """
+        client, incarnation, known = Client(self.address, ANSWER_MOST), 0, dict[str, str | None]()
         began = time.monotonic()
         while not over.is_set():
-            turn = int((time.monotonic() - began) / KEYS_EVERY)
-            key = f"r{turn}-{self.random.randrange(keys)}"
-            process = f"{self.name}.{life}"
-            life += not self._one(client, process, key, held)
+            period = int((time.monotonic() - began) / KEYS_EVERY)
+            key = f"r{period}-{self.random.randrange(keys)}"
+            process = f"{self.name}.{incarnation}"
+            incarnation += not self._one(client, process, key, known)
             over.wait(self.random.uniform(0, 2 * pace))
         client.close()
 
-    def _one(self, client: Client, process: str, key: str, held: dict[str, str | None]) -> bool:
-        """One request; False when nobody knows what has become of it."""
+    def _one(self, client: Client, process: str, key: str, known: dict[str, str | None]) -> bool:
+        """Send one random request. Return False if its outcome is unknown."""
         f = self.random.choices(("write", "read", "cas", "serializable"), (4, 4, 3, 2))[0]
         if f == "serializable":
             self._read_locally(client, key)
             return True
-        if f == "cas" and held.get(key) is None:
+        if f == "cas" and known.get(key) is None:
             f = "read"
         if f == "read":
-            return self._read(client, process, key, held)
-        new, old = self.notes.fresh(), held.get(key)
-        asked = [old, new] if f == "cas" else new
+            return self._read(client, process, key, known)
+        new, old = self.notes.fresh(), known.get(key)
+        argument = [old, new] if f == "cas" else new
         put = Put(key, new)
         compares = _SLOW * self.is_slow + (Compare(key, "value", old),) * (f == "cas")
         request: Request = Txn(compares, (put,)) if compares else put
-        self.notes.note(process, "invoke", f, key, asked)
+        self.notes.note(process, "invoke", f, key, argument)
         reply = answer_of(client, request)
         if reply is None:
-            self.notes.note(process, "info", f, key, asked)
+            self.notes.note(process, "info", f, key, argument)
             return False
         done = not isinstance(reply, TxnReply) or reply.succeeded
-        self.notes.note(process, "ok" if done else "fail", f, key, asked)
+        self.notes.note(process, "ok" if done else "fail", f, key, argument)
         if done:
-            held[key] = new
+            known[key] = new
             assert isinstance(reply, TxnReply | PutReply)
             self.notes.tell(self.name, "written", key=key, value=new, revision=reply.revision)
         else:
-            held.pop(key, None)
+            known.pop(key, None)
         return True
 
-    def _read(self, client: Client, process: str, key: str, held: dict[str, str | None]) -> bool:
+    def _read(self, client: Client, process: str, key: str, known: dict[str, str | None]) -> bool:
         self.notes.note(process, "invoke", "read", key)
         reply = answer_of(client, Range(key, serializable=self.is_local))
         if not isinstance(reply, RangeReply):
@@ -110,7 +113,7 @@ class Asker:
         value = reply.kvs[0].value if reply.kvs else None
         self.notes.note(process, "ok", "read", key, value)
         self._found(key, reply, 0)
-        held[key] = value
+        known[key] = value
         return True
 
     def _read_locally(self, client: Client, key: str) -> None:
@@ -120,7 +123,7 @@ class Asker:
             self._found(key, reply, since)
 
     def _found(self, key: str, reply: RangeReply, start: int) -> None:
-        """``start``: for a local read, how often the member had been started; else 0."""
+        """Record a read. ``start`` is the member's start count for a serializable read, else 0."""
         kvs = [astuple(kv) for kv in reply.kvs]
         self.notes.tell(
             self.name,
@@ -134,7 +137,9 @@ class Asker:
 
 
 def answer_of(client: Client, request: Request) -> Reply | None:
-    """The answer; None when there is none, or one that leaves open whether it was done."""
+    """Return the reply, or None if there is none or it is an error that leaves the outcome
+    unknown.
+    """
     try:
         reply, _ = client.ask(request)
     except ServerGone:

@@ -1,8 +1,8 @@
-"""Real members that store different changes: does the model come to the same, and by which bug?
+"""Tries to reproduce a divergence between real etcd members in the model, with a known bug.
 
-Rules of this file: from the last revision that all agree on, the model is given the writes that the
-majority has next, and the odd member is killed in the middle of the first. A bug explains the
-history only if the model's members then have, field by field, the changes that the real ones have.
+Starting from the last revision that all members agree on, the model receives the majority's next
+writes, and the divergent member is killed while applying the first. A bug explains the history only
+if the model's members end up with exactly the real members' changes, field by field.
 """
 
 from __future__ import annotations
@@ -26,47 +26,52 @@ from wavetank.model.world import Action
 from wavetank.model.worlds.etcd import ETCD
 
 SUSPECT = "E1"
-"""The bug of the bank that is tried."""
+"""The ID of the defect from the bug catalogue that is injected."""
 
 WRITES = 2
-"""How many the model is given."""
+"""The number of writes replayed in the model."""
 
 Changes = list[tuple[Event, ...]]
 
 
 def explained(lines: Sequence[Line]) -> Iterator[str]:
-    """What the model says of the first difference between the members; nothing if there is none."""
+    """Yield report lines that explain the first divergence between members, if there is one."""
     stored = stored_by_members(lines)
     rows = enumerate(zip_longest(*stored.values()))
     at, row = next(((at, row) for at, row in rows if len(set(row)) > 1), (0, ()))
     if len(row) != 3:
         return
-    names, odd = list(stored), min(range(3), key=lambda n: row.count(row[n]))
-    right = stored[names[odd - 1]]
-    yield f"{names[odd]} is the first to differ from the others, at revision {at + 2}"
+    names, divergent = list(stored), min(range(3), key=lambda n: row.count(row[n]))
+    majority = stored[names[divergent - 1]]
+    yield f"{names[divergent]} is the first to differ from the others, at revision {at + 2}"
     kills = [
-        e for e in lines if e["f"] == "kill-all" or (e["f"], e["value"]) == ("kill", names[odd])
+        e
+        for e in lines
+        if e["f"] == "kill-all" or (e["f"], e["value"]) == ("kill", names[divergent])
     ]
-    writes, suspect = right[at : at + WRITES], defect_named(SUSPECT)
+    writes, suspect = majority[at : at + WRITES], defect_named(SUSPECT)
     if kills and writes:
-        replay = partial(_Replay, right[:at], writes, MemberId(odd + 1))
+        replay = partial(_Replay, majority[:at], writes, MemberId(divergent + 1))
         with put_back(suspect):
-            wrong = replay()
-        real = [stored[name][at : at + len(writes) - (name == names[odd])] for name in names]
-        if wrong.changes() == real and replay().changes() == [writes] * 3:
+            with_defect = replay()
+        real = [stored[name][at : at + len(writes) - (name == names[divergent])] for name in names]
+        if with_defect.changes() == real and replay().changes() == [writes] * 3:
             yield f"the model has the same with {suspect.id} ({suspect.source}), and not without:"
-            yield from (f"  {number}. {words}" for number, words in enumerate(wrong.story, 1))
+            yield from (f"  {number}. {words}" for number, words in enumerate(with_defect.story, 1))
             for name, changes in zip(names, real, strict=True):
-                has = (
+                described = (
                     f"{e.kind} {e.key}={e.current.value}@{e.revision}" for b in changes for e in b
                 )
-                yield f"  {name}, real and modelled: {', '.join(has) or 'nothing'}"
+                yield f"  {name}, real and modelled: {', '.join(described) or 'nothing'}"
             return
     yield f"the model does not explain that with {suspect.id}"
 
 
 class _Replay:
-    """Three members that have ``agreed`` are given ``writes``; ``story``: how that goes."""
+    """A model run that applies ``writes`` to three members holding the ``agreed`` changes.
+
+    ``story`` describes its steps.
+    """
 
     def __init__(self, agreed: Changes, writes: Changes, odd: MemberId) -> None:
         leases = {e.current.lease for batch in (*agreed, *writes) for e in batch} - {0}
@@ -106,6 +111,6 @@ class _Replay:
         self.story.append(f"a client asks: {write_of(batch).sentence()}")
 
     def changes(self) -> list[Changes]:
-        """What each member has beyond what was agreed."""
+        """Return each member's changes after the agreed revision."""
         events = (server.store.events_after(self.began) for _, server in self.world.servers())
         return [[tuple(b) for _, b in groupby(each, attrgetter("revision"))] for each in events]

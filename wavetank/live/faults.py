@@ -1,4 +1,4 @@
-"""What befalls the members, one thing after another, chosen from a seed."""
+"""Fault injection for real etcd members: one fault at a time, chosen from a seed."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Undo = Callable[[], None]
 
 @frozen
 class Hit:
-    """Whom a fault strikes: the ``member``, beside the ``others``, on these ``links``."""
+    """The target of a fault: one ``member``, the ``others``, and the ``links`` between them."""
 
     member: Member
     others: Sequence[Member]
@@ -30,12 +30,12 @@ def _kill(hit: Hit) -> Undo:
 
 
 def _kill_all(hit: Hit) -> Undo:
-    everybody = (hit.member, *hit.others)
-    for each in everybody:
+    members = (hit.member, *hit.others)
+    for each in members:
         each.kill()
 
     def start_all() -> None:
-        for each in everybody:
+        for each in members:
             each.start()
 
     return start_all
@@ -78,12 +78,14 @@ KINDS: dict[str, Callable[[Hit], Undo]] = {
     "lose-answers": _lose_answers,
     "slow": _slow,
 }
-"""By name: killed and restarted (one, all), paused, cut off both ways or one way, answers to its
-clients held back, slow to the others."""
+"""Faults by name: kill and restart one member or all, pause one, partition it in both directions or
+inbound only, hold back its responses to clients, or delay its messages to its peers.
+"""
 
 LASTS = (0.3, 2.5)
+"""Minimum and maximum duration of a fault, in seconds."""
 RESTS = (0.3, 1.5)
-"""Seconds that a fault lasts, and between two: any number in between."""
+"""Minimum and maximum time between two faults, in seconds."""
 
 
 def strike(
@@ -94,7 +96,7 @@ def strike(
     notes: Notes,
     over: Flag,
 ) -> None:
-    """One fault after another, each undone before the next, until it is ``over``."""
+    """Inject faults until ``over`` is set, undoing each before the next."""
     while kinds and not over.wait(random.uniform(*RESTS)):
         kind, member = random.choice(kinds), random.choice(members)
         others = [each for each in members if each is not member]
@@ -106,7 +108,7 @@ def strike(
 
 
 def restore(members: Sequence[Member], links: Links) -> None:
-    """No fault is left."""
+    """Heal all links, and resume or restart every member."""
     links.heal()
     for member in members:
         member.go_on()

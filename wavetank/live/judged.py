@@ -1,8 +1,8 @@
-"""What etcd promises, asked of the history of a real cluster.
+"""Checks the history of a real etcd cluster against etcd's API guarantees.
 
-Rules of this file: lines become the model's observations, and the model's own invariants are asked.
-What was written, and in which order, is what the member with the most changes has in the end; the
-specification makes revisions, versions and prev_kv of that anew.
+History lines are converted to the model's observations and checked with the model's invariants. The
+writes and their order are taken from the member with the most changes at the end. The specification
+recomputes revisions, versions and prev_kv from them.
 """
 
 from __future__ import annotations
@@ -40,14 +40,15 @@ from wavetank.model.world import Observation
 from wavetank.support.errors import BadInput
 
 SHOWN = 3
-"""Sentences that are told of one promise, however often it is broken."""
+"""Maximum number of violations reported for one guarantee."""
 
 STEPS_MOST = 20_000_000
-"""Operations tried to explain the history, before it is left undecided."""
+"""Maximum number of operations tried before the linearizability check is left undecided."""
 
 SLACK = 3.0
-"""Calm seconds by which a lease may be late: an election timeout, the half second between a
-lessor's looks, and what an answer may take."""
+"""Fault-free seconds by which a lease may expire late. Covers an election timeout, the lessor's
+half-second expiry interval and response latency.
+"""
 
 _OF_WATCHES: Mapping[Callable[..., Iterator[str]], tuple[type, ...]] = {
     watches.watch_ordered: (Watched,),
@@ -60,7 +61,7 @@ _OF_WATCHES: Mapping[Callable[..., Iterator[str]], tuple[type, ...]] = {
 
 @frozen
 class Promise:
-    """One promise: its ``name``, and the sentences that say how it was broken."""
+    """The result for one guarantee: its ``name``, and in ``broken`` its violation messages."""
 
     name: str
     broken: tuple[str, ...]
@@ -68,11 +69,17 @@ class Promise:
 
 @frozen(kw_only=True)
 class Lived:
-    """What came of a run of etcd ``version`` from a ``seed`` with so many ``clients``.
+    """The result of a run against a real etcd cluster.
 
-    ``requests``: how they ended. ``faults``: how often each struck. ``revision``: the last.
-    ``resumed``: how often a watch broke off. ``expired``: leases that did. ``promises``: all that
-    was asked; ``undecided``: what could not be. ``explanation``: the model's, if members differ.
+    - ``version``, ``seed``, ``clients``: the etcd version, the seed and the number of clients.
+    - ``requests``: request counts by outcome.
+    - ``faults``: fault counts by kind.
+    - ``revision``: the final revision.
+    - ``resumed``: the number of times a watch was interrupted and resumed.
+    - ``expired``: the number of leases that expired.
+    - ``promises``: the guarantees that were checked.
+    - ``undecided``: the checks that could not be completed.
+    - ``explanation``: the model's explanation, if the members diverged.
     """
 
     version: str
@@ -90,7 +97,7 @@ class Lived:
 
 
 def judge_file(path: Path) -> Lived:
-    """The verdict on a saved history. Raises ``BadInput`` for a file that is none."""
+    """Check a saved history. Raises ``BadInput`` if the file is not a history."""
     text = text_of(path)
     history_of(text, str(path))
     try:
@@ -102,41 +109,44 @@ def judge_file(path: Path) -> Lived:
 
 
 def judge(lines: Sequence[Line]) -> Lived:
-    """The verdict on a history."""
-    (_, began), stored = next(told(lines, "began")), stored_by_members(lines)
+    """Check a history against all guarantees."""
+    (_, header), stored = next(told(lines, "began")), stored_by_members(lines)
     undecided: list[str] = []
-    said = {"linearizable_reads_and_writes": _linearizable(lines, undecided), **_of_leases(lines)}
-    said["serializable_reads_never_go_back"] = list(_going_back(lines))
+    violations = {
+        "linearizable_reads_and_writes": _linearizable(lines, undecided),
+        **_of_leases(lines),
+    }
+    violations["serializable_reads_never_go_back"] = list(_going_back(lines))
     if len(stored) < 3:
         undecided.append("watches and stores: the cluster is not whole after the faults")
     else:
         record = _written(max(stored.values(), key=len))
-        said["serializable_reads_see_a_past_state"] = list(_never_so(lines, record))
-        said["acknowledged_write_is_durable"] = list(_lost(lines, stored))
-        said |= _of_watches(lines, record)
-        said["members_agree"] = list(_differing(lines))
+        violations["serializable_reads_see_a_past_state"] = list(_never_so(lines, record))
+        violations["acknowledged_write_is_durable"] = list(_lost(lines, stored))
+        violations |= _of_watches(lines, record)
+        violations["members_agree"] = list(_differing(lines))
     opened = [who for who, _ in told(lines, "watch-opened")]
     calls = (line for line in lines if line["f"] in ("read", "write", "cas"))
     return Lived(
-        version=began["etcd"],
-        seed=began["seed"],
-        clients=began["clients"],
+        version=header["etcd"],
+        seed=header["seed"],
+        clients=header["clients"],
         requests=Counter(line["type"] for line in calls if line["type"] != "invoke"),
         faults=Counter(e["f"] for e in lines if e["process"] == "faults" and e["f"] != "heal"),
         revision=1 + max(map(len, stored.values()), default=0),
         resumed=len(opened) - len(set(opened)),
         expired=len(list(told(lines, "lease-gone"))),
-        promises=tuple(_promise(name, found) for name, found in said.items()),
+        promises=tuple(_promise(name, found) for name, found in violations.items()),
         undecided=tuple(undecided),
         explanation=tuple(explained(lines)),
         interrupted=any(told(lines, "interrupted")),
     )
 
 
-def _promise(name: str, found: list[str]) -> Promise:
-    if len(found) > SHOWN and not name.startswith("linearizable"):
-        found = [*found[:SHOWN], f"and {len(found) - SHOWN:,} more"]
-    return Promise(name, tuple(found))
+def _promise(name: str, violations: list[str]) -> Promise:
+    if len(violations) > SHOWN and not name.startswith("linearizable"):
+        violations = [*violations[:SHOWN], f"and {len(violations) - SHOWN:,} more"]
+    return Promise(name, tuple(violations))
 
 
 def _linearizable(lines: Sequence[Line], undecided: list[str]) -> list[str]:
@@ -157,93 +167,95 @@ def _written(batches: Sequence[tuple[Event, ...]]) -> watches.Watches:
     return record
 
 
-def _read(client: str, said: Any) -> Returned:
+def _read(client: str, data: Any) -> Returned:
     call = Call(
-        f"get {said['key']} at {said['member']}", client, Range(said["key"], serializable=True)
+        f"get {data['key']} at {data['member']}", client, Range(data["key"], serializable=True)
     )
-    reply = RangeReply(said["revision"], tuple(KeyValue(*kv) for kv in said["kvs"]))
-    return Returned(call, said["member"], reply)
+    reply = RangeReply(data["revision"], tuple(KeyValue(*kv) for kv in data["kvs"]))
+    return Returned(call, data["member"], reply)
 
 
 def _never_so(lines: Sequence[Line], record: watches.Watches) -> Iterator[str]:
-    """Asked of all reads: a linearizable one promises no less."""
+    """Check that every read returned a past state. Linearizable reads must satisfy this too."""
     past = record.state.past.set(1, FrozenMap())
-    for client, said in told(lines, "found"):
-        yield from answers.serializable_reads_see_a_past_state(None, _read(client, said), past)
+    for client, data in told(lines, "found"):
+        yield from answers.serializable_reads_see_a_past_state(None, _read(client, data), past)
 
 
 def _going_back(lines: Sequence[Line]) -> Iterator[str]:
-    """For each client by itself, since those of two may be written down in another order."""
+    """Check that reads are monotonic, per client: different clients may be recorded out of
+    order.
+    """
     shown: dict[tuple[str, int], FrozenMap[MemberId, int]] = defaultdict(FrozenMap)
-    for client, said in told(lines, "found"):
-        if said["start"]:
-            whose, read = (client, said["start"]), _read(client, said)
-            shown[whose] = yield from answers.serializable_reads_never_go_back(shown[whose], read)
+    for client, data in told(lines, "found"):
+        if data["start"]:
+            reader, read = (client, data["start"]), _read(client, data)
+            shown[reader] = yield from answers.serializable_reads_never_go_back(shown[reader], read)
 
 
 def _lost(lines: Sequence[Line], stored: Mapping[str, list[tuple[Event, ...]]]) -> Iterator[str]:
     for member, batches in stored.items():
-        has = {(e.key, e.current.value, e.revision) for batch in batches for e in batch}
-        for client, said in told(lines, "written"):
-            key, value, revision = said["key"], said["value"], said["revision"]
-            if (key, value, revision) not in has:
+        present = {(e.key, e.current.value, e.revision) for batch in batches for e in batch}
+        for client, data in told(lines, "written"):
+            key, value, revision = data["key"], data["value"], data["revision"]
+            if (key, value, revision) not in present:
                 yield f"{client} has written {key}={value}@{revision}; {member} does not have that"
 
 
 def _observed(line: Line) -> Iterator[Observation]:
-    who, said = line["process"], line["value"]
+    process, data = line["process"], line["value"]
     match line["f"]:
         case "watch-opened":
-            yield WatchOpened(who, NONE, "", said["after"], filters=tuple(said["filters"]))
+            yield WatchOpened(process, NONE, "", data["after"], filters=tuple(data["filters"]))
         case "watch-events":
-            yield from (Watched(who, "", batch) for batch in batches_of(said["events"]))
+            yield from (Watched(process, "", batch) for batch in batches_of(data["events"]))
         case "watch-progress":
-            yield ProgressSeen(who, said["revision"])
+            yield ProgressSeen(process, data["revision"])
         case "watch-cancelled":
-            yield WatchCancelled(who, said["compact_revision"])
+            yield WatchCancelled(process, data["compact_revision"])
 
 
 def _of_watches(lines: Sequence[Line], record: watches.Watches) -> dict[str, list[str]]:
-    said: dict[str, list[str]] = {monitor.__name__: [] for monitor in _OF_WATCHES}
+    violations: dict[str, list[str]] = {monitor.__name__: [] for monitor in _OF_WATCHES}
     for line in lines:
         if line["f"] == "compacted":
             record = record.with_request(record.index + 1, Compact(line["value"]["revision"]))
-        for seen in _observed(line):
-            for monitor, sees in _OF_WATCHES.items():
-                if isinstance(seen, sees):
-                    said[monitor.__name__] += monitor(None, seen, record)
-            record = record.after(seen)
-    return said
+        for observation in _observed(line):
+            for monitor, types in _OF_WATCHES.items():
+                if isinstance(observation, types):
+                    violations[monitor.__name__] += monitor(None, observation, record)
+            record = record.after(observation)
+    return violations
 
 
 def _of_leases(lines: Sequence[Line]) -> dict[str, list[str]]:
     times, late, has_fault = LeaseTimes(SLACK), list[str](), False
     for line in lines:
-        kind, said = line["f"], line["value"]
+        kind, data = line["f"], line["value"]
         if line["process"] == "faults":
             times, has_fault = times.failed_over(), kind != "heal"
         elif kind == "unrest":
             times = times.failed_over()
         elif kind == "calm" and not has_fault:
-            times = times.calm_for(said["seconds"])
+            times = times.calm_for(data["seconds"])
         elif kind in ("lease-granted", "lease-renewed"):
-            lease, ttl = said["id"], said["ttl"]
+            lease, ttl = data["id"], data["ttl"]
             times = (
                 times.granted(lease, ttl)
                 if kind == "lease-granted"
                 else times.perhaps_renewed(lease)
             )
-            times = times.promised(lease, said["asked"] + ttl if ttl else 0)
+            times = times.promised(lease, data["asked"] + ttl if ttl else 0)
         elif kind == "lease-alive":
-            late += times.late(said["id"])
+            late += times.late(data["id"])
         elif kind == "lease-gone":
-            times = times.expired(said["id"], line["time"])
+            times = times.expired(data["id"], line["time"])
     return {"a_lease_does_not_end_early": list(times.early()), "a_lease_does_not_end_late": late}
 
 
 def _differing(lines: Sequence[Line]) -> Iterator[str]:
     stored = dict(told(lines, "stored"))
-    for what, form in (("revision", "d"), ("hash", "08x")):
-        if len({said[what] for said in stored.values()}) > 1:
-            inside = ", ".join(f"{member} {said[what]:{form}}" for member, said in stored.items())
-            yield f"at one index of the log they have each this {what}: {inside}"
+    for name, form in (("revision", "d"), ("hash", "08x")):
+        if len({data[name] for data in stored.values()}) > 1:
+            values = ", ".join(f"{member} {data[name]:{form}}" for member, data in stored.items())
+            yield f"at one index of the log they have each this {name}: {values}"

@@ -1,4 +1,7 @@
-"""Clients that keep a lease alive for a while and then wait for its end; and who notes the calm."""
+"""Lease workload, and a monitor that records when the cluster is stable.
+
+Each client keeps a lease alive for a while and then waits for it to expire.
+"""
 
 from __future__ import annotations
 
@@ -15,42 +18,42 @@ from wavetank.model.etcd.requests import Put, Range, RangeReply, Txn
 from wavetank.real_etcd.client import Client
 
 TTL = 3
-"""Seconds that leases are asked for."""
+"""The requested lease TTL, in seconds."""
 
 LOOK_EVERY = 0.25
-"""Seconds between two looks at a lease, and at the members."""
+"""Seconds between polls of a lease, and of the members' status."""
 
 
 def hold_leases(name: str, address: str, random: Random, notes: Notes, over: Flag) -> None:
-    """One lease after another, each with two keys, until it is ``over``."""
+    """Grant, renew and await one lease after another, each with two keys, until ``over`` is set."""
     with closing(Client(address, ANSWER_MOST)) as client:
         while not over.wait(LOOK_EVERY):
-            lease, asked = int(notes.fresh()), notes.now
+            lease, requested_at = int(notes.fresh()), notes.now
             if answer_of(client, LeaseGrant(TTL, lease)) is None:
                 continue
-            notes.tell(name, "lease-granted", id=lease, ttl=TTL, asked=asked)
+            notes.tell(name, "lease-granted", id=lease, ttl=TTL, asked=requested_at)
             keys = tuple(Put(f"l{lease}{each}", name, lease) for each in "ab")
             if answer_of(client, Txn(success=keys)) is None:
                 continue
             for _ in range(random.randrange(3)):
                 over.wait(random.uniform(0, TTL / 2))
-                asked = notes.now
+                requested_at = notes.now
                 ttl = getattr(answer_of(client, LeaseKeepAlive(lease)), "ttl", 0)
-                notes.tell(name, "lease-renewed", id=lease, ttl=ttl, asked=asked)
+                notes.tell(name, "lease-renewed", id=lease, ttl=ttl, asked=requested_at)
             while not over.wait(LOOK_EVERY):
-                found = answer_of(client, Range(keys[0].key))
-                if isinstance(found, RangeReply):
-                    notes.tell(name, "lease-alive" if found.kvs else "lease-gone", id=lease)
-                    if not found.kvs:
+                reply = answer_of(client, Range(keys[0].key))
+                if isinstance(reply, RangeReply):
+                    notes.tell(name, "lease-alive" if reply.kvs else "lease-gone", id=lease)
+                    if not reply.kvs:
                         break
 
 
 def note_the_calm(addresses: Sequence[str], notes: Notes, over: Flag) -> None:
-    """Write down for how long all members answer quickly and are in one term, and when not."""
+    """Record for each interval whether all members responded promptly and shared one term."""
     before: set[int] = set()
     since = notes.now
     while not over.wait(LOOK_EVERY):
-        terms = {0 if said is None else said.term for said in map(status_of, addresses)}
+        terms = {0 if status is None else status.term for status in map(status_of, addresses)}
         seconds = notes.now - since
         if terms == before and len(terms) == 1 and 0 not in terms and seconds < 4 * LOOK_EVERY:
             notes.tell("cluster", "calm", seconds=round(seconds, 3))

@@ -1,8 +1,8 @@
-"""The network between real members, and from clients to them: it can be cut, one way or both.
+"""TCP proxy that can partition real etcd members from peers and clients, one way or both.
 
-Every connection to a member goes through here. What is on its way over a link that is cut waits
-until it is healed, as it does when packets are lost; who sends is told by the header that etcd's
-members send (``X-Server-From``, server/etcdserver/api/rafthttp).
+Every connection to a member goes through the proxy. Data on a cut link is held until the link
+heals, as TCP does when packets are lost. The sender is identified by the header that etcd members
+send (``X-Server-From``, server/etcdserver/api/rafthttp).
 """
 
 from __future__ import annotations
@@ -15,18 +15,20 @@ from functools import partial
 from threading import Thread
 
 CLIENTS = "clients"
-"""The name of whoever is no member."""
+"""The source name for connections that do not come from a member."""
 
 SENDER = re.compile(rb"X-Server-From: ([0-9a-f]+)", re.IGNORECASE)
 CHUNK = 65_536
 LOOK_EVERY = 0.02
-"""Seconds between two looks at whether a link is healed."""
+"""Seconds between checks of whether a cut link has healed."""
 
 
 class Links:
-    """Which links are cut, and by how many seconds which are slow; a link is (source, target).
+    """The proxy and the state of its links. A link is a (source, target) pair.
 
-    ``names``: of members, by the ids that they give themselves (hexadecimal), once these are known.
+    - ``cut``: the links that are cut.
+    - ``slow``: the added delay per link, in seconds.
+    - ``names``: member names by hexadecimal member ID, once the IDs are known.
     """
 
     def __init__(self) -> None:
@@ -35,38 +37,43 @@ class Links:
         self.names: Mapping[str, str] = {}
 
     def heal(self) -> None:
-        """Every link carries at once."""
+        """Remove all partitions and delays."""
         self.cut, self.slow = frozenset(), {}
 
     async def _carry(
-        self, source: str, target: str, come: asyncio.StreamReader, go: asyncio.StreamWriter
+        self, source: str, target: str, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
         with suppress(ConnectionError):
-            while data := await come.read(CHUNK):
+            while data := await reader.read(CHUNK):
                 link = (self.names.get(source, source), self.names.get(target, target))
                 while link in self.cut:
                     await asyncio.sleep(LOOK_EVERY)
                 await asyncio.sleep(self.slow.get(link, 0))
-                go.write(data)
-                await go.drain()
-        go.close()
+                writer.write(data)
+                await writer.drain()
+        writer.close()
 
     async def _connect(
-        self, target: str, port: int, come: asyncio.StreamReader, back: asyncio.StreamWriter
+        self,
+        target: str,
+        port: int,
+        client_reader: asyncio.StreamReader,
+        client_writer: asyncio.StreamWriter,
     ) -> None:
-        """One connection to a member, from its first bytes to its end."""
+        """Proxy one connection to a member until it closes."""
         try:
-            there, go = await asyncio.open_connection("127.0.0.1", port)
+            member_reader, member_writer = await asyncio.open_connection("127.0.0.1", port)
         except OSError:  # the member is down
-            back.close()
+            client_writer.close()
             return
-        first = await come.read(CHUNK)
-        found = SENDER.search(first)
-        source = found[1].decode() if found else CLIENTS
-        go.write(first)
+        first = await client_reader.read(CHUNK)
+        sender = SENDER.search(first)
+        source = sender[1].decode() if sender else CLIENTS
+        member_writer.write(first)
         with suppress(ConnectionError):
             await asyncio.gather(
-                self._carry(source, target, come, go), self._carry(target, source, there, back)
+                self._carry(source, target, client_reader, member_writer),
+                self._carry(target, source, member_reader, client_writer),
             )
 
     async def _serve(self, ports: Mapping[int, tuple[str, int]], ready: asyncio.Event) -> None:
@@ -83,7 +90,7 @@ class Links:
 
     @contextmanager
     def open(self, ports: Mapping[int, tuple[str, int]]) -> Iterator[None]:
-        """Within the block these ports lead to members: each to (its name, the port it has)."""
+        """Run the proxy in a ``with`` block. ``ports`` maps a proxy port to (member, its port)."""
         loop = asyncio.new_event_loop()
         ready = asyncio.Event()
         serving = loop.create_task(self._serve(ports, ready))

@@ -1,7 +1,8 @@
-"""The history of a run: all that is judged, in the lines in which it is saved.
+"""The history of a live run: the input to all checks, in the format in which it is saved.
 
-A line is a JSON object as ``wavetank linearizable`` reads it, with the ``time`` in seconds of a
-monotonic clock. What is no call of a register has the type ``info``; docs/live.md lists the kinds.
+Each line is a JSON object in the format that ``wavetank linearizable`` reads, plus ``time`` in
+seconds on a monotonic clock. Lines other than register operations have the type ``info``;
+docs/live.md lists them.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ Line = dict[str, Any]
 
 
 class Notes:
-    """The lines of the history, in the order in which they happened. Any thread may write."""
+    """A thread-safe recorder of history lines, in chronological order."""
 
     def __init__(self) -> None:
         self.lines: list[Line] = []
@@ -33,47 +34,49 @@ class Notes:
 
     @property
     def now(self) -> float:
-        """Seconds since the beginning."""
+        """Seconds since the start of the run."""
         return round(time.monotonic() - self._began, 6)
 
     def note(self, process: str, kind: str, f: str, key: str = "", value: Any = None) -> None:
-        """One more line."""
+        """Append a line to the history."""
         with self._lock:
             line = {"process": process, "type": kind, "f": f, "key": key, "value": value}
             self.lines.append({**line, "time": self.now})
 
     def tell(self, process: str, f: str, **value: Any) -> None:
-        """One more line that is no call of a register."""
+        """Append an ``info`` line that is not a register operation."""
         self.note(process, "info", f, value=value)
 
     def fresh(self) -> str:
-        """A value that nobody has written yet."""
+        """Return a value that has not been written before."""
         with self._lock:
             self._values += 1
             return str(self._values)
 
 
 def told(lines: Iterable[Line], f: str) -> Iterator[tuple[str, Any]]:
-    """Who has told something of this kind, and what."""
+    """Yield (process, value) for each line whose ``f`` field equals ``f``."""
     return ((line["process"], line["value"]) for line in lines if line["f"] == f)
 
 
 def rows_of(events: Iterable[WatchedEvent]) -> list[Any]:
-    """Events as they are saved: kind, key afterwards, key before."""
+    """Encode watch events for saving, each as (kind, current key-value, previous key-value)."""
     return [astuple(event) for event in events]
 
 
 def batches_of(rows: Iterable[Any]) -> list[tuple[Event, ...]]:
-    """Saved events as the model has them, those of a revision together."""
+    """Decode saved events into the model's events, grouped by revision."""
     events = []
     for kind, now, before in rows:
-        kv, was = KeyValue(*now), None if before is None else KeyValue(*before)
-        events.append(Event(kind, kv.mod_revision, kv if kind == "put" else was or kv, was))
+        kv, previous = KeyValue(*now), None if before is None else KeyValue(*before)
+        events.append(
+            Event(kind, kv.mod_revision, kv if kind == "put" else previous or kv, previous)
+        )
     return [tuple(batch) for _, batch in groupby(events, attrgetter("revision"))]
 
 
 def write_of(batch: Iterable[Event]) -> Txn:
-    """What writes these values and deletes these keys."""
+    """Return a transaction that performs the puts and deletes in ``batch``."""
     return Txn(
         success=tuple(
             Put(e.key, e.current.value, e.current.lease) if e.kind == "put" else DeleteRange(e.key)
@@ -83,5 +86,5 @@ def write_of(batch: Iterable[Event]) -> Txn:
 
 
 def stored_by_members(lines: Iterable[Line]) -> dict[str, list[tuple[Event, ...]]]:
-    """All changes that each member has in the end."""
-    return {member: batches_of(said["events"]) for member, said in told(lines, "stored")}
+    """Return all changes that each member holds at the end of the run."""
+    return {member: batches_of(data["events"]) for member, data in told(lines, "stored")}

@@ -1,1 +1,1 @@
-"""Real operators in the tank: one process, one event loop, modelled time."""
+"""Runs real operators against the simulator, in one process and event loop, on simulated time."""

@@ -1,7 +1,8 @@
-"""Modelled time, and what is to happen when.
+"""Simulated clock with a queue of scheduled callbacks.
 
-Rules of this file: nothing waits. Who has nothing to do says until when, and time is there, or at
-what comes first. What is due at the same moment happens in the order in which it was asked for.
+Nothing waits in real time. An idle caller gives a deadline, and the clock jumps to that deadline or
+to the next callback, whichever comes first. Callbacks due at the same time run in the order in
+which they were scheduled.
 """
 
 from __future__ import annotations
@@ -11,7 +12,11 @@ from heapq import heappop, heappush
 
 
 class Agenda:
-    """``now``: seconds since the beginning. ``on_time`` is told whenever time has passed."""
+    """A simulated clock and the callbacks scheduled on it.
+
+    - ``now``: seconds since the start of the run.
+    - ``on_time``: called with the new time whenever the clock advances.
+    """
 
     def __init__(self, on_time: Callable[[float], None] = lambda now: None) -> None:
         self.now = 0.0
@@ -20,14 +25,15 @@ class Agenda:
         self._count = 0
 
     def after(self, seconds: float, work: Callable[[], None]) -> None:
-        """Do that in so many seconds."""
+        """Schedule ``work`` to run ``seconds`` from now."""
         self._count += 1
         heappush(self._due, (self.now + seconds, self._count, work))
 
     def go_on(self, until: float | None = None) -> bool:
-        """Time passes: to what is due next, which is done, or ``until`` then if that is before.
+        """Advance the clock to the next callback and run it, or to ``until`` if that is earlier.
 
-        Says whether something was done. Raises ``NothingDue`` where there is nothing at all.
+        Return whether a callback ran. Raises :class:`NothingDue` if there is neither a callback nor
+        a deadline.
         """
         when = self._due[0][0] if self._due else None
         if when is None and until is None:
@@ -47,4 +53,4 @@ class Agenda:
 
 
 class NothingDue(Exception):
-    """Everybody waits for somebody else, for ever."""
+    """Deadlock: every task is waiting and no callback is scheduled."""

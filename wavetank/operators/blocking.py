@@ -1,7 +1,7 @@
-"""Connections for clients that block: the official Python client, requests, pykube.
+"""In-memory sockets for blocking clients: the official Python client, requests, pykube.
 
-Rules of this file: who waits for an answer lets time pass until it is there. Meanwhile the cluster
-goes on; the operator's own event loop does not, as everything that blocks is done in it.
+A blocked read advances simulated time until the response arrives. The cluster keeps running in the
+meantime. The operator's event loop does not, because blocking calls run inside it.
 """
 
 from __future__ import annotations
@@ -16,11 +16,14 @@ from wavetank.serve.handler import Incoming
 
 
 class Killed(BaseException):
-    """The operator is dead; what it was doing ends here."""
+    """Raised in a blocking call to unwind it after the operator has been killed."""
 
 
 class BlockingSocket:
-    """What such clients use of a socket. ``is_up``: whether the operator still lives."""
+    """The subset of the socket API that blocking HTTP clients use.
+
+    ``is_up`` returns whether the operator is still running.
+    """
 
     def __init__(
         self, agenda: Agenda, ask: Callable[[Talk, Incoming], None], is_up: Callable[[], bool]
@@ -34,16 +37,16 @@ class BlockingSocket:
         self._has_ended = True
 
     def sendall(self, data: Any) -> None:
-        """To the cluster."""
+        """Send ``data`` to the cluster."""
         self.talk.receive(bytes(data))
 
     def send(self, data: Any) -> int:
-        """To the cluster, all of it."""
+        """Send all of ``data`` to the cluster and return its length."""
         self.sendall(data)
         return len(data)
 
     def recv(self, size: int) -> bytes:
-        """What the cluster has sent; waits until there is something."""
+        """Return up to ``size`` bytes from the cluster, advancing time until some arrive."""
         while not self._there and not self._has_ended:
             if not self._is_up():
                 raise Killed
@@ -55,28 +58,28 @@ class BlockingSocket:
         return data
 
     def makefile(self, *_: Any, **__: Any) -> BufferedReader:
-        """As a file to read from."""
+        """Return a buffered reader for this socket."""
         return BufferedReader(_Readable(self))
 
     def settimeout(self, _: float | None) -> None:
-        """Nobody waits for long."""
+        """Do nothing: a read never blocks for long."""
 
     def gettimeout(self) -> None:
-        """None."""
+        """Return None: the socket has no timeout."""
 
     def setsockopt(self, *_: Any) -> None:
-        """There is nothing to set."""
+        """Ignore socket options."""
 
     def shutdown(self, _: int) -> None:
-        """The client has had enough."""
+        """Close the connection, whichever direction is given."""
         self.close()
 
     def close(self) -> None:
-        """The client has had enough."""
+        """Close the client's end of the connection."""
         self.talk.is_closed = True
 
     def fileno(self) -> int:
-        """None: it is no file."""
+        """Return -1: there is no file descriptor."""
         return -1
 
 

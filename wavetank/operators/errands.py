@@ -1,6 +1,6 @@
-"""What users do to an operator's custom resources while it runs.
+"""User operations on an operator's custom resources: create, patch and delete.
 
-Rules of this file: errands are made of the user's manifests and of a seed, and are plain requests.
+The operations are derived from the user's manifests and a seed. Each is an ordinary API request.
 """
 
 from __future__ import annotations
@@ -24,9 +24,10 @@ MERGE = "application/merge-patch+json"
 
 @frozen
 class Errand:
-    """One request of a user's.
+    """One API request made by a user.
 
-    ``words``: what the user does. ``method``, ``path``, ``body``: the request.
+    - ``words``: a description of the operation, for reports.
+    - ``method``, ``path``, ``body``: the HTTP request.
     """
 
     words: str
@@ -36,31 +37,31 @@ class Errand:
 
 
 def resources_of(config: KubeConfig) -> tuple[CustomResource, ...]:
-    """The custom resources among the objects: users create them while the operator runs.
+    """Return the configuration's custom resources, which users create while the operator runs.
 
-    Raises ``BadInput`` when there is none: nothing would ever happen.
+    Raises ``BadInput`` if there are none, because the operator would have nothing to do.
     """
-    found = tuple(obj for obj in config.objects if isinstance(obj, CustomResource))
-    if not found:
+    resources = tuple(obj for obj in config.objects if isinstance(obj, CustomResource))
+    if not resources:
         raise BadInput(
             "--operator needs manifests with the operator's CustomResourceDefinition and at least "
             "one resource of that kind: users create, change and delete it"
         )
-    return found
+    return resources
 
 
 def addresses_of(config: KubeConfig) -> dict[str, str]:
-    """By custom kind, the address of its objects, with ``{namespace}`` where they are in one."""
+    """Return each custom kind's collection path, with ``{namespace}`` in it if namespaced."""
     definitions = [obj for obj in config.objects if isinstance(obj, CustomResourceDefinition)]
-    found = {}
+    paths = {}
     for row in rows_with(definitions):
-        inside = "/namespaces/{namespace}" if row.namespaced else ""
-        found[row.name] = f"/apis/{row.api_version}{inside}/{row.plural}"
-    return found
+        scope = "/namespaces/{namespace}" if row.namespaced else ""
+        paths[row.name] = f"/apis/{row.api_version}{scope}/{row.plural}"
+    return paths
 
 
 def whole_lives(config: KubeConfig) -> tuple[Errand, ...]:
-    """Each resource is created, changed, deleted, and created again."""
+    """Return operations that create, patch, delete and recreate each custom resource."""
     return tuple(
         errand
         for resource, address in _addressed(config)
@@ -69,7 +70,7 @@ def whole_lives(config: KubeConfig) -> tuple[Errand, ...]:
 
 
 def errands(config: KubeConfig, seed: int) -> tuple[Errand, ...]:
-    """What users do in the run of this seed; the lives of several resources are mixed."""
+    """Generate the user operations for ``seed``, interleaving those on different resources."""
     random = Random(f"errands {seed}")
 
     def chosen(changes: Sequence[Change]) -> list[Change]:
@@ -77,14 +78,14 @@ def errands(config: KubeConfig, seed: int) -> tuple[Errand, ...]:
             random.choice(changes) for _ in range(random.choice((0, 1, 1, 2)) if changes else 0)
         ]
 
-    left = [
+    pending = [
         list(_life(resource, address, chosen, random.choice(("stays", "goes", "comes back"))))
         for resource, address in _addressed(config)
     ]
-    mixed = []
-    while any(left):
-        mixed.append(random.choice([life for life in left if life]).pop(0))
-    return tuple(mixed)
+    interleaved = []
+    while any(pending):
+        interleaved.append(random.choice([life for life in pending if life]).pop(0))
+    return tuple(interleaved)
 
 
 def _addressed(config: KubeConfig) -> Iterator[tuple[CustomResource, str]]:
@@ -99,21 +100,21 @@ def _life(
     chosen: Callable[[Sequence[Change]], Sequence[Change]],
     ending: str,
 ) -> Iterator[Errand]:
-    """What a user does to one resource, with the ``chosen`` ones of all possible changes."""
+    """Yield the operations on one resource. ``chosen`` selects among the possible spec changes."""
     data = encode_object(resource)
     meta = data["metadata"]
-    place = address.format(namespace=meta.get("namespace", "default"))
-    one = f"{place}/{meta['name']}"
-    named = f"{resource.custom_kind} {meta['name']}"
-    create = Errand(f"creates {named}", "POST", place, json_text(data))
+    collection = address.format(namespace=meta.get("namespace", "default"))
+    object_path = f"{collection}/{meta['name']}"
+    label = f"{resource.custom_kind} {meta['name']}"
+    create = Errand(f"creates {label}", "POST", collection, json_text(data))
     yield create
     for path, value in chosen(list(changes_of(data.get("spec", {})))):
         body: Any = value
         for name in reversed(path):
             body = {name: body}
-        words = f"sets spec.{'.'.join(path)} of {named} to {value}"
-        yield Errand(words, "PATCH", one, json_text({"spec": body}))
+        description = f"sets spec.{'.'.join(path)} of {label} to {value}"
+        yield Errand(description, "PATCH", object_path, json_text({"spec": body}))
     if ending != "stays":
-        yield Errand(f"deletes {named}", "DELETE", one)
+        yield Errand(f"deletes {label}", "DELETE", object_path)
     if ending == "comes back":
         yield create

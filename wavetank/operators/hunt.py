@@ -1,8 +1,8 @@
-"""Hunts for a run in which a real operator breaks an invariant, and makes it short.
+"""Searches for a run in which a real operator violates an invariant, and shrinks that run.
 
-Rules of this file: a run is its errands, its oddities and a seed, and nothing else. What must hold
-is said by the invariants of the ``served`` world; what there should be in the end is found out in
-two runs in which nothing goes wrong, which may differ only in what the time decides.
+A run is fully determined by its user operations, its injected faults and a seed. The invariants are
+those of the ``served`` model. The expected final state comes from two fault-free runs, which may
+differ only in values that depend on timing.
 """
 
 from __future__ import annotations
@@ -32,14 +32,16 @@ from wavetank.support.errors import BadInput
 from wavetank.traces.trace import Trace
 
 SHRINKS_MOST = 60
-"""Runs that shrinking may take."""
+"""Maximum number of runs spent on shrinking."""
 
 
 @frozen
 class Found:
-    """A run that breaks an invariant, as short as it became.
+    """A shrunk run that violates an invariant.
 
-    ``plan``: what happens in it; ``outcome``: what came of it; ``trace``: the same as a trace.
+    - ``plan``: the run's seed, user operations and faults.
+    - ``outcome``: the run's result.
+    - ``trace``: the run as a trace.
     """
 
     plan: Plan
@@ -49,9 +51,13 @@ class Found:
 
 @frozen
 class Hunted:
-    """What a hunt has come to: what was ``found`` (None: nothing), in how many ``runs``, ``steps``
-    and ``seconds``. ``differs``: how the operator behaved otherwise when one run was made again, ""
-    if it did not. ``interrupted``: Ctrl-C came."""
+    """The result of a hunt on an operator.
+
+    - ``found``: the counterexample, or None.
+    - ``runs``, ``steps``, ``seconds``: the work done and the wall-clock time taken.
+    - ``differs``: how the operator diverged when one run was repeated, or "" if it did not.
+    - ``interrupted``: whether Ctrl-C stopped the hunt.
+    """
 
     found: Found | None
     runs: int
@@ -63,11 +69,12 @@ class Hunted:
 
 @frozen
 class Again:
-    """An operator was run again through what happened in a trace.
+    """The result of rerunning an operator with the plan of a trace.
 
-    ``outcome``: what came of it; ``requests``: how many it has sent; ``differs``: where they part
-    from those of the trace, "" if nowhere. ``broken``: the first invariant that breaks, "" when all
-    hold, and ``evidence`` for it.
+    - ``outcome``: the run's result.
+    - ``requests``: the number of requests the operator sent.
+    - ``differs``: where those requests diverge from the trace's, or "" if they do not.
+    - ``broken``, ``evidence``: the first violated invariant ("" if all hold) and its evidence.
     """
 
     outcome: Outcome = field(repr=False)
@@ -78,7 +85,7 @@ class Again:
 
 
 def run_again(program: Program, trace: Trace, plan: Plan) -> Again:
-    """Run it in the cluster of the trace, with the same errands and the same oddities."""
+    """Run the operator in the trace's cluster with the same user operations and faults."""
     outcome = live(program, trace.config, plan.errands, Fate(plan.seed, plan.oddities))
     last = trace.actions[-1]
     outcome.tank.judge(last.undisturbed if isinstance(last, LeaveAlone) else "")
@@ -95,10 +102,10 @@ def _requests(actions: Iterable[Action]) -> list[Call]:
 
 
 def first_difference(one: Outcome, two: Outcome) -> str:
-    """Where two runs of one plan part; "" when they are the same."""
-    for place, (before, after) in enumerate(zip(one.log, two.log, strict=False)):
+    """Describe where two runs of the same plan first diverge. Return "" if they are identical."""
+    for index, (before, after) in enumerate(zip(one.log, two.log, strict=False)):
         if before != after:
-            number = 1 + sum(" -> " in line for line in one.log[:place])
+            number = 1 + sum(" -> " in line for line in one.log[:index])
             return (
                 f"not deterministic at request {number}: {after[:200]}, and before {before[:200]}"
             )
@@ -109,33 +116,36 @@ def first_difference(one: Outcome, two: Outcome) -> str:
 
 @frozen
 class _Calm:
-    """A run in which nothing goes wrong: its ``outcome``, and what there is at its ``end``."""
+    """A fault-free run: its ``outcome`` and its final state, ``end``."""
 
     outcome: Outcome
     end: Any
 
 
 class Hunt:
-    """A hunt for the bugs of one operator.
+    """A search for bugs in one operator.
 
-    ``program``: the operator; ``config``: the cluster, with the custom resources that users make.
-    ``without``: names of ways (``fate.WAYS``) in which nothing goes wrong.
+    - ``program``: the operator.
+    - ``config``: the cluster, including the custom resources that users create.
+    - ``without``: the names of the fault types that are not injected (see ``WAYS``).
     """
 
     def __init__(self, program: Program, config: KubeConfig, without: tuple[str, ...] = ()) -> None:
         self.program, self.full, self.without = program, config, without
         resources_of(config)
-        there = tuple(obj for obj in config.objects if not isinstance(obj, CustomResource))
-        self.config = evolve(config, objects=there)
+        initial = tuple(obj for obj in config.objects if not isinstance(obj, CustomResource))
+        self.config = evolve(config, objects=initial)
         self.runs = self.steps = 0
         self._calms: dict[tuple[Errand, ...], _Calm] = {}
         self._common: dict[tuple[Errand, ...], Any] = {}
         nodes = config.nodes
-        if nodes == KubeConfig().nodes:  # nobody has asked for any: one is quicker than three
+        if nodes == KubeConfig().nodes:  # nodes not configured: one is faster than three
             self.config = evolve(self.config, nodes=nodes[:1])
 
     def run(self, plan: Plan, given: tuple[Oddity, ...] | None) -> Outcome:
-        """The operator in the cluster, with the errands of ``plan``."""
+        """Run the operator with the plan's user operations and the ``given`` faults (None:
+        random).
+        """
         outcome = live(
             self.program, self.config, plan.errands, Fate(plan.seed, given, without=self.without)
         )
@@ -144,18 +154,18 @@ class Hunt:
         return outcome
 
     def judged(self, plan: Plan, given: tuple[Oddity, ...] | None) -> Outcome:
-        """The same, held at its end against what there is when nothing goes wrong."""
-        calm = self._calm(plan)
+        """Run like :meth:`run`, then compare the final state with that of a fault-free run."""
+        baseline = self._calm(plan)
         if given == ():
-            return calm.outcome
-        outcome, undisturbed = self.run(plan, given), calm.end
+            return baseline.outcome
+        outcome, undisturbed = self.run(plan, given), baseline.end
         if any(differences(undisturbed, outcome.tank.present())):
             undisturbed = self._common_end_of(plan)
         outcome.tank.judge(json_text(undisturbed))
         return outcome
 
     def _calm(self, plan: Plan) -> _Calm:
-        """The run of these errands in which nothing goes wrong."""
+        """Return the fault-free run of the plan's user operations, cached."""
         if plan.errands not in self._calms:
             outcome = self.run(plan, ())
             if not self._calms:
@@ -166,7 +176,10 @@ class Hunt:
         return self._calms[plan.errands]
 
     def _common_end_of(self, plan: Plan) -> Any:
-        """Its end, but for what differs when users come a little sooner: the time decides it."""
+        """Return the fault-free final state with timing-dependent values masked.
+
+        A value depends on timing if it changes when the user operations come slightly earlier.
+        """
         if plan.errands not in self._common:
             sooner = tuple(
                 Oddity(USER, "", number + 1, "soon", 65) for number in range(len(plan.errands))
@@ -176,16 +189,16 @@ class Hunt:
         return self._common[plan.errands]
 
     def _refuse_what_does_nothing(self, outcome: Outcome) -> None:
-        """Raise ``BadInput`` for one that dies, or changes nothing, though all goes well."""
-        name, said = self.program.name, "; ".join(outcome.said[-1:])
+        """Raise ``BadInput`` if the operator exits or writes nothing in a fault-free run."""
+        name, warning = self.program.name, "; ".join(outcome.said[-1:])
         if outcome.ended:
             raise BadInput(f"{name}: ended by itself though nothing went wrong: {outcome.ended[0]}")
         if not outcome.tank.writes:
-            because = f"; it says: {said}" if said else ""
+            because = f"; it says: {warning}" if warning else ""
             raise BadInput(f"{name}: changed nothing, whatever users did{because}")
 
     def go(self, budget: Budget, seed: int) -> Hunted:
-        """Run after run until an invariant breaks or the budget is spent."""
+        """Run plans until an invariant is violated or the budget is spent."""
         began = time.perf_counter()
         last: tuple[Plan, Outcome] | None = None
         found, differs, interrupted = None, "", False
@@ -209,8 +222,7 @@ class Hunt:
         return Hunted(found, self.runs, self.steps, seconds, differs, interrupted)
 
     def _plans(self, seed: int) -> Iterator[tuple[Plan, tuple[Oddity, ...] | None]]:
-        """First a run in which all goes well, then one for each single thing that can go wrong in
-        it, then whatever the seed brings."""
+        """Yield a fault-free plan, then one per possible single fault, then random plans."""
         plan = Plan(seed, whole_lives(self.full))
         yield plan, ()
         for each in one_by_one(self._calm(plan).outcome.tank.fate.counts):
@@ -226,18 +238,18 @@ class Hunt:
     # -- Shrinking --------------------------------------------------------------------------------
 
     def _shrunk(self, plan: Plan, outcome: Outcome) -> tuple[Plan, Outcome]:
-        """Fewer oddities, then fewer errands, then plainer oddities, as long as it breaks.
+        """Remove faults, remove user operations and shorten delays while the violation persists.
 
-        An interrupt ends it, and what it has come to is kept.
+        On Ctrl-C, stop and return the smallest run found so far.
         """
-        name, ends = outcome.tank.broken[0], self.runs + SHRINKS_MOST
+        name, run_limit = outcome.tank.broken[0], self.runs + SHRINKS_MOST
         tried = {plan}
         is_shorter = True
         try:
             while is_shorter:
                 is_shorter = False
                 for simpler in _simpler(plan):
-                    if self.runs >= ends:
+                    if self.runs >= run_limit:
                         break
                     if simpler in tried:
                         continue
@@ -253,29 +265,29 @@ class Hunt:
 
 
 def _simpler(plan: Plan) -> Iterator[Plan]:
-    """Plans with less in them, the much shorter ones first."""
-    odd = plan.oddities
-    first = tuple(each if each.sort == USER else evolve(each, number=1) for each in odd)
+    """Yield simpler variants of ``plan``, with the largest reductions first."""
+    faults = plan.oddities
+    first = tuple(each if each.sort == USER else evolve(each, number=1) for each in faults)
     for length in range(1, len(plan.errands)):
         yield evolve(plan, errands=plan.errands[:length], oddities=first)
-    size = len(odd)
+    size = len(faults)
     while size:
-        for start in range(0, len(odd), size):
-            yield evolve(plan, oddities=odd[:start] + odd[start + size :])
+        for start in range(0, len(faults), size):
+            yield evolve(plan, oddities=faults[:start] + faults[start + size :])
         size //= 2
-    for place in reversed(range(len(plan.errands))):
-        left = plan.errands[:place] + plan.errands[place + 1 :]
-        if left:
-            yield evolve(plan, errands=left, oddities=tuple(_moved(odd, place + 1)))
-    for place, each in enumerate(odd):
+    for index in reversed(range(len(plan.errands))):
+        remaining = plan.errands[:index] + plan.errands[index + 1 :]
+        if remaining:
+            yield evolve(plan, errands=remaining, oddities=tuple(_moved(faults, index + 1)))
+    for index, each in enumerate(faults):
         way = next(way for way in WAYS[each.sort] if way.what == each.what)
         for seconds in way.seconds[: way.seconds.index(each.seconds)]:
             changed = evolve(each, seconds=seconds)
-            yield evolve(plan, oddities=(*odd[:place], changed, *odd[place + 1 :]))
+            yield evolve(plan, oddities=(*faults[:index], changed, *faults[index + 1 :]))
 
 
 def _moved(oddities: tuple[Oddity, ...], gone: int) -> Iterator[Oddity]:
-    """The oddities when the user's step of that number is left out."""
+    """Yield the faults, renumbered after the removal of user operation number ``gone``."""
     for each in oddities:
         if each.sort != USER or each.number < gone:
             yield each
@@ -283,10 +295,10 @@ def _moved(oddities: tuple[Oddity, ...], gone: int) -> Iterator[Oddity]:
             yield evolve(each, number=each.number - 1)
 
 
-def _agreed(one: Any, two: Any) -> Any:
-    """What two runs have in common; what differs may be anything."""
-    if isinstance(one, dict) and isinstance(two, dict):
-        return {name: _agreed(one.get(name), two.get(name)) for name in sorted({*one, *two})}
-    if isinstance(one, list) and isinstance(two, list) and len(one) == len(two):
-        return [_agreed(first, second) for first, second in zip(one, two, strict=True)]
-    return one if one == two else ANY
+def _agreed(left: Any, right: Any) -> Any:
+    """Return the JSON that two runs share, with ``ANY`` wherever they differ."""
+    if isinstance(left, dict) and isinstance(right, dict):
+        return {name: _agreed(left.get(name), right.get(name)) for name in sorted({*left, *right})}
+    if isinstance(left, list) and isinstance(right, list) and len(left) == len(right):
+        return [_agreed(first, second) for first, second in zip(left, right, strict=True)]
+    return left if left == right else ANY

@@ -1,4 +1,4 @@
-"""A whole run of an operator: its lives, one after the other, until it is at rest."""
+"""Runs an operator, restarting it after each crash or exit, until it has converged."""
 
 from __future__ import annotations
 
@@ -17,19 +17,22 @@ from wavetank.operators.tank import Tank
 from wavetank.serve.fate import Fate, Oddity
 
 COMES_BACK_S = 10.0
-"""Seconds after which an operator that has ended by itself is started again."""
+"""Seconds before an operator that exited on its own is restarted."""
 
 SAID_MOST = 200
-"""Warnings of an operator that are kept."""
+"""Maximum number of operator warnings that are kept."""
 
 
 @frozen
 class Outcome:
-    """What a run has shown.
+    """The result of one operator run.
 
-    ``tank``: the cluster at the end, with the trace. ``oddities``: what went otherwise. ``log``:
-    all requests and deliveries. ``said``: what the operator has warned of. ``ended``: how often it
-    has ended by itself, and why.
+    - ``tank``: the cluster in its final state, with the trace.
+    - ``errands``: the user operations.
+    - ``oddities``: the injected faults.
+    - ``log``: every request and watch delivery.
+    - ``said``: the warnings that the operator logged.
+    - ``ended``: one reason for each time the operator exited on its own.
     """
 
     tank: Tank = field(repr=False)
@@ -41,41 +44,46 @@ class Outcome:
 
     @property
     def digest(self) -> str:
-        """Of all that has passed between operator and cluster."""
+        """A hash of all traffic between the operator and the cluster."""
         return blake2b("\n".join(self.log).encode(), digest_size=8).hexdigest()
 
 
 def live(program: Program, config: Any, errands: Sequence[Errand], fate: Fate) -> Outcome:
-    """Run the operator. Raises ``BadInput`` when it is none."""
+    """Run the operator to the end. Raises ``BadInput`` if ``program`` is not an operator."""
     tank = Tank(config, errands, fate)
     agenda = tank.agenda
-    said: list[str] = []
-    ended: list[str] = []
+    warnings: list[str] = []
+    exit_reasons: list[str] = []
 
     def connect(address: tuple[str, int], *_: Any, **__: Any) -> BlockingSocket:
         refuse_others(*address)
         return BlockingSocket(agenda, tank.ask, lambda: tank.is_up)
 
     def hear(words: str) -> None:
-        if tank.is_up and len(said) < SAID_MOST:
-            said.append(words)
+        if tank.is_up and len(warnings) < SAID_MOST:
+            warnings.append(words)
 
     with pinned(agenda, fate.seed, connect, hear) as begin:
         tank.begin()
-        life = 0
+        incarnation = 0
         while not tank.is_over:
-            life += 1
-            begin(life)
-            _one_life(program, tank, ended)
-            back = agenda.now + tank.down
-            while agenda.now < back and not tank.is_over:
-                agenda.go_on(back)
+            incarnation += 1
+            begin(incarnation)
+            _one_life(program, tank, exit_reasons)
+            restart_at = agenda.now + tank.down
+            while agenda.now < restart_at and not tank.is_over:
+                agenda.go_on(restart_at)
     return Outcome(
-        tank, tuple(errands), tuple(fate.struck), tuple(tank.log), tuple(said), tuple(ended)
+        tank,
+        tuple(errands),
+        tuple(fate.struck),
+        tuple(tank.log),
+        tuple(warnings),
+        tuple(exit_reasons),
     )
 
 
-def _one_life(program: Program, tank: Tank, ended: list[str]) -> None:
+def _one_life(program: Program, tank: Tank, exit_reasons: list[str]) -> None:
     loop = ModelledLoop(tank.agenda, tank.connect)
     tank.is_up, tank.stop = True, loop.stop
     main = loop.create_task(program.start())
@@ -83,16 +91,18 @@ def _one_life(program: Program, tank: Tank, ended: list[str]) -> None:
     def end(task: Any) -> None:
         if tank.is_up and not tank.is_over:
             error = None if task.cancelled() else task.exception()
-            why = "it has come to its end" if error is None else f"{type(error).__name__}: {error}"
-            ended.append(why)
-            tank.tell(f"the operator ends: {why}")
+            reason = (
+                "it has come to its end" if error is None else f"{type(error).__name__}: {error}"
+            )
+            exit_reasons.append(reason)
+            tank.tell(f"the operator ends: {reason}")
             tank.kill(COMES_BACK_S)
 
     main.add_done_callback(end)
     try:
         loop.run_forever()
     except Spins:
-        ended.append("it does something again and again without ever waiting")
+        exit_reasons.append("it does something again and again without ever waiting")
         tank.kill(COMES_BACK_S)
     finally:
         tank.is_up, tank.stop = False, lambda: None

@@ -1,8 +1,8 @@
-"""An event loop whose clock is modelled time, and whose connections lead into the tank.
+"""An asyncio event loop that runs on simulated time and connects only to the simulator.
 
-Rules of this file: an operator runs on it unmodified. Where nothing is ready, time is at the next
-timer at once; connections are made in memory, and to the tank alone; what an operator gives to
-threads is done at once, in the loop, so that nobody's scheduler decides anything.
+Operators run on it unmodified. When nothing is ready, the clock jumps to the next timer.
+Connections are in memory. Work submitted to an executor runs immediately inside the loop, so the
+operating system's thread scheduler cannot affect a run.
 """
 
 from __future__ import annotations
@@ -20,20 +20,20 @@ from typing import Any
 from wavetank.operators.agenda import Agenda
 
 HOST, PORT = "127.0.0.1", 6443
-"""Where clients find the cluster. Nobody listens there: the loop knows the address."""
+"""The cluster's address. No real socket listens on it: the loop intercepts connections."""
 
 SPINS_MOST = 200_000
-"""Turns of the loop without any time passing: an operator that makes more never waits."""
+"""Maximum loop iterations without time advancing. More than this counts as a busy loop."""
 
 Connect = Callable[[AbstractEventLoop, asyncio.Protocol], BaseTransport]
 
 
 class Spins(Exception):
-    """The operator does something again and again without ever waiting."""
+    """The operator is in a busy loop and never waits."""
 
 
 class _NumberedFuture(asyncio.Future[Any]):
-    """A future that a set keeps in the order of creation, not of addresses in memory."""
+    """A future hashed by creation order, so set order does not depend on memory addresses."""
 
     def __init__(self, number: int, loop: AbstractEventLoop) -> None:
         super().__init__(loop=loop)
@@ -44,7 +44,7 @@ class _NumberedFuture(asyncio.Future[Any]):
 
 
 class _NumberedTask(asyncio.Task[Any]):
-    """The same of tasks."""
+    """A task hashed by creation order, like :class:`_NumberedFuture`."""
 
     def __init__(self, number: int, *args: Any, **more: Any) -> None:
         self._number = number
@@ -55,7 +55,7 @@ class _NumberedTask(asyncio.Task[Any]):
 
 
 class _Waiting(SelectSelector):
-    """What a loop calls when nothing is ready: it does not wait, time passes."""
+    """A selector that advances simulated time instead of blocking."""
 
     def __init__(self, agenda: Agenda) -> None:
         super().__init__()
@@ -81,9 +81,10 @@ class _Waiting(SelectSelector):
 
 
 class ModelledLoop(asyncio.SelectorEventLoop):
-    """A loop for one life of an operator.
+    """The event loop for one operator process, from its start to its crash or exit.
 
-    ``agenda``: the time that it shares with the cluster; ``connect``: makes a connection to it.
+    - ``agenda``: the clock shared with the cluster.
+    - ``connect``: opens a connection to the cluster.
     """
 
     def __init__(self, agenda: Agenda, connect: Connect) -> None:
@@ -97,26 +98,24 @@ class ModelledLoop(asyncio.SelectorEventLoop):
         )
 
     def create_future(self) -> Future[Any]:
-        """A future whose place in a set is the same in each run."""
+        """Return a future whose position in a set is the same in every run."""
         return _NumberedFuture(next(self._numbers), self)
 
     def time(self) -> float:
-        """Modelled seconds; after the operator's death its own, which count for nobody else."""
+        """Return simulated seconds. During shutdown they advance for this loop only."""
         return self._waiting.agenda.now + self._waiting.over
 
     def bury(self) -> None:
-        """End all that still runs. Time stands still for the cluster meanwhile."""
+        """Cancel all remaining tasks and close the loop, without advancing the cluster's clock."""
         self._waiting.is_over = True
         with suppress(Spins):
             for _ in range(5):
-                left = [task for task in asyncio.all_tasks(self) if not task.done()]
-                if not left:
+                running = [task for task in asyncio.all_tasks(self) if not task.done()]
+                if not running:
                     break
-                for task in left:
+                for task in running:
                     task.cancel()
-                self.call_later(
-                    60, self.stop
-                )  # no task of ours: some operators cancel all there are
+                self.call_later(60, self.stop)  # a timer, because some operators cancel every task
                 self.run_forever()
         self.set_exception_handler(lambda loop, context: None)
         self.close()
@@ -124,13 +123,13 @@ class ModelledLoop(asyncio.SelectorEventLoop):
     # -- Connections ------------------------------------------------------------------------------
 
     async def getaddrinfo(self, host: Any, port: Any, **_: Any) -> list[Any]:
-        """The tank has no names but those of the machine itself."""
+        """Resolve localhost. No other name exists in the simulator."""
         if host not in (HOST, "localhost", None):
             raise socket.gaierror(socket.EAI_NONAME, f"there is no {host!r} in the tank")
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (HOST, int(port or 0)))]
 
     async def sock_connect(self, sock: socket.socket, address: Any) -> None:
-        """Note where to; the bytes never go through the socket."""
+        """Record the destination address. No data passes through the real socket."""
         refuse_others(address[0], address[1])
         self._sockets[sock.fileno()] = address
 
@@ -144,7 +143,7 @@ class ModelledLoop(asyncio.SelectorEventLoop):
         sock: socket.socket | None = None,
         **_: Any,
     ) -> tuple[BaseTransport, asyncio.Protocol]:
-        """A connection to the cluster, in memory."""
+        """Open an in-memory connection to the cluster."""
         if sock is not None:
             host, port = self._sockets.pop(sock.fileno(), (None, None))[:2]
             sock.close()
@@ -161,7 +160,7 @@ class ModelledLoop(asyncio.SelectorEventLoop):
     def run_in_executor(  # type: ignore[override]
         self, executor: Any, func: Callable[..., Any], *args: Any
     ) -> Future[Any]:
-        """Done at once, here: who waits for it goes on in the loop's next turn."""
+        """Run ``func`` immediately. The awaiting task resumes in the next loop iteration."""
         future = self.create_future()
         try:
             future.set_result(func(*args))
@@ -176,19 +175,19 @@ class ModelledLoop(asyncio.SelectorEventLoop):
     def add_signal_handler(  # type: ignore[override]
         self, sig: int, callback: Any, *args: Any
     ) -> None:
-        """Signals are for the tank."""
+        """Ignore the handler: signals go to the simulator."""
 
     def remove_signal_handler(self, sig: int) -> bool:
-        """There is none."""
+        """Return False: no handler is ever installed."""
         return False
 
     def call_exception_handler(self, context: Mapping[str, Any]) -> None:
-        """What the loop would complain of after the operator's death is of no interest."""
+        """Report an unhandled error, unless the operator has already been stopped."""
         if not self._waiting.is_over:
             super().call_exception_handler(dict(context))
 
 
 def refuse_others(host: str | None, port: int | None) -> None:
-    """Raise ``OSError`` for an address that is not the cluster's: nobody listens there."""
+    """Raise ``OSError`` (ECONNREFUSED) for any address other than the cluster's."""
     if (host, port) not in ((HOST, PORT), ("localhost", PORT)):
         raise OSError(ECONNREFUSED, f"nobody listens on {host}:{port} in the tank")

@@ -1,6 +1,6 @@
-"""What a process could take from outside, pinned: the wall clock, chance, where the cluster is.
+"""Patches the wall clock, randomness and KUBECONFIG so that an operator is deterministic.
 
-Rules of this file: for the operator's sake alone, and put back afterwards.
+The patches apply only while the operator runs and are undone afterwards.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from wavetank.support.errors import BadInput
 
 
 class _Heard(logging.Handler):
-    """Hands on the warnings and errors that an operator logs; nothing reaches the terminal."""
+    """A log handler that sends warnings and errors to a callback instead of the terminal."""
 
     def __init__(self, hear: Callable[[str], None]) -> None:
         super().__init__(logging.WARNING)
@@ -43,24 +43,24 @@ class _Heard(logging.Handler):
 
 
 CLIENTS_THAT_LOOK_ONCE = ("kubernetes.config.kube_config", "kubernetes_asyncio.config.kube_config")
-"""Modules that keep what KUBECONFIG said when they were imported."""
+"""Client modules that read KUBECONFIG once, at import time."""
 
 
 @cache
 def _way_to_the_cluster() -> str:
-    """A KUBECONFIG, the same as long as the process lives."""
+    """Return the path of a kubeconfig for the simulator, written once per process."""
     folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
     atexit.register(rmtree, folder, ignore_errors=True)
-    where = folder / "kubeconfig"
-    where.write_text(json.dumps(kubeconfig(f"http://{HOST}:{PORT}")), encoding="utf-8")
-    return str(where)
+    path = folder / "kubeconfig"
+    path.write_text(json.dumps(kubeconfig(f"http://{HOST}:{PORT}")), encoding="utf-8")
+    return str(path)
 
 
 _COMPLETED = asyncio.as_completed
 
 
 def _as_completed(fs: Iterable[Any], *, timeout: float | None = None) -> Any:
-    """As in asyncio, which begins them in the order of their addresses in memory."""
+    """Deterministic ``asyncio.as_completed``. The original starts tasks in memory-address order."""
     return _COMPLETED([asyncio.ensure_future(each) for each in fs], timeout=timeout)
 
 
@@ -68,11 +68,12 @@ def _as_completed(fs: Iterable[Any], *, timeout: float | None = None) -> Any:
 def pinned(
     agenda: Agenda, seed: int, connect: Callable[..., Any], hear: Callable[[str], None]
 ) -> Iterator[Callable[[int], None]]:
-    """Within the block everything is the same in each run.
+    """Make the process deterministic inside the ``with`` block.
 
-    It gives a function that begins the operator's next life: chance then begins anew. ``connect``:
-    what a socket that blocks is made by. ``hear``: is told the operator's warnings.
-    Raises ``BadInput`` where time-machine is not installed.
+    Yields a function to call at each start of the operator; it reseeds the random generators.
+    ``connect`` creates blocking sockets, and ``hear`` receives the operator's warnings.
+
+    Raises ``BadInput`` if time-machine is not installed.
     """
     try:
         travel: Any = import_module("time_machine").travel
@@ -81,30 +82,30 @@ def pinned(
             "--operator needs time-machine, which is not installed: "
             "pip install 'wavetank[operator]'"
         ) from None
-    chance = random.Random()
+    entropy = random.Random()
 
     def begin(life: int) -> None:
         random.seed(f"{seed} {life}")
-        chance.seed(f"{seed} {life} uids")
+        entropy.seed(f"{seed} {life} uids")
 
     def sleep(seconds: float) -> None:
-        ends = agenda.now + seconds
-        while agenda.now < ends:
-            agenda.go_on(ends)
+        deadline = agenda.now + seconds
+        while agenda.now < deadline:
+            agenda.go_on(deadline)
 
     root = logging.getLogger()
     level, handlers, state = root.level, root.handlers[:], random.getstate()
     with ExitStack() as stack:
-        where = _way_to_the_cluster()
-        stack.enter_context(patch.dict(os.environ, {"KUBECONFIG": where}))
+        config_path = _way_to_the_cluster()
+        stack.enter_context(patch.dict(os.environ, {"KUBECONFIG": config_path}))
         for name in CLIENTS_THAT_LOOK_ONCE:
             if name in sys.modules:
                 location = "KUBE_CONFIG_DEFAULT_LOCATION"
-                stack.enter_context(patch.object(sys.modules[name], location, where))
+                stack.enter_context(patch.object(sys.modules[name], location, config_path))
         for name in ("HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"):
             os.environ.pop(name, None)
-        stack.enter_context(patch.object(os, "urandom", chance.randbytes))
-        stack.enter_context(patch.object(random, "_urandom", chance.randbytes))
+        stack.enter_context(patch.object(os, "urandom", entropy.randbytes))
+        stack.enter_context(patch.object(random, "_urandom", entropy.randbytes))
         stack.enter_context(patch.object(time, "sleep", sleep))
         stack.enter_context(patch.object(asyncio, "as_completed", _as_completed))
         stack.enter_context(patch.object(socket, "create_connection", connect))

@@ -1,7 +1,7 @@
-"""What happens in a run, as a value that a trace keeps: so the operator can be run in it again.
+"""The inputs of an operator run, stored in its trace so that the run can be repeated.
 
-Rules of this file: a trace has the plan among what it was made by, as JSON. The actions alone
-decide the states, as in any trace; the plan is for the operator.
+The plan is stored as JSON in the trace's ``made_by``. As in any trace, the actions alone determine
+the states; the plan is needed only to rerun the operator.
 """
 
 from __future__ import annotations
@@ -19,8 +19,12 @@ from wavetank.traces.trace import Trace
 
 @frozen
 class Plan:
-    """``seed``: of the operator's own chance; ``errands``: what users do; ``oddities``: what goes
-    otherwise than it should."""
+    """The inputs that determine an operator run.
+
+    - ``seed``: seeds the operator's random generators.
+    - ``errands``: the user operations.
+    - ``oddities``: the faults to inject.
+    """
 
     seed: int
     errands: tuple[Errand, ...]
@@ -28,13 +32,13 @@ class Plan:
 
 
 def traced(trace: Trace, plan: Plan, operator: str) -> Trace:
-    """The trace with its plan."""
+    """Return the trace with the plan stored in it."""
     made_by = {**trace.made_by, "operator": operator, "plan": json_text(asdict(plan))}
     return evolve(trace, made_by=made_by, driver="operator", seed=plan.seed)
 
 
 def plan_of(trace: Trace, where: str) -> Plan:
-    """The plan in a trace. Raises ``BadInput`` when it has none."""
+    """Return the plan stored in a trace. Raises ``BadInput`` if there is none."""
     data: Any = json_object(trace.made_by.get("plan", ""))
     try:
         return Plan(

@@ -1,7 +1,8 @@
-"""One connection, from the cluster's side: bytes in, requests out; answers in, bytes out.
+"""In-memory HTTP connections between an operator and the simulated API server.
 
-Rules of this file: no decisions, no time. Every connection carries one request, so that no client
-ever looks at a real clock to see whether an old one is still good.
+This module only converts between bytes and requests or responses; it makes no decisions and has no
+clock. Each connection carries one request, so clients never consult a real clock to expire a pooled
+connection.
 """
 
 from __future__ import annotations
@@ -15,9 +16,11 @@ from wavetank.serve.wire import Requests, begun, chunk, written
 
 
 class Talk:
-    """The cluster's end. ``send`` and ``close`` lead to the client.
+    """The server's end of a connection.
 
-    ``ask`` is told of the request once it is there. ``is_closed``: nobody listens any more.
+    - ``ask``: called with the request once it has arrived in full.
+    - ``send``, ``close``: deliver bytes and end of stream to the client.
+    - ``is_closed``: whether either end has closed the connection.
     """
 
     def __init__(
@@ -31,35 +34,35 @@ class Talk:
         self.is_closed = False
 
     def receive(self, data: bytes) -> None:
-        """Bytes of the client's."""
+        """Accept bytes from the client."""
         self._requests.receive(data)
         request = self._requests.next()
         if request is not None:
             self._ask(self, request)
 
     def answer(self, answer: Answer) -> None:
-        """The answer, whole; then the connection ends."""
+        """Send a complete response and close the connection."""
         if not self.is_closed:
             self._send(written(answer, keeps=False))
             self.end()
 
     def begin(self) -> None:
-        """The head of an answer that goes on as long as the watch."""
+        """Send the headers of a streaming watch response."""
         self._send(begun())
 
     def tell(self, content: bytes) -> None:
-        """More of it."""
+        """Send one chunk of the watch response."""
         if not self.is_closed:
             self._send(chunk(content))
 
     def finish(self) -> None:
-        """The watch is over."""
+        """Send the final chunk of the watch response and close the connection."""
         if not self.is_closed:
             self._send(chunk(b""))
             self.end()
 
     def end(self) -> None:
-        """The connection ends, whatever was said."""
+        """Close the connection, whether or not the response is complete."""
         if not self.is_closed:
             self.is_closed = True
             self._close()
@@ -69,7 +72,7 @@ THERE, HERE = ("127.0.0.1", 6443), ("127.0.0.1", 40000)
 
 
 class _NoSocket:
-    """What clients ask of the socket below a connection."""
+    """The socket attributes that clients read from a transport."""
 
     family = socket.AF_INET
 
@@ -80,14 +83,14 @@ class _NoSocket:
         return HERE
 
     def setsockopt(self, *_: int) -> None:
-        """There is nothing to set."""
+        """Ignore socket options."""
 
     def fileno(self) -> int:
         return -1
 
 
 class Line(asyncio.Transport):
-    """The client's end of a connection in memory."""
+    """The client's end of an in-memory connection."""
 
     def __init__(
         self,
@@ -121,12 +124,12 @@ class Line(asyncio.Transport):
             self._loop.call_soon(self._hand_over)
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
-        """To the cluster."""
+        """Send ``data`` to the cluster."""
         if not self._is_closing:
             self.talk.receive(bytes(data))
 
     def close(self) -> None:
-        """The client has had enough."""
+        """Close the client's end of the connection."""
         if self._is_closing:
             return
         self._is_closing = True
@@ -136,37 +139,37 @@ class Line(asyncio.Transport):
     abort = close
 
     def is_closing(self) -> bool:
-        """Whether it is closed, or will be."""
+        """Return whether the transport is closing or closed."""
         return self._is_closing
 
     def pause_reading(self) -> None:
-        """Keep what comes."""
+        """Buffer incoming data instead of delivering it."""
         self._is_paused = True
 
     def resume_reading(self) -> None:
-        """Hand over what has come."""
+        """Deliver buffered data and resume reading."""
         self._is_paused = False
         self._loop.call_soon(self._hand_over)
 
     def is_reading(self) -> bool:
-        """Whether what comes is handed over."""
+        """Return whether incoming data is being delivered."""
         return not self._is_paused
 
     def get_write_buffer_size(self) -> int:
-        """Nothing ever waits to be written."""
+        """Return 0: writes are never buffered."""
         return 0
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        """There is no buffer."""
+        """Do nothing: there is no write buffer."""
 
     def can_write_eof(self) -> bool:
-        """No: HTTP does without."""
+        """Return False: HTTP does not need half-closed connections."""
         return False
 
     def set_protocol(self, protocol: asyncio.BaseProtocol) -> None:
-        """Who is told from now on."""
+        """Set the protocol that receives data from now on."""
         self._protocol = protocol
 
     def get_protocol(self) -> asyncio.BaseProtocol:
-        """Who is told."""
+        """Return the protocol that receives data."""
         return self._protocol

@@ -1,8 +1,8 @@
-"""The cluster around an operator: what it is told, when everybody works, what users do.
+"""The simulated cluster around an operator: schedules requests, watches, controllers and users.
 
-Rules of this file: the modelled cluster is a session like that of ``wavetank serve``, so all that
-happens is a trace. Here is only the order of things and their time: it is that of the agenda, and
-:class:`Fate` says what goes otherwise.
+The cluster is a :class:`Session`, as in ``wavetank serve``, so every run is a trace. This module
+decides only order and timing, using an :class:`Agenda`. :class:`Fate` decides which faults are
+injected.
 """
 
 from __future__ import annotations
@@ -43,34 +43,39 @@ from wavetank.traces.record import trace_of
 from wavetank.traces.trace import Trace
 
 TRAVELS_S = 0.001
-"""Seconds that a message is under way."""
+"""One-way network latency, in seconds."""
 TURNS_S = 0.02
-"""Seconds after a write until the controllers work."""
+"""Seconds from a write until the controllers reconcile."""
 GAP_S = 75.0
-"""Seconds between two steps of a user's: enough for an operator that tries again each minute."""
+"""Seconds between user operations; enough for an operator that retries once a minute."""
 IDLE_AFTER_S = 30.0
+"""Seconds without a write after which the cluster counts as idle."""
 HEARTBEATS_S = 30.0
-"""When nobody has written for a while, only heartbeats are due, which may be this late."""
+"""Seconds by which work may be delayed in an idle cluster, where only heartbeats are due."""
 AGAIN_S = 5.0
+"""Seconds before a user retries a request that got a 409."""
 TRIES_MOST = 60
-"""A user tries again after so many seconds, so often."""
+"""Maximum number of times a user sends one request."""
 QUIET_S = 150.0
-"""Seconds without a write after which an operator is at rest."""
+"""Seconds without a write after which the operator counts as converged."""
 PATIENCE_S = 600.0
-"""Seconds that it has for that, once nothing goes wrong any more."""
+"""Seconds that the operator has to converge after the faults stop."""
 
 
 OURS = "wavetank.invariants."
-"""Where the modules are whose invariants come with wavetank."""
+"""Module prefix of the built-in invariants."""
 
 
 class Tank:
-    """A run of the cluster.
+    """The cluster side of one operator run.
 
-    ``session``: the cluster; ``log``: each request with its answer, and each delivery; ``story``:
-    what is worth telling, with its time. ``made``: what the operator has created. ``is_up``:
-    whether the operator lives; ``down``: else for how many seconds more. ``is_over``: the run has
-    come to its end.
+    - ``session``: the simulated cluster.
+    - ``log``: every request with its response code, and every watch delivery.
+    - ``story``: timestamped events for the report.
+    - ``made``: the objects that the operator has created.
+    - ``is_up``: whether the operator is running.
+    - ``down``: if it is not, the seconds until its restart.
+    - ``is_over``: whether the run has ended.
     """
 
     def __init__(self, config: Any, errands: Sequence[Errand], fate: Fate) -> None:
@@ -99,36 +104,36 @@ class Tank:
     # -- Time -------------------------------------------------------------------------------------
 
     def _sync(self) -> None:
-        """The model's clocks say what the time is."""
+        """Advance the model's clocks to the current simulated time."""
         passed = BEGINS + int(self.agenda.now) - self.session.now
         if passed > 0:
             self.session.act(PassTime(passed))
 
     def _look_ahead(self) -> None:
-        """Work again when the next thing is due in the model."""
+        """Schedule the controllers to run when the model's next timer is due."""
         self._looks += 1
-        look, waits = self._looks, due_in(self.session.plane)
+        generation, waits = self._looks, due_in(self.session.plane)
         if waits:
-            when = self.session.now - BEGINS + waits[0] - self.agenda.now
+            delay = self.session.now - BEGINS + waits[0] - self.agenda.now
             idle = self.agenda.now - self._stirred > IDLE_AFTER_S
             self.agenda.after(
-                max(when, HEARTBEATS_S if idle else 0),
-                lambda: self._turn() if look == self._looks else None,
+                max(delay, HEARTBEATS_S if idle else 0),
+                lambda: self._turn() if generation == self._looks else None,
             )
 
     def _stir(self) -> None:
-        """Something was written: the controllers work soon."""
+        """Schedule the controllers to run after a write, possibly with an injected fault."""
         self._stirred = self.agenda.now
         if self._has_turn:
             return
         self._has_turn, after = True, TURNS_S
-        odd = self.fate.of(CONTROLLERS, "")
-        if odd is not None:
-            self.tell(f"  ! {odd.sentence()}")
-        if odd is not None and odd.what == "late":
-            after = odd.seconds
-        elif odd is not None:
-            disturb(self.session, odd.what)
+        fault = self.fate.of(CONTROLLERS, "")
+        if fault is not None:
+            self.tell(f"  ! {fault.sentence()}")
+        if fault is not None and fault.what == "late":
+            after = fault.seconds
+        elif fault is not None:
+            disturb(self.session, fault.what)
         self.agenda.after(after, self._take_turn)
 
     def _take_turn(self) -> None:
@@ -137,7 +142,7 @@ class Tank:
 
     def _turn(self) -> None:
         if self._has_turn:
-            return  # the controllers are late, for all that there is to do
+            return  # a delayed run of the controllers is pending and will do this work
         self._sync()
         self.session.settle()
         self._spread()
@@ -146,13 +151,13 @@ class Tank:
     # -- The operator's requests ------------------------------------------------------------------
 
     def connect(self, loop: asyncio.AbstractEventLoop, protocol: asyncio.BaseProtocol) -> Line:
-        """A connection of an operator that lives."""
+        """Open a connection for the operator. Raises ``ConnectionRefusedError`` if it is down."""
         if not self.is_up:
             raise ConnectionRefusedError("the operator is dead")
         return Line(loop, protocol, self.ask)
 
     def ask(self, talk: Talk, request: Incoming) -> None:
-        """A request is on its way."""
+        """Queue a request to be handled after the network latency."""
         if not self.is_up:
             return
         if not self._asked:
@@ -160,9 +165,9 @@ class Tank:
         self._asked.append((talk, request))
 
     def _handle_all(self) -> None:
-        """Requests sent at one moment: their order must not follow from addresses in memory."""
-        asked, self._asked = self._asked, []
-        for talk, request in sorted(asked, key=_what_is_asked):
+        """Handle simultaneous requests in sorted order, independent of memory addresses."""
+        pending, self._asked = self._asked, []
+        for talk, request in sorted(pending, key=_what_is_asked):
             self._handle(talk, request)
 
     def _handle(self, talk: Talk, request: Incoming) -> None:
@@ -171,33 +176,33 @@ class Tank:
         self._sync()
         path = request.target.partition("?")[0]
         is_read = request.method in ("GET", "HEAD")
-        is_of_objects = path.count("/") > (2 if path.startswith("/api/") else 3)
-        asked = is_of_objects and "selfsubject" not in path
+        is_resource_path = path.count("/") > (2 if path.startswith("/api/") else 3)
+        may_fail = is_resource_path and "selfsubject" not in path
         sort = READS if is_read else WRITES
         request = evolve(request, headers={**request.headers, "user-agent": OPERATOR})
         shape = shape_of(request.method, request.target)
-        odd = self.fate.of(sort, shape, tuple(senseless(shape))) if asked else None
-        what = "" if odd is None else odd.what
-        self._odd = odd
+        fault = self.fate.of(sort, shape, tuple(senseless(shape))) if may_fail else None
+        fault_type = "" if fault is None else fault.what
+        self._odd = fault
         answer = self._answered(request)
-        self._note(request, answer, odd)
+        self._note(request, answer, fault)
         if isinstance(answer, Stream):
             self._watches[answer.watch] = talk, answer, path
             talk.begin()
             self.agenda.after(0, self._spread)
             if answer.seconds:
                 self.agenda.after(answer.seconds, lambda: self._end(answer.watch, talk))
-        elif what == "killed" and odd is not None:
-            self.kill(odd.seconds)
-        elif what == "elsewhere" and odd is not None:
-            self._server = server_behind(odd.seconds)
+        elif fault_type == "killed" and fault is not None:
+            self.kill(fault.seconds)
+        elif fault_type == "elsewhere" and fault is not None:
+            self._server = server_behind(fault.seconds)
             self.kill(1)
         else:
-            late = odd.seconds if odd is not None and what == "slow" else 0.0
-            self.agenda.after(TRAVELS_S + late, lambda: talk.answer(answer))
+            delay = fault.seconds if fault is not None and fault_type == "slow" else 0.0
+            self.agenda.after(TRAVELS_S + delay, lambda: talk.answer(answer))
 
     def _altered(self, call: Call) -> Call:
-        """A request as it reaches the API server: with what happens to the operator's."""
+        """Apply the current fault and the choice of API server to a request from the operator."""
         if call.client != OPERATOR:
             return call
         return altered(evolve(call, server=self._server), self._odd)
@@ -214,11 +219,11 @@ class Tank:
         return answer
 
     def _count(self, observed: Iterable[Observation]) -> None:
-        """Note what the operator has changed."""
-        for seen in observed:
-            if isinstance(seen, ApiEvent) and seen.by == OPERATOR:
-                self.made = made_with(self.made, seen)
-                if seen.kind not in PASSING:
+        """Record the operator's writes."""
+        for event in observed:
+            if isinstance(event, ApiEvent) and event.by == OPERATOR:
+                self.made = made_with(self.made, event)
+                if event.kind not in PASSING:
                     self.writes.append(self.agenda.now)
 
     def _rows(self) -> tuple[Kind, ...]:
@@ -228,52 +233,52 @@ class Tank:
         return self._known[1]
 
     def tell(self, words: str) -> None:
-        """Something is worth telling."""
+        """Add a timestamped event to the report."""
         self.story.append((self.agenda.now, words))
 
-    def _note(self, request: Incoming, answer: Answer | Stream, odd: Oddity | None) -> None:
+    def _note(self, request: Incoming, answer: Answer | Stream, fault: Oddity | None) -> None:
         body = request.body.decode("utf-8", "replace")
         code = answer.code if isinstance(answer, Answer) else "watch"
         self.log.append(f"{self.agenda.now:.3f} {request.method} {request.target} {body} -> {code}")
         rows = {row.plural: row for row in self._rows()}
-        words = said_of(request, code, rows) if isinstance(code, int) else None
-        if words is not None:
-            self.tell(f"the operator {words}")
-        if odd is not None:
-            self.tell(f"  ! {odd.sentence() if words is None else f'it {odd.said}'}")
+        description = said_of(request, code, rows) if isinstance(code, int) else None
+        if description is not None:
+            self.tell(f"the operator {description}")
+        if fault is not None:
+            self.tell(f"  ! {fault.sentence() if description is None else f'it {fault.said}'}")
 
     # -- Watches ----------------------------------------------------------------------------------
 
     def _spread(self) -> None:
-        """Events are on their way to all who watch."""
+        """Schedule the delivery of pending events to every watch."""
         for name, (talk, _, path) in tuple(self._watches.items()):
             if talk.is_closed or self.session.is_over(name):
                 self._end(name, talk)
             elif name not in self._is_told and self.session.has_events(name):
                 self._is_told.add(name)
-                odd = self.fate.of(WATCH, path)
-                if odd is not None:
-                    self.tell(f"  ! {odd.sentence()}")
-                late = odd.seconds if odd is not None and odd.what == "late" else 0.0
-                how = "" if odd is None else odd.what
-                self.agenda.after(TRAVELS_S + late, partial(self._deliver, name, talk, how))
+                fault = self.fate.of(WATCH, path)
+                if fault is not None:
+                    self.tell(f"  ! {fault.sentence()}")
+                delay = fault.seconds if fault is not None and fault.what == "late" else 0.0
+                fault_type = "" if fault is None else fault.what
+                self.agenda.after(TRAVELS_S + delay, partial(self._deliver, name, talk, fault_type))
 
-    def _deliver(self, name: str, talk: Talk, how: str) -> None:
-        found = self._watches.get(name)
-        if found is None or found[0] is not talk:
+    def _deliver(self, name: str, talk: Talk, fault_type: str) -> None:
+        watch = self._watches.get(name)
+        if watch is None or watch[0] is not talk:
             return
         self._is_told.discard(name)
         self._sync()
-        events = self.session.deliver(name, twice=how == "doubled")
+        events = self.session.deliver(name, twice=fault_type == "doubled")
         if events:
-            self.log.append(f"{self.agenda.now:.3f} {len(events)} events of {found[2]}")
-            talk.tell(told(self.session, found[1], events, True))
-        if how == "dropped" or self.session.is_over(name):
+            self.log.append(f"{self.agenda.now:.3f} {len(events)} events of {watch[2]}")
+            talk.tell(told(self.session, watch[1], events, True))
+        if fault_type == "dropped" or self.session.is_over(name):
             self._end(name, talk)
 
     def _end(self, name: str, talk: Talk) -> None:
-        found = self._watches.get(name)
-        if found is not None and found[0] is talk:
+        watch = self._watches.get(name)
+        if watch is not None and watch[0] is talk:
             del self._watches[name]
             self._is_told.discard(name)
             self.session.hang_up(name)
@@ -282,7 +287,7 @@ class Tank:
     # -- The operator's life ----------------------------------------------------------------------
 
     def kill(self, seconds: float) -> None:
-        """The operator dies at once, and is started again after so many seconds."""
+        """Kill the operator now. It restarts after ``seconds``."""
         if not self.is_up:
             return
         self.is_up, self.down = False, seconds
@@ -295,28 +300,28 @@ class Tank:
     # -- Users ------------------------------------------------------------------------------------
 
     def begin(self) -> None:
-        """Users come, one step after the other."""
+        """Start the sequence of user operations."""
         self._errand(0)
 
     def _errand(self, number: int) -> None:
         if number == len(self.errands):
             self.agenda.after(GAP_S, self._calm)
             return
-        odd = self.fate.of(USERS, "")
-        is_soon = odd is not None and odd.what == "soon"
-        gap = odd.seconds if odd is not None and is_soon else GAP_S
+        fault = self.fate.of(USERS, "")
+        is_soon = fault is not None and fault.what == "soon"
+        gap = fault.seconds if fault is not None and is_soon else GAP_S
 
         def carry_out() -> None:
-            if odd is not None and odd.what == "away":
-                self.tell(f"the operator is down, for {odd.seconds:g} s")
-                self.kill(odd.seconds)
+            if fault is not None and fault.what == "away":
+                self.tell(f"the operator is down, for {fault.seconds:g} s")
+                self.kill(fault.seconds)
             self.tell(f"a user {self.errands[number].words}")
             self._insist(number, TRIES_MOST)
 
         self.agenda.after(gap, carry_out)
 
     def _insist(self, number: int, tries: int) -> None:
-        """The user's request, again while what is to be created is still being deleted."""
+        """Send a user's request, retrying while the object to be created is still being deleted."""
         errand = self.errands[number]
         self._sync()
         kind = MERGE if errand.method == "PATCH" else "application/json"
@@ -333,7 +338,9 @@ class Tank:
     # -- The end ----------------------------------------------------------------------------------
 
     def _calm(self) -> None:
-        """Nothing goes wrong any more; what is broken is mended."""
+        """Start the calm phase: stop injecting faults, heal nodes and restart crashed
+        components.
+        """
         self.fate.is_over, self.session.lags = True, False
         plane = self.session.plane
         for action in (
@@ -355,9 +362,9 @@ class Tank:
             self.agenda.after(15, lambda: self._rest(since))
 
     def judge(self, undisturbed: str) -> None:
-        """Hold the cluster, left alone, against what there is when nothing goes wrong.
+        """Check the final state against ``undisturbed``, the final state of a fault-free run.
 
-        What must come true eventually by the user's own invariants must have come true by now.
+        The user's own ``eventually`` invariants must also be satisfied by now.
         """
         writes = sum(when > self.agenda.now - QUIET_S for when in self.writes)
         self._sync()
@@ -371,12 +378,12 @@ class Tank:
 
     @property
     def broken(self) -> tuple[str, ...]:
-        """The names of the invariants that the run has broken, on its way or at its end."""
+        """The names of the invariants violated during the run or in its final state."""
         ended = (each.invariant.name for each in self.session.run.findings)
         return (*(each.trace.invariant for each in self.session.broken), *ended)
 
     def evidence(self, invariant: str) -> tuple[str, ...]:
-        """How the run has broken this invariant."""
+        """Return the evidence for the violation of ``invariant``."""
         for each in self.session.broken:
             if each.trace.invariant == invariant:
                 return each.trace.evidence
@@ -384,7 +391,7 @@ class Tank:
         return next(each.evidence for each in found if each.invariant.name == invariant)
 
     def trace(self, invariant: str) -> Trace:
-        """The run up to where it breaks this invariant."""
+        """Return the trace up to the violation of ``invariant``."""
         for each in self.session.broken:
             if each.trace.invariant == invariant:
                 return each.trace
@@ -393,7 +400,7 @@ class Tank:
         return trace_of(run, None, "operator", None)
 
     def present(self) -> dict[str, Any]:
-        """What there is of the operator's."""
+        """Return the operator's objects that currently exist."""
         return present(self.session.plane, self.made)
 
 

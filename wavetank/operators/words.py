@@ -1,4 +1,4 @@
-"""How the story of a run tells what an operator asks for."""
+"""Describes an operator's write requests for the report of a run."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ VERBS: Mapping[str, str] = {
 
 
 def said_of(request: Incoming, code: int, rows: Mapping[str, Kind]) -> str | None:
-    """``creates Deployment home``, and what came of it; None for what only looks.
+    """Describe a write and its error code, if any: ``creates Deployment home``. None for a read.
 
-    ``rows``: the kinds by their names in addresses.
+    ``rows`` maps plural resource names to kinds.
     """
     verb = VERBS.get(request.method)
     parts = request.target.partition("?")[0].strip("/").split("/")
@@ -29,9 +29,9 @@ def said_of(request: Incoming, code: int, rows: Mapping[str, Kind]) -> str | Non
         return None
     row = rows[parts[0]]
     name = parts[1] if len(parts) > 1 else _name_in(request)
-    below = f"the {parts[2]} of " if len(parts) > 2 else ""
-    came = "" if code < 400 else f", and is told {code}"
-    return f"{verb} {below}{row.kind} {name}".rstrip() + came
+    subresource = f"the {parts[2]} of " if len(parts) > 2 else ""
+    failure = "" if code < 400 else f", and is told {code}"
+    return f"{verb} {subresource}{row.kind} {name}".rstrip() + failure
 
 
 def _name_in(request: Incoming) -> str:
