@@ -1,4 +1,4 @@
-"""A run: a cluster, clients and watches, faults for a while, then peace, and what is left."""
+"""Runs a live test: starts etcd, applies load and faults, then records the recovered state."""
 
 from __future__ import annotations
 
@@ -27,17 +27,20 @@ from wavetank.real_etcd.client import Client
 from wavetank.real_etcd.server import version_of
 
 PEACE_MOST = 30.0
-"""Seconds that the cluster has to become whole after the last fault."""
+"""Seconds that the cluster has to recover after the last fault."""
 
 
 @frozen
 class Plan:
-    """What to do: for so many ``seconds``, from which ``seed``, with which ``faults``.
+    """The parameters of a live run.
 
-    ``clients`` in all, each with a request every ``pace`` seconds on average, about ``keys`` keys
-    at a time. ``local_reads``: reads are of one member's own store, which promises less than is
-    asked of them then: so one sees what a violation looks like. ``slow_applies``: writes take
-    members long to apply, so that faults strike in the middle of that.
+    - ``seconds``, ``seed``, ``faults``: the duration, the seed and the kinds of fault to inject.
+    - ``clients``: the total number of register clients.
+    - ``keys``: the number of keys in use at a time.
+    - ``pace``: the mean time between one client's requests, in seconds.
+    - ``local_reads``: use serializable reads but check them as linearizable, to demonstrate a
+      violation.
+    - ``slow_applies``: make writes slow to apply, so that faults hit in the middle of an apply.
     """
 
     seconds: float = 20.0
@@ -51,17 +54,19 @@ class Plan:
 
 
 def live(plan: Plan, binary: Path, tell: Callable[[str], None] = lambda _: None) -> list[Line]:
-    """Run the plan; its history. An interrupt ends the faults at once, and is a line of it."""
+    """Run the plan and return its history. Ctrl-C stops the faults at once and is recorded."""
     links, notes, random = Links(), Notes(), Random(plan.seed)
     with three_members(binary, links) as members:
         statuses = {member.name: status_of(member.address) for member in members}
-        links.names = {said.member: name for name, said in statuses.items() if said is not None}
+        links.names = {
+            status.member: name for name, status in statuses.items() if status is not None
+        }
         notes.tell(
             "cluster", "began", etcd=version_of(binary), seed=plan.seed, clients=plan.clients
         )
         watchers = [Watcher(f"the watch at {each.name}", each.address, notes) for each in members]
-        of_deletes = Watcher("the watch of deletes", members[0].address, notes, ("put",))
-        with _threads(Flag(), [watcher.watch for watcher in (*watchers, of_deletes)]):
+        delete_watcher = Watcher("the watch of deletes", members[0].address, notes, ("put",))
+        with _threads(Flag(), [watcher.watch for watcher in (*watchers, delete_watcher)]):
             try:
                 with _threads(Flag(), list(_work(plan, members, links, notes, random))):
                     _wait(
@@ -99,13 +104,13 @@ def _asker(
     plan: Plan, number: int, members: Sequence[Member], notes: Notes, random: Random
 ) -> Asker:
     member = members[number % len(members)]
-    own = Random(random.getrandbits(32))
+    client_random = Random(random.getrandbits(32))
     name, local = f"c{number + 1}", plan.local_reads
     return Asker(
         name,
         member.name,
         member.address,
-        own,
+        client_random,
         notes,
         lambda: member.starts,
         local,
@@ -115,7 +120,7 @@ def _asker(
 
 @contextmanager
 def _threads(over: Flag, work: Sequence[Callable[[Flag], None]]) -> Iterator[None]:
-    """The work is done in threads while the block runs; they are told when it is ``over``."""
+    """Run each function in a thread during the ``with`` block, then set ``over`` and join them."""
     threads = [Thread(target=each, args=(over,), daemon=True) for each in work]
     for thread in threads:
         thread.start()
@@ -135,12 +140,21 @@ def _wait(seconds: float, tell: Callable[[float], None]) -> None:
 
 
 def _peace(members: Sequence[Member], watchers: Sequence[Watcher]) -> list[int] | None:
-    """The members' revisions once all have applied the same and told it; None if they never do."""
+    """Wait until all members have the same applied index and their watches have caught up.
+
+    Return the members' revisions, or None on timeout.
+    """
     until = time.monotonic() + PEACE_MOST
     while time.monotonic() < until:
-        is_still = _without_leases(members[0])
-        statuses = [said for member in members if (said := status_of(member.address))]
-        if is_still and len(statuses) == len(members) and len({s.applied for s in statuses}) == 1:
+        has_no_leases = _without_leases(members[0])
+        statuses = [
+            member_status for member in members if (member_status := status_of(member.address))
+        ]
+        if (
+            has_no_leases
+            and len(statuses) == len(members)
+            and len({s.applied for s in statuses}) == 1
+        ):
             revisions = [status.revision for status in statuses]
             if all(w.revision >= at for w, at in zip(watchers, revisions, strict=True)):
                 return revisions
@@ -149,17 +163,17 @@ def _peace(members: Sequence[Member], watchers: Sequence[Watcher]) -> list[int] 
 
 
 def _without_leases(member: Member) -> bool:
-    """Whether no lease is left that could change the store; those that are, are revoked."""
+    """Revoke all leases. Return True if there were none, so no expiry can change the store."""
     with closing(Client(member.address, ANSWER_MOST)) as client:
         listed = answer_of(client, Range("l")) and answer_of(client, LeaseLeases())
         if not isinstance(listed, LeaseLeasesReply):
             return False
-        ended = [answer_of(client, LeaseRevoke(lease)) for lease in listed.leases]
-    return not ended
+        revoked = [answer_of(client, LeaseRevoke(lease)) for lease in listed.leases]
+    return not revoked
 
 
 def _take_stock(members: Sequence[Member], revisions: Sequence[int], notes: Notes) -> None:
-    """What each member stores; then a compaction, and a watch from before it."""
+    """Record each member's contents, then compact and watch from a compacted revision."""
     common = min(revisions)
     for member, revision in zip(members, revisions, strict=True):
         events, hashed = changes_at(member.address, revision), hash_of(member.address, common)

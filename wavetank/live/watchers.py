@@ -1,4 +1,4 @@
-"""Watches of real members, written down; one that breaks is resumed where it stands."""
+"""Watch workload: records watches on real members and resumes them from their last revision."""
 
 from __future__ import annotations
 
@@ -16,17 +16,20 @@ from wavetank.model.etcd.watch_stream import WatchCreate, WatchedEvent, WatchRes
 from wavetank.real_etcd.client import Client
 
 QUIET = 0.2
-"""Seconds between two looks at whether to go on."""
+"""Seconds between checks of the stop flag."""
 
 PATIENCE = 3.0
-"""Seconds without a word after which the watch is opened anew."""
+"""Seconds without a response after which a watch is reopened."""
 
 
 @define
 class Watcher:
-    """A watch of all keys at the member with this ``address``; ``name``: its process in the notes.
+    """A watch on all keys of one member.
 
-    ``filters``: the kinds of event that it does not want. ``revision``: how far it has come.
+    - ``name``: its process name in the history.
+    - ``address``: the member's address.
+    - ``filters``: the event types to filter out.
+    - ``revision``: the last revision it has seen.
     """
 
     name: str
@@ -36,23 +39,23 @@ class Watcher:
     revision: int = 1
 
     def watch(self, over: Flag) -> None:
-        """Watch until it is ``over``."""
+        """Watch, reopening as needed, until ``over`` is set."""
         while not over.wait(QUIET):
             self.once(over)
 
     def once(self, over: Flag) -> None:
-        """Watch until it is ``over``, or the watch is cancelled or silent."""
-        tell = partial(self.notes.tell, self.name)
-        tell("watch-opened", after=self.revision, filters=self.filters)
+        """Open one watch and record it until it is cancelled, times out or ``over`` is set."""
+        record = partial(self.notes.tell, self.name)
+        record("watch-opened", after=self.revision, filters=self.filters)
         for response in _responses(self.address, self.revision, self.filters, over):
             if response.events:
-                tell("watch-events", events=rows_of(response.events))
+                record("watch-events", events=rows_of(response.events))
                 self.revision = max(self.revision, response.events[-1].kv.mod_revision)
             elif response.canceled:
-                tell("watch-cancelled", compact_revision=response.compact_revision)
+                record("watch-cancelled", compact_revision=response.compact_revision)
                 return
             elif not response.created:
-                tell("watch-progress", revision=response.revision)
+                record("watch-progress", revision=response.revision)
                 self.revision = max(self.revision, response.revision)
 
 
@@ -70,7 +73,7 @@ def _responses(
 
 
 def changes_at(address: str, revision: int) -> list[Any] | None:
-    """All changes that a member has up to its ``revision``, as saved; None if it falls silent."""
+    """Return a member's encoded events up to ``revision``, or None if it stops sending them."""
     events: list[WatchedEvent] = []
     for response in _responses(address, 1, (), Flag()):
         events += response.events

@@ -1,4 +1,4 @@
-"""Reads ordinary Kubernetes manifests and cluster dumps into objects of the model."""
+"""Parses Kubernetes manifests and cluster dumps into the model's API objects."""
 
 from wavetank.manifests.read import Manifests as Manifests
 from wavetank.manifests.read import read_manifests as read_manifests

@@ -1,4 +1,4 @@
-"""What containers do, as the annotations of their pods say it."""
+"""Parses the pod annotations that describe how each container behaves in the simulator."""
 
 from __future__ import annotations
 
@@ -11,22 +11,28 @@ from wavetank.model.api.quantity import NotAQuantity, parse_amount
 from wavetank.model.machines.behaviour import Behaviour
 
 BEHAVIOUR = "behaviour.wavetank.dev/"
-"""With the name of a container: ``opens_after=45 ports=8080,9090 memory=300Mi``."""
+"""Annotation key prefix, followed by a container name.
+
+Example value: ``opens_after=45 ports=8080,9090 memory=300Mi``.
+"""
 
 IN_BYTES = ("memory", "leaks", "disk", "writes")
 
 
 def behaviours_of(pod: Pod) -> dict[str, Behaviour]:
-    """By image. Raises ``ValueError``, which names the annotation and what is expected."""
+    """Return the pod's container behaviours by image.
+
+    Raises ``ValueError`` naming the invalid annotation and the expected form.
+    """
     images = {each.name: each.image for each in (*pod.spec.init_containers, *pod.spec.containers)}
-    found = {}
+    behaviours = {}
     for key, text in pod.metadata.annotations.items():
         if key.startswith(BEHAVIOUR):
             image = images.get(key.removeprefix(BEHAVIOUR))
             if image is None:
                 raise ValueError(f"{key}: no such container; expected one of {', '.join(images)}")
-            found[image] = Behaviour(**dict(_field(key, word) for word in text.split()))
-    return found
+            behaviours[image] = Behaviour(**dict(_field(key, word) for word in text.split()))
+    return behaviours
 
 
 def _field(key: str, word: str) -> tuple[str, Any]:

@@ -1,4 +1,4 @@
-"""What users may change of their custom resources, without knowing what these are for."""
+"""Generates plausible user changes to custom resources, without knowing their semantics."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from wavetank.model.apiserver.custom import custom_causes
 from wavetank.model.apiserver.terms import Terms
 
 Change = tuple[tuple[str, ...], Any]
-"""The path of a field below ``spec``, and another value for it."""
+"""A field path under ``spec`` and a new value for that field."""
 
 VERSIONS_MOST = 6
-"""So many other versions of one custom resource are tried."""
+"""Maximum number of modified versions per custom resource, apart from scaling to zero."""
 
 
 def changes_of(spec: Any, path: tuple[str, ...] = ()) -> Iterator[Change]:
-    """Other values for the fields that are numbers or switches."""
+    """Yield changes that flip a boolean field or move an integer field by one."""
     if isinstance(spec, dict):
         for name, value in spec.items():
             yield from changes_of(value, (*path, name))
@@ -37,7 +37,7 @@ def changes_of(spec: Any, path: tuple[str, ...] = ()) -> Iterator[Change]:
 
 
 def _upgrades(spec: Any, path: tuple[str, ...] = ()) -> Iterator[Change]:
-    """A later version where a field names one, and lists without their last item."""
+    """Yield changes that bump an image, tag or version field, or drop a list's last item."""
     if isinstance(spec, dict):
         for name, value in spec.items():
             yield from _upgrades(value, (*path, name))
@@ -52,7 +52,7 @@ _OF_A_VERSION = re.compile("(image|tag|(?<!api)version)$", re.IGNORECASE)
 
 
 def other_versions(objects: Sequence[KubeObject]) -> Iterator[CustomResource]:
-    """The custom resources as users may change them, where their definition lets them."""
+    """Yield modified versions of the custom resources that their CRDs accept."""
     defined = {
         names: row
         for obj in objects
@@ -75,7 +75,7 @@ def other_versions(objects: Sequence[KubeObject]) -> Iterator[CustomResource]:
 
 
 def _with(spec: Any, path: tuple[str, ...], value: Any) -> Any:
-    """The data with another value at this path."""
+    """Return a copy of ``spec`` with ``value`` at ``path``."""
     if not path:
         return value
     first, *rest = path

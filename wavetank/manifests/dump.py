@@ -1,8 +1,8 @@
-"""The dump of a large cluster, read in seconds: for questions of placement.
+"""Fast reader for dumps of large clusters, keeping the fields that scheduling needs.
 
-Rules of this file: pods that differ only in their names, nodes and times are decoded and validated
-once, and share their parts. Of a pod's status its phase and conditions are kept; of its volumes not
-that of its token. Whatever is wrong is told by the ordinary reader, in its words and with the line.
+Pods that differ only in name, node and timestamps are decoded and validated once and share their
+parts. Only the phase and conditions of a pod's status are kept, and the service account token
+volume is dropped. Invalid objects go to the regular reader, which reports the error and its line.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from wavetank.model.api.schema import openapi
 from wavetank.model.evolve import evolve
 
 LARGE = 200_000
-"""Characters from which on a text is read as a dump."""
+"""Minimum length, in characters, at which a text is read as a dump."""
 
 _OWN_METADATA = frozenset({"name", "uid", "creationTimestamp", "annotations", *UNREAD})
 _MIRROR = "kubernetes.io/config.mirror"
@@ -38,9 +38,9 @@ _MISSPELT = re.compile(r"did you mean '(allocatable|capacity|conditions|phase|st
 
 
 def read_dump(paths: Sequence[str], large: int = LARGE) -> Manifests:
-    """As :func:`read_manifests`, quickly for ``large`` texts. Raises ``BadInput``.
+    """Like :func:`read_manifests`, with a fast path for texts of ``large`` characters or more.
 
-    In those, custom resources are skipped, and ignored fields are not listed.
+    The fast path skips custom resources and does not list ignored fields. Raises ``BadInput``.
     """
     dumps: list[_Dump] = []
 
@@ -53,19 +53,19 @@ def read_dump(paths: Sequence[str], large: int = LARGE) -> Manifests:
             return False
         return bool(dumps[-1].objects or dumps[-1].skipped)
 
-    found = read_manifests(paths, is_read, _does_not_matter)
+    manifests = read_manifests(paths, is_read, _does_not_matter)
     if not dumps:
-        return found
-    objects = (*found.objects, *(obj for dump in dumps for obj in dump.objects))
-    places = (*found.places, *(place for dump in dumps for place in dump.places))
+        return manifests
+    objects = (*manifests.objects, *(obj for dump in dumps for obj in dump.objects))
+    places = (*manifests.places, *(place for dump in dumps for place in dump.places))
     check_names(objects, places)
-    skipped = dict(sum((dump.skipped for dump in dumps), Counter(found.skipped)))
-    files = found.files + len(dumps)
-    return attrs.evolve(found, objects=objects, places=places, skipped=skipped, files=files)
+    skipped = dict(sum((dump.skipped for dump in dumps), Counter(manifests.skipped)))
+    files = manifests.files + len(dumps)
+    return attrs.evolve(manifests, objects=objects, places=places, skipped=skipped, files=files)
 
 
 class _Dump:
-    """The ``objects`` of one text, their ``places``, and the kinds that are ``skipped``."""
+    """One parsed dump: its ``objects``, their ``places`` and the counts of ``skipped`` kinds."""
 
     def __init__(self, name: str, text: str) -> None:
         self.objects: list[Any] = []
@@ -88,7 +88,7 @@ class _Dump:
             self.places += [place] * len(found)
 
     def _as_ever(self, item: Item, place: Place) -> Sequence[Any]:
-        """By the ordinary reader, as if the item stood alone where it stands."""
+        """Parse one item with the regular reader, preserving its document and line numbers."""
         kind = f"{item.data.get('apiVersion')} {item.data.get('kind')}"
         if "kind" not in item.data and not self.objects:
             raise Unusual
@@ -105,41 +105,41 @@ class _Dump:
         return ()
 
     def _pod(self, data: dict[str, Any]) -> Pod:
-        said, spec, status = data["metadata"], dict(data["spec"]), data.get("status")
-        name, uid, node = said["name"], said.get("uid", ""), spec.pop("nodeName", "")
+        metadata, spec, status = data["metadata"], dict(data["spec"]), data.get("status")
+        name, uid, node = metadata["name"], metadata.get("uid", ""), spec.pop("nodeName", "")
         if not (name and type(name) is type(uid) is type(node) is str) or len(data) > 4 + (
             "status" in data
         ):
             raise Unusual
-        meta = {key: value for key, value in said.items() if key not in _OWN_METADATA}
-        if _MIRROR in (said.get("annotations") or ()):
+        meta = {key: value for key, value in metadata.items() if key not in _OWN_METADATA}
+        if _MIRROR in (metadata.get("annotations") or ()):
             meta["annotations"] = {_MIRROR: ""}
         if "volumes" in spec:
             _without_token(spec)
         if node and "affinity" in spec and _is_daemon(meta):
-            spec["affinity"] = {**spec["affinity"], "nodeAffinity": None}  # it names its node
-        of_meta, of_spec = marshal.dumps(meta, 2), marshal.dumps(spec, 2)
-        if of_spec not in self._specs:
+            spec["affinity"] = {**spec["affinity"], "nodeAffinity": None}  # differs per node
+        meta_key, spec_key = marshal.dumps(meta, 2), marshal.dumps(spec, 2)
+        if spec_key not in self._specs:
             whole = {**data, "metadata": {"name": "pod"}, "spec": spec, "status": {}}
-            self._specs[of_spec] = _object(whole).spec
-        if of_meta not in self._metadata:
+            self._specs[spec_key] = _object(whole).spec
+        if meta_key not in self._metadata:
             if any(openapi.check({"metadata": meta}, openapi.struct_of("v1", "Pod") or "")):
                 raise Unusual
-            space = meta.get("namespace") or "default"
-            self._metadata[of_meta] = decode(ObjectMeta, {**meta, "namespace": space})
+            namespace = meta.get("namespace") or "default"
+            self._metadata[meta_key] = decode(ObjectMeta, {**meta, "namespace": namespace})
         return Pod(
-            evolve(self._metadata[of_meta], name=name, uid=uid),
-            evolve(self._specs[of_spec], node_name=node) if node else self._specs[of_spec],
+            evolve(self._metadata[meta_key], name=name, uid=uid),
+            evolve(self._specs[spec_key], node_name=node) if node else self._specs[spec_key],
             self._status({} if status is None else status),
         )
 
-    def _status(self, said: dict[str, Any]) -> PodStatus:
+    def _status(self, status: dict[str, Any]) -> PodStatus:
         kept: dict[str, Any] = {
-            key: said[key] for key in ("phase", "nominatedNodeName") if key in said
+            key: status[key] for key in ("phase", "nominatedNodeName") if key in status
         }
         kept["conditions"] = [
             {"type": each["type"], "status": each["status"]}
-            for each in said.get("conditions") or ()
+            for each in status.get("conditions") or ()
         ]
         key = marshal.dumps(kept, 2)
         if key not in self._statuses:
@@ -148,7 +148,10 @@ class _Dump:
 
 
 def _does_not_matter(cause: Cause) -> bool:
-    """What a server refuses and no scheduler reads: dumps are cut down, or of a newer release."""
+    """Return whether a validation error concerns a field that the scheduler does not read.
+
+    Dumps may be trimmed, or come from a newer Kubernetes release.
+    """
     if cause.reason == UNKNOWN:
         return cause.field.startswith("status.") and not _MISSPELT.search(cause.message)
     return cause.reason == REQUIRED and _NOT_NEEDED.search(cause.field) is not None
@@ -159,7 +162,7 @@ def _is_daemon(meta: dict[str, Any]) -> bool:
 
 
 def _without_token(spec: dict[str, Any]) -> None:
-    """Takes out the volume whose name differs from pod to pod, and its mounts."""
+    """Remove the service account token volume, whose name differs per pod, and its mounts."""
 
     def others(named: Any) -> list[Any]:
         return [each for each in named or () if not each["name"].startswith("kube-api-access")]
@@ -171,7 +174,7 @@ def _without_token(spec: dict[str, Any]) -> None:
 
 
 def _object(data: dict[str, Any]) -> Any:
-    """A built-in object that nothing is wrong with. Raises :class:`Unusual` for any other."""
+    """Decode a valid built-in object. Raises :class:`Unusual` for anything else."""
     version = data["apiVersion"]
     row = find_kind(version, data["kind"], {})
     if row is None or version in row.gone or row.kind == OLD_KIND:

@@ -1,7 +1,8 @@
-"""All that users may do to one custom resource: edit each field of its spec, and make a second.
+"""Generates user edits of a custom resource: a change to each spec field, and a second object.
 
-Rules of this file: the definition allows each edit, and its undoing; what a rule guards that nobody
-can evaluate stays as it is. A text that names an object goes on naming one: a copy.
+The CRD must accept both an edit and its reversal. Fields guarded by a validation rule that cannot
+be evaluated are left unchanged. A string that refers to an object still refers to one after the
+edit, because the object is copied under the new name.
 """
 
 from __future__ import annotations
@@ -28,13 +29,14 @@ from wavetank.support.cel import cel_rules
 from wavetank.support.round_robin import by_turns
 
 EDITS_MOST = 100
-"""Of one object; each field has its first before any has a second."""
+"""Maximum number of edits per object. Every field gets one edit before any gets a second."""
 
 
 class Edits:
-    """Of ``obj``, which stands among ``objects``: its definition, and what it may name.
+    """The possible edits of ``obj``. ``objects`` holds its CRD and the objects it may refer to.
 
-    ``spec``: with the defaults. ``fields``: of that, by path: value and schema.
+    - ``spec``: the object's spec, with defaults applied.
+    - ``fields``: the value and schema of each spec field, by path.
     """
 
     def __init__(self, obj: CustomResource, objects: Sequence[KubeObject]) -> None:
@@ -54,14 +56,15 @@ class Edits:
         ]
 
     def versions(self) -> tuple[CustomResource, ...]:
-        """The object with one field changed, added or left out."""
+        """Return versions of the object that each change, add or remove one field."""
         paths = sorted(self.fields, key=lambda path: self.fields[path][0] is ABSENT)
         return tuple(dict.fromkeys(islice(by_turns(map(self._versions_at, paths)), EDITS_MOST)))
 
     def second(self) -> CustomResource | None:
-        """One of another name, None where the definition allows none.
+        """Return a second object with another name, or None if the CRD does not allow one.
 
-        It differs in all its texts and numbers: two that ask for one host are the users' mistake.
+        All its strings and numbers differ from the original's, because two objects that claim the
+        same host, for example, would be a user error.
         """
         second: CustomResource = _called(self._obj, f"second-{self._obj.metadata.name}")
         if self._is_guarded(self._root) or custom_causes(second, None, self._terms):
@@ -75,7 +78,9 @@ class Edits:
         return second
 
     def named_by(self, versions: Sequence[CustomResource]) -> Iterator[KubeObject]:
-        """The objects that it names, and copies under the names that these versions have."""
+        """Yield the referenced objects, and copies of them under the names that ``versions``
+        use.
+        """
         specs = (thaw(each.spec) for each in versions)
         texts = {v for spec in specs for _, v, _ in fields(spec, {}) if isinstance(v, str)}
         yield from self._named
@@ -87,9 +92,9 @@ class Edits:
 
     def _versions_at(self, path: Path) -> Iterator[CustomResource]:
         value, node = self.fields[path]
-        each_counts = "enum" in node or type(value) is int or node.get("type") == "boolean"
+        tries_all_values = "enum" in node or type(value) is int or node.get("type") == "boolean"
         allowed = (each for other in self._others(path) for each in self._edited(path, other))
-        yield from islice(allowed, None if each_counts else 1)
+        yield from islice(allowed, None if tries_all_values else 1)
         is_set = path and value is not ABSENT
         if is_set and self._is_free(path) and may_go(path, self.fields[path[:-1]][1]):
             yield from self._edited(path, ABSENT)
@@ -101,7 +106,9 @@ class Edits:
             yield from other_values(value, node, name_of(path))
 
     def _far_others(self, path: Path) -> Iterator[Any]:
-        """Two edits away where that is possible, so that no edit of the first comes to the same."""
+        """Yield values two edits away first, so that no edit of the first object collides with
+        them.
+        """
         value, node = self.fields[path]
         near = list(self._others(path))
         if all(each.metadata.name != value for each in self._named):
@@ -110,12 +117,14 @@ class Edits:
         yield from near
 
     def _edited(self, path: Path, value: Any) -> Iterator[CustomResource]:
-        """The object with this value, if that is a change, and one that is allowed both ways."""
+        """Yield the object with this value, if it differs and the update is valid in both
+        directions.
+        """
         old, new = self._obj, self._having(with_value(self.spec, self._node, path, value))
         if not new.spec and self._node.get("required"):
-            return  # an empty spec is written as none, of which nothing is required
-        ways = ((new, old), (old, new))
-        if new != old and not any(custom_causes(*way, self._terms) for way in ways):
+            return  # an empty spec is omitted when encoded, which bypasses required fields
+        updates = ((new, old), (old, new))
+        if new != old and not any(custom_causes(*update, self._terms) for update in updates):
             yield new
 
     def _having(self, spec: Any) -> CustomResource:

@@ -1,4 +1,4 @@
-"""Where manifests come from: files, directories, a pipe."""
+"""Reads manifest text from files, directories and standard input."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ RENDERED_BY = {
     "kustomization.yaml": "kubectl kustomize",
     "kustomization.yml": "kubectl kustomize",
 }
-"""Files that mark a directory of which another program makes the manifests."""
+"""Marker files of Helm charts and kustomizations, and the command that renders each."""
 
 
 def _standard_input() -> str:
@@ -32,7 +32,9 @@ def _standard_input() -> str:
 
 
 def texts_of(path: str) -> Iterator[tuple[str, str]]:
-    """(name, text) of a file, of those in a directory, or of ``-``. Raises ``BadInput``."""
+    """Yield (name, text) for a file, each manifest in a directory, or ``-``. Raises
+    ``BadInput``.
+    """
     if path == "-":
         yield "standard input", _standard_input()
         return
@@ -50,7 +52,7 @@ def texts_of(path: str) -> Iterator[tuple[str, str]]:
 
 
 def how_to_render(paths: Sequence[str]) -> str:
-    """What to do with a chart or a kustomization among the directories, "" where there is none."""
+    """Return a hint on rendering a chart or kustomization found in ``paths``, or "" if none is."""
     for folder in filter(Path.is_dir, map(Path, paths)):
         for name, command in RENDERED_BY.items():
             found = min(folder.rglob(name), key=lambda each: (len(each.parts), each), default=None)

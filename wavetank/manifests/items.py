@@ -1,8 +1,8 @@
-"""A long text cut into its objects, each as plain data, without a tree of the whole.
+"""Fast parser that splits a large JSON or YAML text into objects without a full parse tree.
 
-Rules of this file: it knows JSON, and YAML in blocks as programs write it; for anything else it
-raises :class:`Unusual`, and the ordinary reader has the word. A block of YAML that was met before
-is not parsed again, so data may be shared, and nobody changes it.
+It supports JSON and machine-written block-style YAML. For anything else it raises :class:`Unusual`,
+and the caller falls back to the regular reader. Identical YAML blocks are parsed once, so the
+results may share data and must not be modified.
 """
 
 from __future__ import annotations
@@ -18,11 +18,16 @@ from wavetank.support.errors import BadInput
 
 
 class Unusual(Exception):
-    """The text is not of the forms that are read quickly."""
+    """The input is not in a form that the fast path supports."""
 
 
 class Item(NamedTuple):
-    """An object: its ``data``, its ``text`` as a document by itself, and where that ``starts``."""
+    """One parsed object.
+
+    - ``data``: the object as JSON data.
+    - ``text``: its source, as a standalone document.
+    - ``starts``, ``document``: its character offset and its document number in the input.
+    """
 
     data: Any
     text: str
@@ -49,11 +54,11 @@ UNREAD = frozenset(
         *("hostIP", "hostIPs", "podIP", "podIPs"),
     }
 )
-"""Fields of metadata and status that are long or never the same, and say nothing of placement."""
+"""Metadata and status fields that are large or unique per object, and irrelevant to scheduling."""
 
 
 def items_of_text(text: str) -> Iterator[Item]:
-    """The objects of the text. Raises :class:`Unusual`, possibly after some of them."""
+    """Yield the objects in ``text``. May raise :class:`Unusual` after yielding some."""
     try:
         yield from _of_json(text) if text.startswith("{", _skip(text, 0)) else _Yaml().items(text)
     except (ValueError, RecursionError, BadInput):
@@ -61,7 +66,7 @@ def items_of_text(text: str) -> Iterator[Item]:
 
 
 def _skip(text: str, at: int, mark: str = "") -> int:
-    """Where the text goes on after blanks and the mark."""
+    """Return the offset after any whitespace and ``mark``."""
     blank = _BLANK.match(text, at)
     if blank is None or not text.startswith(mark, blank.end()):
         raise Unusual
@@ -90,7 +95,7 @@ def _of_json(text: str) -> Iterator[Item]:
 
 
 def _of_list(data: dict[str, Any], fields: dict[str, Any]) -> dict[str, Any]:
-    """In the lists of an API server only the list says what its items are."""
+    """Fill in a list item's kind and apiVersion, which the API server sets only on the list."""
     if not data:
         raise Unusual
     if "kind" in data or fields.get("kind") == "List":
@@ -129,9 +134,9 @@ class _Yaml:
         at, dash = listed.end(), f"\n{listed[1]}- "
         while at < ends:
             until = found if (found := text.find(dash, at, ends)) >= 0 else ends
-            own = f"{listed[1]}  {text[at:until]}"
-            data = self._mapping(_TOKEN.sub("kube-api-access", own), len(dash) - 1)
-            yield Item(_of_list(data, fields), own, at, number)
+            item_text = f"{listed[1]}  {text[at:until]}"
+            data = self._mapping(_TOKEN.sub("kube-api-access", item_text), len(dash) - 1)
+            yield Item(_of_list(data, fields), item_text, at, number)
             at = until + len(dash)
 
     def _mapping(self, text: str, indent: int, inside: str = "") -> dict[str, Any]:
@@ -148,9 +153,9 @@ class _Yaml:
         return found
 
     def _field(self, block: str, indent: int, inside: str) -> dict[str, Any]:
-        if said := _FIELD.match(block):
-            key, name, deeper = said.groups()
-            if said.start(1) != indent:
+        if match := _FIELD.match(block):
+            key, name, deeper = match.groups()
+            if match.start(1) != indent:
                 raise Unusual
             if key in UNREAD and inside in ("metadata", "status"):
                 return {}
@@ -161,9 +166,9 @@ class _Yaml:
                 and len(deeper) > indent
                 and key in ("metadata", "spec", "status", "template")
             ):
-                return {key: self._mapping(block[said.start(3) :], len(deeper), key)}
+                return {key: self._mapping(block[match.start(3) :], len(deeper), key)}
             if key == "creationTimestamp" and block.endswith(('Z"', "Z'")):
-                return {key: block[said.end() + 1 : -1]}
+                return {key: block[match.end() + 1 : -1]}
             if key == "conditions" and inside == "status":
                 block = _TIMES.sub(r"\1: null", block)
         if block not in self.met:

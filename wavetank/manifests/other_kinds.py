@@ -1,4 +1,4 @@
-"""Kinds that the model has no row for, and whether pods may come of them."""
+"""Classifies kinds that the model does not support by whether they can lead to pods."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ BUILT_IN = frozenset(
         *("ClusterTrustBundle", "PodSecurityPolicy"),
     }
 )
-"""Kinds of Kubernetes itself that make no pod, and move none."""
+"""Built-in Kubernetes kinds that neither create nor move pods."""
 
 _SETTINGS = (
     *("ServiceMonitor.monitoring.coreos.com", "PodMonitor.monitoring.coreos.com"),
@@ -20,11 +20,13 @@ _SETTINGS = (
     *(".cert-manager.io", ".external-secrets.io", ".networking.istio.io", ".security.istio.io"),
     *(".traefik.io", ".route.openshift.io", "Route.gateway.networking.k8s.io"),
 )
-"""How the names of common custom kinds end that only configure something."""
+"""Name suffixes of common custom kinds that only hold configuration."""
 
 
 def may_bring_pods(kind: str) -> bool:
-    """Whether somebody may make or scale pods for an object of ``Website.example.com``."""
+    """Return whether a controller may create or scale pods for a kind like
+    ``Website.example.com``.
+    """
     name, _, group = kind.partition(".")
     is_built_in = name in BUILT_IN and (not group or group.endswith(".k8s.io"))
     return not is_built_in and not kind.endswith(_SETTINGS)

@@ -1,7 +1,7 @@
-"""Other values for each field of a spec, by its schema and by what it is now.
+"""Proposes alternative values for spec fields, based on their schema and current value.
 
-Rules of this file: values are JSON data, and only proposed; the definition has the last word. A
-text keeps its shape (``1Gi``, ``2Gi``), for schemas seldom say all that is asked of it.
+Values are JSON data and only candidates; CRD validation decides which are accepted. Strings keep
+their format (``1Gi`` becomes ``2Gi``), because schemas rarely state every constraint on them.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from wavetank.model.api.structural.schema import NOTHING_SAID, Node, of_field, o
 from wavetank.model.api.wire import ABSENT
 
 Path = tuple[str | int, ...]
-"""Names of fields and positions in lists."""
+"""A sequence of field names and list indexes."""
 
 WORDS = (
     ("true", "false"),
@@ -29,10 +29,10 @@ WORDS = (
     ("NoSchedule", "PreferNoSchedule", "NoExecute"),
     ("@daily", "@hourly", "@weekly", "@monthly"),
 )
-"""Enums of Kubernetes, which definitions often declare as plain strings."""
+"""Kubernetes enums that CRDs often declare as plain strings."""
 
 UNSET_DEPTH = 2
-"""So many levels of fields are looked at below what a manifest sets."""
+"""Number of levels of unset fields to visit below the fields that a manifest sets."""
 
 _OF_THE_CLUSTER = re.compile("(namespaces?|^kind|apiVersion|apiGroup|^operator|timeZone)$", re.I)
 _NO_GUESS = re.compile("(name|ref|secret|configMap|class|schedule|type|policy|protocol)s?$", re.I)
@@ -42,20 +42,25 @@ _OF_A_MAP = re.compile("(labels|annotations)$", re.I)
 def fields(
     value: Any, node: Node, path: Path = (), depth: int = UNSET_DEPTH
 ) -> Iterator[tuple[Path, Any, Node]]:
-    """The value and all that is in it or could be: path, value (or ``ABSENT``) and schema."""
+    """Yield (path, value or ``ABSENT``, schema) for a value and each field it has or could have."""
     yield path, value, node
     if isinstance(value, list):
         for position, item in enumerate(value):
             yield from fields(item, of_items(node), (*path, position))
     elif depth:
-        there = value if isinstance(value, dict) else {}
-        for name in {**there, **node.get("properties", {})}:
-            inside, left = of_field(node, name) or NOTHING_SAID, depth - (name not in there)
-            yield from fields(there.get(name, ABSENT), inside, (*path, name), left)
+        present = value if isinstance(value, dict) else {}
+        for name in {**present, **node.get("properties", {})}:
+            child, remaining_depth = (
+                of_field(node, name) or NOTHING_SAID,
+                depth - (name not in present),
+            )
+            yield from fields(present.get(name, ABSENT), child, (*path, name), remaining_depth)
 
 
 def with_value(data: Any, node: Node, path: Path, value: Any) -> Any:
-    """The data with this value (or without: ``ABSENT``); structs on the way are made."""
+    """Return ``data`` with ``value`` at ``path``, creating parents. ``ABSENT`` removes the
+    field.
+    """
     if not path:
         return value
     first, rest = path[0], path[1:]
@@ -68,12 +73,12 @@ def with_value(data: Any, node: Node, path: Path, value: Any) -> Any:
 
 
 def name_of(path: Path) -> str:
-    """What the field is called; the item of a list as its list."""
+    """Return the last field name in ``path``. A list item takes the name of its list."""
     return next((each for each in reversed(path) if isinstance(each, str)), "")
 
 
 def may_go(path: Path, parent: Node) -> bool:
-    """Whether it may be left out: of a field that no schema declares nobody knows."""
+    """Return whether the field may be removed. A field with no schema is assumed to be required."""
     last = path[-1]
     if isinstance(last, int):
         return bool(last or of_items(parent))
@@ -81,7 +86,7 @@ def may_go(path: Path, parent: Node) -> bool:
 
 
 def other_values(value: Any, node: Node, name: str) -> Iterator[Any]:
-    """What the field of this name could be instead, the nearest first."""
+    """Yield alternative values for the field ``name``, closest first."""
     if "enum" in node:
         yield from (each for each in node["enum"] if each != value)
     elif _OF_THE_CLUSTER.search(name) and not isinstance(value, bool):
@@ -124,14 +129,14 @@ def _other_texts(text: str) -> Iterator[str]:
 
 
 def _unlike(item: Any, node: Node, name: str) -> Any:
-    """A further item for a list: other in each of its plain fields, for any may be its key."""
+    """Return a new list item that differs in every scalar field, since any may be the list key."""
     if not isinstance(item, dict):
         return next(other_values(item, node, name), item)
     return {key: _unlike(each, of_field(node, key) or {}, key) for key, each in item.items()}
 
 
 def _first_values(node: Node, name: str) -> Iterator[Any]:
-    """For a field that is not set. ``"1"`` is a name, a number and a quantity at once."""
+    """Yield values for an unset field. ``"1"`` is valid as a name, a number and a quantity."""
     yield from node.get("enum", ())
     if "example" in node:
         yield node["example"]
@@ -149,7 +154,7 @@ def _first_values(node: Node, name: str) -> Iterator[Any]:
 
 
 def _least(node: Node) -> dict[str, Any]:
-    """A struct with the fields that it must have, as far as these can be made up."""
+    """Return an object with its required fields, as far as values can be generated for them."""
     return {
         name: value
         for name in node.get("required", ())

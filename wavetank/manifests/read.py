@@ -1,7 +1,7 @@
-"""Files, directories and standard input into the objects that they describe.
+"""Reads manifests from files, directories and standard input into API objects.
 
-Rules of this file: what an object may say is the business of ``model/api``: the published schema,
-the codec, the defaults and the validation of the API server. Here is only where it stands.
+The schema, decoding, defaulting and validation are the API server's, in ``model/api``. This module
+only adds source locations.
 """
 
 from __future__ import annotations
@@ -38,10 +38,10 @@ from wavetank.support.cel import cel_rules
 from wavetank.support.errors import BadInput
 
 Excuse = Callable[[Cause], bool]
-"""Whether something for which an API server refuses an object is let pass."""
+"""A predicate that returns True for a validation error that should be tolerated."""
 
 _LOOKED_INTO = (CustomResourceDefinition, LimitRange, PodDisruptionBudget, ResourceQuota)
-"""Classes of which the API server reads what is carried untyped."""
+"""Classes whose untyped fields the API server reads, so they are not reported as ignored."""
 
 _OF_PODS = re.compile(
     r"\b(volumes|hostNetwork|serviceAccount(Name)?|(priority|runtime)ClassName)$"
@@ -52,29 +52,32 @@ _OF_PODS = re.compile(
     r"|(liveness|readiness)Probe\.(exec|grpc|httpGet|tcpSocket|timeoutSeconds"
     r"|terminationGracePeriodSeconds))$"
 )
-"""Fields that a kubelet, a proxy, the scheduler or admission reads from what is carried untyped."""
+"""Untyped fields that the kubelet, kube-proxy, the scheduler or admission reads."""
 
 _SHARED = (
     *("Namespace", "ServiceAccount", "ConfigMap", "Secret", "CustomResourceDefinition"),
     *("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding", "PriorityClass", "StorageClass"),
 )
-"""Kinds of which several files may each bring the very same object."""
+"""Kinds for which several files may contain an identical object."""
 
 _OF_STORAGE = ("StorageClass", "PersistentVolume", "PersistentVolumeClaim")
-"""The controllers of volumes act on these in a world that begins with one of the first two."""
+"""Kinds that the volume controllers act on if the cluster starts with either of the first two."""
 
 
 @frozen
 class Manifests:
-    """What was read.
+    """The result of reading manifests.
 
-    ``objects``: in the order of the files. ``places``: where each stands, in the same order.
-    ``skipped``: kinds that the model does not know, with their number. ``ignored``: real fields
-    that the model does not look at, with their number. ``files``: how many there were.
-    ``passed_over``: files of a directory that are no manifests, each with the reason. ``sized``:
-    kind and key of what somebody wrote a number of replicas for; not of what a cluster has told.
-    ``promised``: names of Secrets that operators are asked to make. ``stood_in``: how many of the
-    ReplicaSets were written as ReplicationControllers.
+    - ``objects``: the objects, in file order.
+    - ``places``: the source location of each object, in the same order.
+    - ``skipped``: counts of the kinds that the model does not know.
+    - ``ignored``: counts of the valid fields that the model does not use.
+    - ``files``: the number of files read.
+    - ``passed_over``: files in a directory that are not manifests, each with the reason.
+    - ``sized``: kind and key of each object whose author set ``spec.replicas``; dumped objects are
+      excluded.
+    - ``promised``: names of the Secrets that custom resources ask an operator to create.
+    - ``stood_in``: the number of ReplicaSets that were converted from ReplicationControllers.
     """
 
     objects: tuple[KubeObject, ...]
@@ -89,26 +92,26 @@ class Manifests:
     _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 
     def of_kind(self, kind: str) -> tuple[Any, ...]:
-        """The objects of a kind."""
+        """Return the objects of one kind."""
         if kind not in self._by_kind:
             self._by_kind[kind] = tuple(obj for obj in self.objects if obj.kind == kind)
         return self._by_kind[kind]
 
     @property
     def may_make_more_pods(self) -> bool:
-        """Whether there is something of which an operator may make pods that nobody sees here."""
+        """Whether an operator may create pods that these manifests do not show."""
         custom = (obj.kind for obj in self.objects if isinstance(obj, CustomResource))
         return any(map(may_bring_pods, (*self.skipped, *custom)))
 
     @property
     def not_acted_on(self) -> dict[str, int]:
-        """Kinds that are read and stored, and on which nothing in the model acts: their number."""
-        found: dict[str, int] = {}
+        """Counts of the kinds that are read and stored but that nothing in the model acts on."""
+        counts: dict[str, int] = {}
         binds = any(obj.kind in ("StorageClass", "PersistentVolume") for obj in self.objects)
         for obj in self.objects:
             if not (kind_named(obj.kind).acted_on or (binds and obj.kind in _OF_STORAGE)):
-                found[obj.kind] = found.get(obj.kind, 0) + 1
-        return found
+                counts[obj.kind] = counts.get(obj.kind, 0) + 1
+        return counts
 
 
 def read_manifests(
@@ -116,10 +119,10 @@ def read_manifests(
     is_read: Callable[[str, str], bool] | None = None,
     excused: Excuse | None = None,
 ) -> Manifests:
-    """Everything in the files and directories; ``-`` is standard input.
+    """Read all manifests in the given files and directories. ``-`` is standard input.
 
-    ``is_read``: is offered each name and text first, and says whether it has taken it.
-    Raises ``BadInput`` for the first thing that is wrong.
+    ``is_read`` is called first with each name and text, and returns True if it has handled that
+    text. Raises ``BadInput`` for the first error.
     """
     texts: list[tuple[str, str]] = []
     passed_over: list[str] = []
@@ -129,11 +132,11 @@ def read_manifests(
             if is_read is not None and is_read(name, text):
                 taken = True
                 continue
-            why = _no_manifest(text, name) if shipped(Path(path)).is_dir() else None
-            if why is None:
+            reason = _no_manifest(text, name) if shipped(Path(path)).is_dir() else None
+            if reason is None:
                 texts.append((name, text))
             else:
-                passed_over.append(f"{name}: {why}")
+                passed_over.append(f"{name}: {reason}")
     advice = how_to_render(paths)
     try:
         manifests = read_manifests_text(texts, excused)
@@ -143,16 +146,16 @@ def read_manifests(
         raise
     if not manifests.objects and not manifests.skipped and not taken:
         names = ", ".join("standard input" if path == "-" else path for path in paths)
-        why = advice or next(iter(passed_over), "there is nothing in it but comments or blanks")
-        raise BadInput(f"{names}: no manifests: {why}")
+        reason = advice or next(iter(passed_over), "there is nothing in it but comments or blanks")
+        raise BadInput(f"{names}: no manifests: {reason}")
     return evolve(manifests, passed_over=(*passed_over, *filter(None, (advice,))))
 
 
 def read_manifests_text(
     texts: Sequence[tuple[str, str]], excused: Excuse | None = None
 ) -> Manifests:
-    """The same for (name of the file, its text)."""
-    found = [
+    """Read manifests from (file name, text) pairs."""
+    items = [
         (item, place)
         for name, text in texts
         for number, document in documents(text, name)
@@ -163,11 +166,11 @@ def read_manifests_text(
     places: list[Place] = []
     ignored: dict[str, int] = {}
     sized: list[str] = []
-    defined = _definitions(found)
-    kept = dict(each for item, _ in found for each in kept_by(item))
+    defined = _definitions(items)
+    min_replicas = dict(each for item, _ in items for each in kept_by(item))
     stood_in = 0
     first: dict[tuple[str, str], Any] = {}
-    for written, place in found:
+    for written, place in items:
         item = as_replica_set(written)
         stood_in += item is not written
         row = _row_of(item, place, defined)
@@ -178,9 +181,11 @@ def read_manifests_text(
         obj, place = _read(row, item, place, defined, excused)
         known = first.setdefault((obj.kind, key_of(obj)), obj)
         if known is not obj and (obj.kind == "Event" or (obj.kind in _SHARED and known == obj)):
-            continue  # files repeat their Namespace; events are listed in two groups
+            continue  # files may repeat a Namespace; Events are listed in two API groups
         objects.append(
-            _with_at_least(obj, kept.get(f"{obj.kind} {key_of(obj)}", 0)) if kept else obj
+            _with_at_least(obj, min_replicas.get(f"{obj.kind} {key_of(obj)}", 0))
+            if min_replicas
+            else obj
         )
         places.append(place)
         if _says(item, ("spec", "replicas")) and not obj.metadata.uid:
@@ -198,7 +203,7 @@ def read_manifests_text(
         ignored,
         len(texts),
         sized=frozenset(sized),
-        promised=frozenset(name for item, _ in found for name in promised_by(item)),
+        promised=frozenset(name for item, _ in items for name in promised_by(item)),
         stood_in=stood_in,
     )
 
@@ -210,14 +215,14 @@ def _with_at_least(obj: Any, replicas: int) -> Any:
 
 
 def _says(item: Located, path: Sequence[str]) -> bool:
-    """Whether the author wrote the field; what only the server's defaults say is no wish."""
+    """Return whether the manifest sets the field explicitly, as opposed to by server defaulting."""
     if isinstance(item.value, list):
         return any(_says(each, path) for each in item.value)
     if not path:
         return True
     if not isinstance(item.value, dict):
         return False
-    # A key may have dots of its own: those of annotations, of resources.
+    # Annotation keys and resource names may themselves contain dots.
     return any(
         _says(item.value[key], path[end:])
         for end in range(1, len(path) + 1)
@@ -226,9 +231,9 @@ def _says(item: Located, path: Sequence[str]) -> bool:
 
 
 def _no_manifest(text: str, name: str) -> str | None:
-    """Why a file of a directory is no manifest at all, None when it is one (good or bad)."""
+    """Return why a file in a directory is not a manifest, or None if it is one (valid or not)."""
     if "{{" in text and "}}" in text:
-        try:  # rules of alerts and dashboards have such braces too
+        try:  # alerting rules and dashboards also contain double braces
             read_manifests_text([(name, text)])
         except BadInput:
             return "a template, not a manifest"
@@ -242,18 +247,18 @@ def _no_manifest(text: str, name: str) -> str | None:
 
 
 def _items(document: Located, place: Place, path: str = "") -> Iterator[tuple[Located, Place]]:
-    """The objects of a document: itself, or the items of a list, each with its place.
+    """Yield the document, or each item if it is a list, with its location.
 
-    A list has no name: what has one is an object, of a kind like ``AllowList``.
+    Lists have no name, so a named document is an object even if its kind is like ``AllowList``.
     """
     value = document.value
     if not isinstance(value, dict):
-        what = (
+        message = (
             "expected an object"
             if path
             else "expected an object with apiVersion, kind and metadata"
         )
-        raise evolve(place, path=path, line=document.line).error(what)
+        raise evolve(place, path=path, line=document.line).error(message)
     kind, items = _text(value.get("kind")), value.get("items")
     base = kind.removesuffix("List")
     metadata = value.get("metadata")
@@ -265,9 +270,9 @@ def _items(document: Located, place: Place, path: str = "") -> Iterator[tuple[Lo
         raise evolve(place, path="items").error("expected the list of objects")
     for number, item in enumerate(items.value):
         if base and isinstance(item.value, dict) and "kind" not in item.value:
-            said = {"kind": Located(base, item.line), "apiVersion": value.get("apiVersion")}
+            inherited = {"kind": Located(base, item.line), "apiVersion": value.get("apiVersion")}
             item = Located(
-                {**{k: v for k, v in said.items() if v is not None}, **item.value}, item.line
+                {**{k: v for k, v in inherited.items() if v is not None}, **item.value}, item.line
             )
         at = f"{path}.items[{number}]".lstrip(".")
         yield from _items(item, place, at)
@@ -278,26 +283,26 @@ def _text(given: Located | None) -> str:
 
 
 def _qualified(item: Located) -> str:
-    """The kind with its group: ``Website.example.com``."""
+    """Return the kind with its API group: ``Website.example.com``."""
     group, slash, _ = _text(item.value.get("apiVersion")).rpartition("/")
     kind = _text(item.value.get("kind"))
     return f"{kind}.{group}" if slash and "." in group else kind
 
 
 def _definitions(found: Sequence[tuple[Located, Place]]) -> Defined:
-    """The custom kinds that are defined among the manifests."""
+    """Return the custom kinds that CRDs among the manifests define."""
     defined: dict[tuple[str, str], Kind] = {}
     row = KINDS[CustomResourceDefinition.kind]
     for item, place in found:
-        said = (_text(item.value.get("apiVersion")), _text(item.value.get("kind")))
-        if said == (row.api_version, row.kind):
+        type_meta = (_text(item.value.get("apiVersion")), _text(item.value.get("kind")))
+        if type_meta == (row.api_version, row.kind):
             definition, _ = _read(row, item, place, {})
             defined.update(defined_kinds(definition))
     return defined
 
 
 def _row_of(item: Located, place: Place, defined: Defined) -> Kind | None:
-    """The row of the object's kind; None for a kind that the model does not know."""
+    """Return the object's :class:`Kind`, or None if the model does not know the kind."""
     kind, api = item.value.get("kind"), item.value.get("apiVersion")
     if not _text(kind):
         raise place.error("the field kind is missing; expected one like Deployment")
@@ -323,23 +328,23 @@ def _row_of(item: Located, place: Place, defined: Defined) -> Kind | None:
 def _read(
     row: Kind, item: Located, place: Place, defined: Defined, excused: Excuse | None = None
 ) -> tuple[Any, Place]:
-    """The object, with its defaults, as the API server would take it; and its place by name."""
+    """Decode, default and validate an object as the API server would. Also return its location."""
     metadata = item.value.get("metadata")
     name = ""
     if metadata is not None and isinstance(metadata.value, dict):
         name = _text(metadata.value.get("name")) or _text(metadata.value.get("generateName"))
     place = evolve(place, path="", object=f"{row.kind} {name}".strip())
     for path, number in item.not_json():
-        what = f"expected a number that JSON has, found {number.text}"
-        raise _complaint(Cause(path, INVALID, what), item, place)
+        message = f"expected a number that JSON has, found {number.text}"
+        raise _complaint(Cause(path, INVALID, message), item, place)
     data = item.plain()
     struct = openapi.struct_of(_text(item.value["apiVersion"]), row.kind)
     is_dumped = _says(item, ("metadata", "uid")) and _says(item, ("metadata", "resourceVersion"))
-    is_event = is_dumped and row.kind == "Event"  # maybe written by the rules of its other group
+    is_event = is_dumped and row.kind == "Event"  # may follow the other Event group's rules
     if struct is not None and not is_event:
         for cause in openapi.check(data, struct):
             if is_dumped and cause.reason == UNKNOWN and "did you mean" not in cause.message:
-                continue  # a server of another release has written it
+                continue  # written by a different Kubernetes release
             if excused is None or not excused(cause):
                 raise _complaint(cause, item, place)
     if metadata is None or metadata.value is None:
@@ -359,7 +364,7 @@ def _read(
 
 
 def _as_defined(obj: Any, row: Kind, item: Located, place: Place) -> Any:
-    """A custom resource as the server would keep it, held to the schema of its definition."""
+    """Validate a custom resource against its CRD's schema and return it as it would be stored."""
     if row.schema is None:
         return obj
     for path in read(item.plain(), row.schema)[1]:
@@ -367,19 +372,19 @@ def _as_defined(obj: Any, row: Kind, item: Located, place: Place) -> Any:
     obj = as_defined(obj, row)
     terms = Terms(row=row, admission=Admission(rules=None if obj.metadata.uid else cel_rules()))
     for cause in custom_causes(obj, None, terms):
-        if not cause.message.startswith(NO_VALUE):  # that may be the fault of the CEL here
+        if not cause.message.startswith(NO_VALUE):  # may be a limit of our CEL evaluator
             raise _complaint(cause, item, place)
     return obj
 
 
 def _complaint(cause: Cause, item: Located, place: Place) -> BadInput:
-    """The cause, told with the line of its field."""
+    """Return a ``BadInput`` for a validation error, with the line of the offending field."""
     at = evolve(place, path=cause.field, line=item.line_of(cause.field))
     return at.error(cause.message)
 
 
 def check_names(objects: Sequence[Any], places: Sequence[Place]) -> None:
-    """Raises ``BadInput`` for an object that is given twice."""
+    """Raise ``BadInput`` if an object appears twice."""
     seen: dict[tuple[str, str, str], Place] = {}
     for obj, place in zip(objects, places, strict=True):
         meta = obj.metadata

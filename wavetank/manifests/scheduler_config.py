@@ -1,7 +1,7 @@
-"""A KubeSchedulerConfiguration, from its file.
+"""Reads a KubeSchedulerConfiguration file.
 
-Rules of this file: what changes a decision is read or refused; how the process connects, elects
-its leader and how many threads it has is passed over.
+Every setting that affects scheduling decisions is either applied or rejected. Client connection,
+leader election and parallelism settings are ignored.
 """
 
 from __future__ import annotations
@@ -45,21 +45,21 @@ ARGUMENTS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
     "minCandidateNodesPercentage": ("min_candidate_nodes_percentage", int),
     "minCandidateNodesAbsolute": ("min_candidate_nodes_absolute", int),
 }
-"""An argument of a plugin: its field of the profile, and how it is read."""
+"""For each plugin argument, the profile field that it sets and the function that parses it."""
 
 NOT_ROWS = ("PrioritySort", "DynamicResources")
 
 
 def read_scheduler_config(path: Path) -> SchedulerConfig:
-    """The configuration in the file. Raises ``BadInput`` with the profile that is wrong."""
-    said = [document.plain() for _, document in documents(read_text(path), str(path))]
-    if len(said) != 1 or not isinstance(said[0], dict) or said[0].get("kind") != KIND:
+    """Read the configuration from a file. Raises ``BadInput`` naming the invalid profile."""
+    parsed = [document.plain() for _, document in documents(read_text(path), str(path))]
+    if len(parsed) != 1 or not isinstance(parsed[0], dict) or parsed[0].get("kind") != KIND:
         raise BadInput(f"{path}: expected one object of the kind {KIND}")
-    return scheduler_config_of(said[0], str(path))
+    return scheduler_config_of(parsed[0], str(path))
 
 
 def scheduler_config_of(whole: Any, path: str) -> SchedulerConfig:
-    """The same of JSON data; ``path``: where that is from, for messages."""
+    """Parse the configuration from JSON data. ``path`` names its source in error messages."""
     at = "profiles"
     if whole.get("extenders"):
         raise BadInput(f"{path}: extenders cannot be asked; write a plugin instead (--with)")
@@ -81,9 +81,9 @@ def scheduler_config_of(whole: Any, path: str) -> SchedulerConfig:
         raise BadInput(f"{path}: {at}: not of the form that a {KIND} has") from None
 
 
-def _profile(said: Mapping[str, Any], percentage: int) -> ProfileConfig:
+def _profile(data: Mapping[str, Any], percentage: int) -> ProfileConfig:
     fields: dict[str, Any] = {}
-    for each in said.get("pluginConfig") or ():
+    for each in data.get("pluginConfig") or ():
         args = {
             k: v for k, v in (each.get("args") or {}).items() if k not in ("apiVersion", "kind")
         }
@@ -99,29 +99,29 @@ def _profile(said: Mapping[str, Any], percentage: int) -> ProfileConfig:
                 raise ValueError(
                     f"{each['name']}: no argument {name!r}; known: {', '.join(ARGUMENTS)}"
                 )
-    disabled, weights = _plugins(said.get("plugins") or {})
+    disabled, weights = _plugins(data.get("plugins") or {})
     return ProfileConfig(
-        said.get("schedulerName", DEFAULT_SCHEDULER),
+        data.get("schedulerName", DEFAULT_SCHEDULER),
         disabled=disabled,
         weights=FrozenMap(weights),
-        percentage_of_nodes_to_score=said.get("percentageOfNodesToScore", percentage),
+        percentage_of_nodes_to_score=data.get("percentageOfNodesToScore", percentage),
         **fields,
     )
 
 
-def _plugins(said: Mapping[str, Any]) -> tuple[tuple[str, ...], dict[str, int]]:
-    """What is disabled, and the weights; what is said of one point goes before ``multiPoint``."""
+def _plugins(data: Mapping[str, Any]) -> tuple[tuple[str, ...], dict[str, int]]:
+    """Return the disabled plugins and the weights. Extension points override ``multiPoint``."""
     known = [*CURRENT.plugins, *(each.name for each in own_plugins())]
-    off: set[str] = set()
+    disabled: set[str] = set()
     weights = {}
-    for key in sorted(said.keys() - {"queueSort", "preScore"}, key=lambda key: key != "multiPoint"):
+    for key in sorted(data.keys() - {"queueSort", "preScore"}, key=lambda key: key != "multiPoint"):
         points = POINTS if key == "multiPoint" else (re.sub("(?=[A-Z])", "_", key).lower(),)
-        for name in (each["name"] for each in said[key].get("disabled") or ()):
+        for name in (each["name"] for each in data[key].get("disabled") or ()):
             names = known if name == "*" else {name}.difference(NOT_ROWS)
-            off |= {f"{point}/{each}" for point in points for each in names}
-        for each in said[key].get("enabled") or ():
+            disabled |= {f"{point}/{each}" for point in points for each in names}
+        for each in data[key].get("enabled") or ():
             name = each["name"]
-            off -= {f"{point}/{name}" for point in points}
+            disabled -= {f"{point}/{name}" for point in points}
             if name not in NOT_ROWS and ("score" in points or name not in known):
                 weights[name] = int(each.get("weight") or 1)
-    return tuple(sorted(off)), weights
+    return tuple(sorted(disabled)), weights

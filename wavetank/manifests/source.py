@@ -1,8 +1,8 @@
-"""YAML and JSON text as values that know their file, document and line.
+"""Parses YAML and JSON into values that carry their file, document and line.
 
-Rules of this file: nothing in the text is executed. Plain scalars are read as kubectl reads them,
-with two traps of YAML 1.1 left out: ``22:22`` is no base-60 number and a date is a string. JSON
-objects may follow each other without anything between, as ``kubectl`` takes them.
+Nothing in the input is executed. Plain scalars are parsed as kubectl parses them, without two YAML
+1.1 pitfalls: ``22:22`` is not a base-60 number, and a date is a string. As with kubectl, JSON
+objects may be concatenated without a separator.
 """
 
 from __future__ import annotations
@@ -19,23 +19,23 @@ from attrs import frozen
 from wavetank.support.errors import BadInput
 
 DEPTH_MAX = 100
-"""Levels of nesting; the deepest real manifests have about 25."""
+"""Maximum nesting depth. The deepest real manifests have about 25 levels."""
 
 EXPANSION_MAX = 100_000
-"""Values that aliases may add to those that are written out: more is an alias bomb."""
+"""Maximum number of values that alias expansion may add. More is treated as an alias bomb."""
 
 _Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 
-def _shown(text: str, most: int = 80) -> str:
-    """What a manifest says, fit for a terminal: no control characters, and not without end."""
+def _shown(text: str, limit: int = 80) -> str:
+    """Make manifest text safe for a terminal: escape control characters and truncate it."""
     plain = "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
-    return plain if len(plain) <= most else f"{plain[: most - 20]}... ({len(plain)} characters)"
+    return plain if len(plain) <= limit else f"{plain[: limit - 20]}... ({len(plain)} characters)"
 
 
 @frozen
 class Place:
-    """Where a value stands: file, number of the document, line, and path of fields."""
+    """The source location of a value: file, document number, line, field path and object."""
 
     file: str
     document: int
@@ -44,7 +44,7 @@ class Place:
     object: str = ""
 
     def error(self, message: str) -> BadInput:
-        """The complaint about the value at this place."""
+        """Return a ``BadInput`` with this location prefixed to ``message``."""
         what = f" ({_shown(self.object)})" if self.object else ""
         path = f"{_shown(self.path, 300)}: " if self.path else ""
         where = f"{self.file}: document {self.document}{what}, line {self.line}: "
@@ -53,20 +53,20 @@ class Place:
 
 @frozen
 class NoJson:
-    """A number that YAML has and JSON has not, as ``text``: ``.nan``, or one of 5,000 digits."""
+    """A YAML number that JSON cannot represent, such as ``.nan`` or one with 5,000 digits."""
 
     text: str
 
 
 @frozen
 class Located:
-    """A value and its line: ``value`` is a dict or list of ``Located``, or a plain scalar."""
+    """A value and its line. ``value`` is a scalar, or a dict or list of ``Located``."""
 
     value: Any
     line: int
 
     def plain(self) -> Any:
-        """The value without its lines: JSON data."""
+        """Return the value as JSON data, without line numbers."""
         if isinstance(self.value, dict):
             return {key: item.plain() for key, item in self.value.items()}
         if isinstance(self.value, list):
@@ -74,7 +74,7 @@ class Located:
         return self.value
 
     def not_json(self, path: str = "") -> Iterator[tuple[str, NoJson]]:
-        """The numbers in it that JSON has not, with their paths."""
+        """Yield the path and value of each number that JSON cannot represent."""
         if isinstance(self.value, dict):
             for key, item in self.value.items():
                 yield from item.not_json(f"{path}.{key}" if path else key)
@@ -85,35 +85,37 @@ class Located:
             yield path, self.value
 
     def line_of(self, path: str) -> int:
-        """The line of the field at this path (``spec.ports[0].name``), or of what is nearest."""
-        found, left = self, path
-        while left:
-            if left.startswith("[") and isinstance(found.value, list):
-                number, _, left = left[1:].partition("]")
-                left = left.removeprefix(".")
-                if not number.isdecimal() or int(number) >= len(found.value):
+        """Return the line of the field at ``path`` (``spec.ports[0].name``), or its nearest
+        parent.
+        """
+        current, rest = self, path
+        while rest:
+            if rest.startswith("[") and isinstance(current.value, list):
+                number, _, rest = rest[1:].partition("]")
+                rest = rest.removeprefix(".")
+                if not number.isdecimal() or int(number) >= len(current.value):
                     break
-                found = found.value[int(number)]
-            elif isinstance(found.value, dict):
-                if left.startswith("["):  # a key of a map: resources.limits[cpu]
-                    left = left[1:].replace("]", "", 1)
-                fits = [
+                current = current.value[int(number)]
+            elif isinstance(current.value, dict):
+                if rest.startswith("["):  # a map key, as in resources.limits[cpu]
+                    rest = rest[1:].replace("]", "", 1)
+                matching = [
                     key
-                    for key in found.value
-                    if left.startswith(key) and left[len(key) :][:1] in ("", ".", "[")
+                    for key in current.value
+                    if rest.startswith(key) and rest[len(key) :][:1] in ("", ".", "[")
                 ]
-                if not fits:
+                if not matching:
                     break
-                key = max(fits, key=len)
-                left = left[len(key) :].removeprefix(".")
-                found = found.value[key]
+                key = max(matching, key=len)
+                rest = rest[len(key) :].removeprefix(".")
+                current = current.value[key]
             else:
                 break
-        return found.line
+        return current.line
 
 
 def documents(text: str, file: str) -> Iterator[tuple[int, Located]]:
-    """The non-empty documents of a YAML or JSON text, numbered from 1."""
+    """Yield the non-empty documents of a YAML or JSON text, with their numbers counted from 1."""
     number = 0
     for part, line in _parts(text):
         loader = _Loader(part)
@@ -136,7 +138,7 @@ def documents(text: str, file: str) -> Iterator[tuple[int, Located]]:
 
 
 def _parts(text: str) -> list[tuple[str, int]]:
-    """The text, or the JSON objects that follow each other in it, each with the lines before it."""
+    """Split concatenated JSON objects into (text, line offset) pairs. Other text stays whole."""
     if not text.lstrip().startswith("{"):
         return [(text, 0)]
     decoder = json.JSONDecoder()
@@ -154,7 +156,7 @@ def _parts(text: str) -> list[tuple[str, int]]:
 
 
 class _Builder:
-    """Turns a document's nodes into located values, within a bound on what aliases add."""
+    """Converts a document's YAML nodes to :class:`Located` values, limiting alias expansion."""
 
     def __init__(self, file: str, document: int, lines: int) -> None:
         self.file, self.number, self.lines = file, document, lines
@@ -173,9 +175,9 @@ class _Builder:
     def _line(self, node: Any) -> int:
         return self.lines + int(node.start_mark.line) + 1
 
-    def _build(self, node: Any, depth: int, inside: tuple[int, ...]) -> tuple[Located, int]:
-        """The value, and of how many values it consists once every alias is written out."""
-        if id(node) in inside:
+    def _build(self, node: Any, depth: int, ancestors: tuple[int, ...]) -> tuple[Located, int]:
+        """Return the node's value and its size, counted in values with all aliases expanded."""
+        if id(node) in ancestors:
             raise self._place(node).error("an alias refers to itself")
         if id(node) in self.made:
             return self.made[id(node)]
@@ -184,17 +186,17 @@ class _Builder:
         self.written += 1
         line = self._line(node)
         if isinstance(node, yaml.ScalarNode):
-            made = Located(_scalar(node), line), 1
+            built = Located(_scalar(node), line), 1
         elif isinstance(node, yaml.SequenceNode):
-            items = [self._build(item, depth + 1, (*inside, id(node))) for item in node.value]
-            made = Located([item for item, _ in items], line), 1 + sum(size for _, size in items)
+            items = [self._build(item, depth + 1, (*ancestors, id(node))) for item in node.value]
+            built = Located([item for item, _ in items], line), 1 + sum(size for _, size in items)
         else:
-            made = self._mapping(node, depth, (*inside, id(node)))
-        self.made[id(node)] = made
-        return made
+            built = self._mapping(node, depth, (*ancestors, id(node)))
+        self.made[id(node)] = built
+        return built
 
-    def _mapping(self, node: Any, depth: int, inside: tuple[int, ...]) -> tuple[Located, int]:
-        found: dict[str, Located] = {}
+    def _mapping(self, node: Any, depth: int, ancestors: tuple[int, ...]) -> tuple[Located, int]:
+        fields: dict[str, Located] = {}
         merged: dict[str, Located] = {}
         size = 1
         for key, value in node.value:
@@ -202,19 +204,21 @@ class _Builder:
                 rendered = isinstance(key, yaml.MappingNode)
                 hint = "; a template has to be rendered first" if rendered else ""
                 raise self._place(key).error(f"expected a plain field name{hint}")
-            item, count = self._build(value, depth + 1, inside)
+            item, count = self._build(value, depth + 1, ancestors)
             size += count
             if key.tag == "tag:yaml.org,2002:merge":
                 for name, each in self._merged(item, value).items():
                     merged.setdefault(name, each)
                 continue
-            if key.value in found:
+            if key.value in fields:
                 raise self._place(key).error(f"the field {key.value!r} is given twice")
-            found[key.value] = item
-        return Located({**merged, **found}, self._line(node)), size
+            fields[key.value] = item
+        return Located({**merged, **fields}, self._line(node)), size
 
     def _merged(self, given: Located, node: Any) -> dict[str, Located]:
-        """The fields that a merge key (``<<``) brings; of several objects the first wins."""
+        """Return the fields added by a merge key (``<<``). Among several mappings, the first
+        wins.
+        """
         several = given.value if isinstance(given.value, list) else [given]
         found: dict[str, Located] = {}
         for each in several:
@@ -255,7 +259,7 @@ def _integer(text: str) -> int | str | NoJson:
 
 
 def read_text(path: Path) -> str:
-    """The text of a file. Raises ``BadInput`` where it cannot be had."""
+    """Return a file's text. Raises ``BadInput`` if it is unreadable or not UTF-8."""
     try:
         return path.read_text(encoding="utf-8-sig")
     except OSError as error:

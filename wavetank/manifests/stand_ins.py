@@ -1,4 +1,4 @@
-"""What the model makes of kinds that it does not run."""
+"""Approximations for kinds whose controllers the model does not run."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from wavetank.manifests.source import Located
 OLD_KIND = "ReplicationController"
 
 _MAKE_THEIR_NAMESAKE = ("SealedSecret", "ExternalSecret", "OnePasswordItem", "Bundle")
-"""Custom kinds of which an operator makes a Secret or ConfigMap of the same name."""
+"""Custom kinds for which an operator creates a Secret or ConfigMap with the same name."""
 
 
 def as_replica_set(item: Located) -> Located:
-    """A ReplicationController as the ReplicaSet that does the same; anything else as it is.
+    """Convert a ReplicationController to the equivalent ReplicaSet. Return other kinds unchanged.
 
-    Kubernetes runs both by one controller (pkg/controller/replication/conversion.go). Without a
-    selector it selects the labels of its template.
+    Kubernetes runs both with one controller (pkg/controller/replication/conversion.go). A missing
+    selector defaults to the pod template's labels.
     """
     kind, spec = _at(item, "kind"), _at(item, "spec")
     if kind is None or kind.value != OLD_KIND or spec is None:
@@ -28,16 +28,16 @@ def as_replica_set(item: Located) -> Located:
     if labels is None:
         return item
     selector = Located({"matchLabels": labels}, labels.line)
-    said = {
+    overrides = {
         "apiVersion": Located("apps/v1", kind.line),
         "kind": Located("ReplicaSet", kind.line),
         "spec": Located({**spec.value, "selector": selector}, spec.line),
     }
-    return Located({**item.value, **said}, item.line)
+    return Located({**item.value, **overrides}, item.line)
 
 
 def promised_by(item: Located) -> Iterator[str]:
-    """The names of the Secrets that an operator is asked to make by a custom resource."""
+    """Yield the names of the Secrets that a custom resource asks an operator to create."""
     kind = _at(item, "kind")
     paths = [("spec", "secretName"), ("spec", "target", "name"), ("spec", "destination", "name")]
     if kind is not None and kind.value in _MAKE_THEIR_NAMESAKE:
@@ -49,7 +49,7 @@ def promised_by(item: Located) -> Iterator[str]:
 
 
 def kept_by(item: Located) -> Iterator[tuple[str, int]]:
-    """Of a ScaledObject (KEDA): kind and key of its target, and the fewest replicas it leaves."""
+    """For a KEDA ScaledObject, yield its target's kind and key with its ``minReplicaCount``."""
 
     def said(default: Any, *path: str) -> Any:
         found = _at(item, *path)

@@ -1,1 +1,1 @@
-"""The page of a counterexample: one HTML file that opens from disk, without a network."""
+"""Reports: terminal text, and a self-contained HTML page for each counterexample."""

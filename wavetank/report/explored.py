@@ -1,4 +1,4 @@
-"""What an exhaustive search has covered, and what it has not: in words, and as data."""
+"""Summarizes what an exhaustive search did and did not cover, as text and as JSON."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ WHY = {
 
 
 def figures(now: Searched, kinds: int) -> str:
-    """Where a search stands that has so many kinds of action."""
+    """Format a search's statistics. ``kinds`` is the total number of action types."""
     speed = f", {now.distinct / now.seconds:,.0f} a second" if now.seconds > 1 else ""
     return (
         f"{counted(now.distinct, 'world')}, {counted(now.generated, 'step')}, {now.depth} deep, "
@@ -34,7 +34,7 @@ def figures(now: Searched, kinds: int) -> str:
 
 
 def verdict(explored: Explored, means: Means) -> Iterator[str]:
-    """The bounds, the shortcuts, what was shown, the figures."""
+    """Yield the report lines: bounds, state-space reductions, conclusion and statistics."""
     question, searched, method = explored.question, explored.searched, explored.method
     yield from _bounds(question)
     if explored.trace is None and (never := _never_taken(explored)):
@@ -66,8 +66,8 @@ def verdict(explored: Explored, means: Means) -> Iterator[str]:
 
 
 def _bounds(question: Question) -> Iterator[str]:
-    words = " ".join(_words(plain(question.config), plain(question.config, terse=True)))
-    yield f"within {words or 'its configuration'}"
+    settings = " ".join(_words(plain(question.config), plain(question.config, terse=True)))
+    yield f"within {settings or 'its configuration'}"
     if question.at_most:
         yield "growing by at most " + ", ".join(f"{b.name}={b.most}" for b in question.at_most)
     if question.after:
@@ -83,22 +83,24 @@ def _bounds(question: Question) -> Iterator[str]:
         yield "the fair rounds from each world take all their actions, also those left out"
 
 
-def _words(config: dict[str, Any], unusual: dict[str, Any]) -> Iterator[str]:
-    """All numbers but a usual 0, and whatever else is not as usual."""
+def _words(config: dict[str, Any], non_default: dict[str, Any]) -> Iterator[str]:
+    """Yield ``name=value`` for every integer except a default 0, and every other non-default
+    value.
+    """
     for name, value in config.items():
         if isinstance(value, dict):
-            inner = _words(value, unusual.get(name) or {})
+            inner = _words(value, non_default.get(name) or {})
             yield from (word if name == "faults" else f"{name}.{word}" for word in inner)
         elif type(value) is int:
-            yield from [f"{name}={value}"] * bool(value or name in unusual)
-        elif name in unusual and isinstance(value, list):
-            yield f"{name}=[{','.join(map(_called, unusual[name]))}]"
-        elif name in unusual:
+            yield from [f"{name}={value}"] * bool(value or name in non_default)
+        elif name in non_default and isinstance(value, list):
+            yield f"{name}=[{','.join(map(_called, non_default[name]))}]"
+        elif name in non_default:
             yield f"{name}={json.dumps(value)}"
 
 
 def _called(item: Any) -> str:
-    """An API object by its name, and how many replicas it has."""
+    """Format an API object as its name and replica count, and anything else as JSON."""
     if not isinstance(item, dict) or "metadata" not in item:
         return json.dumps(item)
     replicas = item.get("spec", {}).get("replicas")
@@ -139,7 +141,7 @@ def _shown(explored: Explored, means: Means) -> str:
 
 
 def as_data(explored: Explored) -> dict[str, Any]:
-    """The same for JSON."""
+    """Return the search result as JSON data."""
     question, searched, trace = explored.question, explored.searched, explored.trace
     return {
         "world": question.layer.name,

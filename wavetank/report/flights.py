@@ -1,7 +1,7 @@
-"""Follows messages from the step at which they are sent to the step at which they arrive.
+"""Tracks each message from the step that sends it to the step that delivers or drops it.
 
-A scene that says what is in flight gets slanted arrows; what other scenes move is drawn within
-one step.
+A scene that lists its in-flight messages gets slanted arrows across steps. Other scenes draw each
+message within a single step.
 """
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ from attrs import define
 from wavetank.views.scene import Arrow, Fate
 
 Link = tuple[str, str]
-"""Identities of the two lanes, from and to."""
+"""The IDs of the source lane and the target lane."""
 
 
 @define
 class Flight:
-    """One message on its way.
+    """One tracked message.
 
-    ``sent`` and ``ended``: the steps at which it set out and at which ``fate`` was decided; None
-    while it is still in flight.
+    - ``sent``: the step at which it was sent.
+    - ``ended``: the step at which its ``fate`` was decided, or None while it is in flight.
     """
 
     arrow: Arrow
@@ -41,15 +41,15 @@ class Flights:
         self._depart(0, world)
 
     def __iter__(self) -> Iterator[Flight]:
-        """Every message, in the order of sending."""
+        """Iterate over the messages in the order in which they were sent."""
         return iter(self._all)
 
     def forget_within(self, step: int) -> None:
-        """Leave out what has come and gone within one step: too much for one row."""
+        """Discard messages both sent and ended in ``step``; they would overcrowd its row."""
         self._all = [each for each in self._all if not each.sent == each.ended == step]
 
     def follow(self, step: int, world: Any, moved: Arrow | None) -> None:
-        """The world after ``step``, in which ``moved`` was moved."""
+        """Update from the state after ``step``. ``moved`` is the message that the step acted on."""
         if moved is not None and moved.fate is not Fate.DOUBLED:
             self._arrive(step, moved)
         self._depart(step, world)
