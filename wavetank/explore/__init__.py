@@ -1,6 +1,7 @@
-"""Exhaustive search: every world that a small configuration can come to.
+"""Explicit-state model checker: searches all reachable states of a small configuration.
 
-``explore`` is the door. ``space`` says what is searched: ``plain`` takes any world as it is,
-``by_parts`` and ``raft`` make each step once for the parts that it looks at. ``search`` goes
-through a space, ``liveness`` looks for lassos on the way, ``bounds`` reads a question from words.
+``explore`` is the entry point, and ``space`` defines the state space interface. One implementation
+runs any model directly by its rules; two others (one generic, one in ``raft``) memoize each
+transition on the parts of the state that it reads. ``search`` traverses a state space, ``liveness``
+looks for lassos in it, and ``bounds`` parses the bounds given on the command line.
 """

@@ -1,10 +1,11 @@
-"""Any world by tables: a step is made once for the values of the parts that it looks at.
+"""Generic state space that memoizes each transition on the parts of the state that it reads.
 
-``Layer.parts`` says where a world comes apart; what is left is its *frame*. Monitors and ghosts are
-two more parts. A place is one number, with a field for the number of each part's value, and what a
-step does is a difference. A step and its invariants are asked in a world of stand-ins; each part
-that they look at is shown and they are asked again. So the table of an action is a tree, which asks
-for one part after the other.
+``Layer.parts`` defines how a state is split into parts; the remainder is its *frame*. Monitors and
+ghost variables are two more parts. A search state is encoded as one integer, with a bit field for
+the id of each part's value, so a transition is an integer delta. A step and its invariants are
+first evaluated with a placeholder for every part. Each part that they access is then filled in, and
+they are evaluated again. The table for an action is therefore a decision tree that tests one part
+at each level.
 """
 
 from __future__ import annotations
@@ -24,21 +25,23 @@ from wavetank.model.world import Action, Rule
 FIELD_BITS = 32
 
 OF_GUARDS, OF_STEPS = 3, 10
-"""Parts that are shown at most. Who looks at more is asked each time: he seldom sees the same."""
+"""Maximum number of parts in the memo key of a guard and of a step. One that reads more is
+evaluated every time, because cache hits would be rare.
+"""
 
 EACH_TIME: Any = object()
 UNKNOWN: Any = object()
 
 
 class Fork(NamedTuple):
-    """A place in a table: it depends on the part in this ``field``, ``then`` by its number."""
+    """A decision tree node: it tests the part in ``field``; ``then`` maps value ids to subtrees."""
 
     field: int
     then: dict[int, Any]
 
 
 class ByParts(Space):
-    """The places of any layer, as numbers: first the lanes, then the frame, then the parts."""
+    """State space of any model, encoded as integers: symmetry lanes, then frame, then parts."""
 
     name = "by tables over parts"
     batch = 16
@@ -60,7 +63,7 @@ class ByParts(Space):
         self._last: tuple[Any, Any] = (None, None)
 
     def _weight(self, part: tuple[int, int]) -> int:
-        """What a part adds to the number of a place, by its field and the number of its value."""
+        """Return a part's contribution to an encoded state, given its field and value id."""
         field, number = part
         path, value = self.field.values[field], self.numbers[field].values[number]
         twins = [(path, value)]
@@ -74,7 +77,7 @@ class ByParts(Space):
         return self._weights[field, self.numbers[field](value)]
 
     def number(self, place: Place) -> int:
-        """The number of a place."""
+        """Encode a search state as an integer."""
         return sum(self._weight_of(*part) for part in self.frames.apart(place).items())
 
     def _fields(self, place: int) -> Sequence[int]:
@@ -95,11 +98,11 @@ class ByParts(Space):
         return whole
 
     def first(self) -> int:
-        """The initial world."""
+        """Return the initial state."""
         return self.number(self.plain.first())
 
     def steps(self, place: int) -> Iterator[tuple[Action, int]]:
-        """Every enabled small step, in the order of the layer's table."""
+        """Yield every enabled small step, in the order of the model's rules."""
         fields = self._fields(place)
         for rule in self.plain.rules:
             for action in self._looked_up(fields, rule, None):
@@ -108,92 +111,97 @@ class ByParts(Space):
                     yield action, place + difference
 
     def _looked_up(self, fields: Sequence[int], rule: Rule[Any], action: Action | None) -> Any:
-        """The difference that an action makes; for None, the enabled actions of the rule."""
-        found = self._tables[rule.name if action is None else action]
-        way = []
-        while type(found) is Fork:
-            way.append(found)
-            found = found.then.get(fields[found.field], UNKNOWN)
-        if found is UNKNOWN:
-            found = self._tabulate(fields, rule, action, way)
-        if found is EACH_TIME:
+        """Return the delta of ``action``, or the rule's enabled actions if ``action`` is None."""
+        entry = self._tables[rule.name if action is None else action]
+        path_nodes = []
+        while type(entry) is Fork:
+            path_nodes.append(entry)
+            entry = entry.then.get(fields[entry.field], UNKNOWN)
+        if entry is UNKNOWN:
+            entry = self._tabulate(fields, rule, action, path_nodes)
+        if entry is EACH_TIME:
             return self._asked(self._whole(fields), rule, action)
-        return found
+        return entry
 
     def _tabulate(
-        self, fields: Sequence[int], rule: Rule[Any], action: Action | None, way: list[Fork]
+        self, fields: Sequence[int], rule: Rule[Any], action: Action | None, path_nodes: list[Fork]
     ) -> Any:
-        """Ask with as few parts shown as will do, and put the answer at the end of the ``way``."""
+        """Evaluate with as few real parts as possible, and store the result at the end of
+        ``path_nodes``.
+        """
         self.checks["tables"] += 1
-        paths = [self.field.values[fork.field] for fork in way[1:]]
-        there = self._hidden[fields[0]]
+        paths = [self.field.values[fork.field] for fork in path_nodes[1:]]
+        partial_state = self._hidden[fields[0]]
         touches = None if action is None or rule.touches is None else rule.touches(action)
-        said = [] if touches is None else self.frames.named(there, touches)
-        paths += [path for path in said if path not in paths]
-        shown, found = 0, EACH_TIME
-        while found is EACH_TIME and len(paths) <= (OF_GUARDS if action is None else OF_STEPS):
-            for path in paths[shown:]:
-                there = self.frames.put(there, path, self._value(fields, path))
-            shown = len(paths)
+        declared = [] if touches is None else self.frames.named(partial_state, touches)
+        paths += [path for path in declared if path not in paths]
+        filled, result = 0, EACH_TIME
+        while result is EACH_TIME and len(paths) <= (OF_GUARDS if action is None else OF_STEPS):
+            for path in paths[filled:]:
+                partial_state = self.frames.put(partial_state, path, self._value(fields, path))
+            filled = len(paths)
             try:
-                found = self._asked(there, rule, action)
+                result = self._asked(partial_state, rule, action)
             except LooksFurther as further:
                 if further.part in paths:
                     raise DoesNotApply("tables", f"{rule.name} keeps what it was shown") from None
                 paths.append(further.part)
-            except Exception:  # the whole world tells whether a stand-in was to blame
+            except Exception:  # evaluating the full state shows if a placeholder caused this
                 break
-        if touches is not None and action is not None and len(paths) > len(said):
-            self._check_touches(fields, rule, action, said)
-        fork = way[-1]
-        if found is EACH_TIME and action is None:
-            fork, paths = way[0], []
-        for path in paths[len(way) - 1 :]:
+        if touches is not None and action is not None and len(paths) > len(declared):
+            self._check_touches(fields, rule, action, declared)
+        fork = path_nodes[-1]
+        if result is EACH_TIME and action is None:
+            fork, paths = path_nodes[0], []
+        for path in paths[len(path_nodes) - 1 :]:
             fork = fork.then.setdefault(fields[fork.field], Fork(self.field(path), {}))
-        fork.then[fields[fork.field]] = found
-        return found
+        fork.then[fields[fork.field]] = result
+        return result
 
     def _check_touches(
-        self, fields: Sequence[int], rule: Rule[Any], action: Action, said: list[Path]
+        self, fields: Sequence[int], rule: Rule[Any], action: Action, declared: list[Path]
     ) -> None:
-        """Tell when it is the step, not an invariant, that looks at more than its rule says."""
-        there = self._hidden[fields[0]]
-        for path in said:
-            there = self.frames.put(there, path, self._value(fields, path))
+        """Add a remark if the step itself, not an invariant, reads more than its rule declares."""
+        partial_state = self._hidden[fields[0]]
+        for path in declared:
+            partial_state = self.frames.put(partial_state, path, self._value(fields, path))
         try:
-            rule.step(there.world, action)
+            rule.step(partial_state.world, action)
         except LooksFurther as further:
             name = self.frames.name_of(further.part)
             self.remarks.add(f"{rule.name} also touches {name}, and was taken with it")
-        except Exception:  # told when it is made in the whole world
+        except Exception:  # reported when the step runs on the full state
             return
 
-    def _asked(self, there: Place, rule: Rule[Any], action: Action | None) -> Any:
+    def _asked(self, state: Place, rule: Rule[Any], action: Action | None) -> Any:
         if action is None:
-            return tuple(rule.enabled(there.world))
-        then = self.plain.step(there, rule, action)
-        if then is None:
+            return tuple(rule.enabled(state.world))
+        successor = self.plain.step(state, rule, action)
+        if successor is None:
             return None
-        gone, come = self.frames.changes(there, then)
-        return sum(self._weight_of(*part) for part in come) - sum(
-            self._weight_of(*part) for part in gone
+        removed, added = self.frames.changes(state, successor)
+        return sum(self._weight_of(*part) for part in added) - sum(
+            self._weight_of(*part) for part in removed
         )
 
     def after(self, places: Sequence[int]) -> list[list[int]]:
-        """One step on; also where all is looked up a twin may read more, so each is asked."""
-        found = []
+        """Return the successors of each state, and check symmetry where a check is due.
+
+        The check runs even if all lookups hit, because a symmetric state may read more parts.
+        """
+        successors = []
         try:
             for place in places:
-                found += super().after([place])
+                successors += super().after([place])
                 if self.renamings is not None and self.renamings.is_due():
                     twins = self.plain.twins(self._whole(self._fields(place)))
                     hold_against_twins(self, place, map(self.number, twins))
         except LooksFurther:
             raise DoesNotApply("tables", "a step keeps what it was shown") from None
-        return found
+        return successors
 
     def look_again(self, place: int) -> None:
-        """Hold the tables against the layer's own rules at this place."""
+        """Cross-check the tables against the model's rules in this state."""
         try:
             steps = self.plain.steps(self._whole(self._fields(place)))
             is_same = [(a, self.number(then)) for a, then in steps] == list(self.steps(place))
@@ -204,6 +212,6 @@ class ByParts(Space):
         self.plain.look_again(self._whole(self._fields(place)))
 
     def fingerprints(self, places: Sequence[int]) -> list[int]:
-        """The least of the lanes."""
+        """Return the smallest symmetry lane of each state."""
         lanes = (1 << self.lanes.bits) - 1
         return self.lanes.least([place & lanes for place in places])

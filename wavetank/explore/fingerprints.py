@@ -1,8 +1,9 @@
-"""64 bits by which a value is known again, in every process and run; and numbers for values.
+"""Stable 64-bit fingerprints of values, value interning and memo tables.
 
-``hash()`` differs between runs, and takes -1 for -2. The digests of traces leave defaults out so as
-to outlive changes of the model, and write a whole world each time. Here each object is written
-once, and stands in what holds it by its own hash (a Merkle tree).
+A fingerprint is the same in every process and run. ``hash()`` is unsuitable: it differs between
+runs, and -1 and -2 collide. Trace digests are unsuitable too: they omit defaults in order to
+survive model changes, and serialize the whole state each time. Here each object is hashed once and
+is represented in its container by that hash (a Merkle tree).
 """
 
 from __future__ import annotations
@@ -30,26 +31,28 @@ _KEPT_MOST = 100_000
 
 
 def collision_bound(places: int, renamings: int = 1) -> float:
-    """The chance, at most, that two of so many places have one fingerprint."""
+    """Return an upper bound on the probability that two of ``places`` states collide."""
     return renamings * places**2 / 2.0**65
 
 
 class Fingerprinter:
-    """Makes fingerprints of values that share most of their parts."""
+    """Fingerprint function that caches the hashes of substructures shared between values."""
 
     def __init__(self) -> None:
         self._kept: dict[int, tuple[Any, str]] = {}
 
     def __call__(self, *values: Any) -> int:
-        """That of the values together. Raises ``BadInput`` for what is no frozen value."""
+        """Return the combined fingerprint of ``values``. Raises ``BadInput`` for a mutable
+        value.
+        """
         if len(self._kept) > _KEPT_MOST:
             self._kept.clear()
         return int(self._hashed(values)[:16], 16)
 
     def _hashed(self, value: Any) -> str:
-        known = self._kept.get(id(value))
-        if known is not None:
-            return known[1]
+        cached = self._kept.get(id(value))
+        if cached is not None:
+            return cached[1]
         kind = value.__class__
         parts = [
             repr(part) if part.__class__ in _AS_THEY_ARE else self._hashed(part)
@@ -58,9 +61,9 @@ class Fingerprinter:
         if kind is frozenset:
             parts.sort()
         text = f"{kind.__module__}.{kind.__qualname__}({','.join(parts)}"
-        found = blake2b(text.encode(), digest_size=16).hexdigest()
-        self._kept[id(value)] = value, found
-        return found
+        digest = blake2b(text.encode(), digest_size=16).hexdigest()
+        self._kept[id(value)] = value, digest
+        return digest
 
 
 @cache
@@ -90,7 +93,9 @@ def _parts_of(kind: Any) -> Callable[[Any], Any]:
 
 
 class Numbers(Generic[K]):
-    """Gives each value a number below ``2 ** bits``, from 0 on, in the order they come up."""
+    """Interning table: assigns each distinct value a consecutive id, from 0 to ``2 ** bits -
+    1``.
+    """
 
     def __init__(self, bits: int = 32) -> None:
         self.values: list[K] = []
@@ -99,7 +104,7 @@ class Numbers(Generic[K]):
         self._most = 1 << bits
 
     def __call__(self, value: K) -> int:
-        """The number of ``value``."""
+        """Return the id of ``value``, assigning one if it is new."""
         number = self._of_object.get(id(value))
         if number is None:
             number = self._of.setdefault(value, len(self.values))
@@ -112,7 +117,7 @@ class Numbers(Generic[K]):
 
 
 class Table(dict[K, V]):
-    """The values of a function, each made when it is first looked up."""
+    """A dict that computes and stores the value of a missing key on first lookup."""
 
     __slots__ = ("_make",)
 
@@ -120,5 +125,5 @@ class Table(dict[K, V]):
         self._make = make
 
     def __missing__(self, key: K) -> V:
-        made = self[key] = self._make(key)
-        return made
+        value = self[key] = self._make(key)
+        return value

@@ -1,8 +1,8 @@
-"""Takes a place apart where ``Layer.parts`` says, and puts it together again.
+"""Splits a search state into the parts that ``Layer.parts`` declares, and reassembles it.
 
-A part is known by its *path*: the fields, keys and positions that lead to it. The frame, which has
-a hole for each part, has the empty path. None, True, False and members of enumerations stay in the
-frame: they are told by ``is``, which no stand-in can notice.
+A part is identified by its *path*: the fields, keys and indexes that lead to it. The *frame* is the
+state with a hole in place of each part, and has the empty path. None, True, False and enum members
+stay in the frame, because code compares them with ``is``, which a placeholder cannot intercept.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from wavetank.support.errors import BadInput, nearest
 Path = tuple[Hashable, ...]
 Part = tuple[Path, Any]
 Cuts = dict[str, "Cuts"]
-"""Where a value is taken apart: by field, or ``*`` for all that it holds. Empty: it is a part."""
+"""Tree of split points, keyed by field name or ``*`` for every item. An empty dict is a part."""
 
 
 class _Hole(Enum):
@@ -56,7 +56,7 @@ def _keys(value: Any) -> Iterable[Any]:
 
 
 class Frames:
-    """The parts of a layer's places."""
+    """Splits and reassembles the search states of one model."""
 
     def __init__(self, layer: Layer[Any]) -> None:
         self.layer = layer
@@ -70,7 +70,7 @@ class Frames:
     def _mapped(
         self, value: Any, cuts: Cuts, path: Path, change: Callable[[Path, Any], Any]
     ) -> Any:
-        """The value with each part changed."""
+        """Return ``value`` with ``change`` applied to each part."""
         if _stays(value):
             return value
         if not cuts:
@@ -91,7 +91,7 @@ class Frames:
         return _with(value, changes)
 
     def apart(self, place: Place) -> dict[Path, Any]:
-        """The parts by their paths, and the frame."""
+        """Return the parts of a state by path, with the frame under the empty path."""
         parts: dict[Path, Any] = {}
 
         def take(path: Path, value: Any) -> _Hole:
@@ -104,90 +104,100 @@ class Frames:
         return parts
 
     def joined(self, frame: Place, part: Callable[[Path], Any]) -> Place:
-        """The frame with what ``part`` gives for each hole."""
+        """Return ``frame`` with each hole filled by ``part(path)``."""
         place: Place = self._mapped(frame, self.cuts, (), lambda path, _: part(path))
         return place
 
     def put(self, value: Any, path: Path, part: Any) -> Any:
-        """The value with another part at the end of the path."""
+        """Return ``value`` with the part at ``path`` replaced."""
         if not path:
             return part
         return _with(value, {path[0]: self.put(_inside(value, path[0]), path[1:], part)})
 
     def changes(self, before: Place, after: Place) -> tuple[list[Part], list[Part]]:
-        """The parts that are gone, and those that have come; the frame is one of them."""
-        gone: list[Part] = []
-        come: list[Part] = []
+        """Return the parts that were removed and those that were added; the frame counts as a
+        part.
+        """
+        removed: list[Part] = []
+        added: list[Part] = []
 
-        def is_in_one_frame(one: Any, two: Any, cuts: Cuts | None, path: Path) -> bool:
-            if cuts is None or _stays(one) or _stays(two):
+        def is_in_one_frame(old_value: Any, new_value: Any, cuts: Cuts | None, path: Path) -> bool:
+            if cuts is None or _stays(old_value) or _stays(new_value):
                 return False
             if not cuts:
-                gone.append((path, one))
-                come.append((path, two))
+                removed.append((path, old_value))
+                added.append((path, new_value))
                 return True
-            if type(one) is not type(two) or (keys := _keys(one)) != _keys(two):
+            if type(old_value) is not type(new_value) or (keys := _keys(old_value)) != _keys(
+                new_value
+            ):
                 return False
             return all(
-                is_in_one_frame(was, now, cuts.get(key, cuts.get("*")), (*path, key))
+                is_in_one_frame(old_child, new_child, cuts.get(key, cuts.get("*")), (*path, key))
                 for key in keys
-                if (was := _inside(one, key)) is not (now := _inside(two, key))
+                if (old_child := _inside(old_value, key))
+                is not (new_child := _inside(new_value, key))
             )
 
         if is_in_one_frame(before, after, self.cuts, ()):
-            return gone, come
+            return removed, added
         return list(_but(old := self.apart(before), new := self.apart(after))), list(_but(new, old))
 
     def name_of(self, path: Path) -> str:
-        """As ``Rule.touches`` calls the part."""
+        """Return a part's name in the form that ``Rule.touches`` uses."""
         return ".".join(map(str, path[1:]))
 
     def named(self, hidden: Place, names: Iterable[str]) -> list[Path]:
-        """The paths of the parts that have these names, or are within what has."""
-        beginnings = tuple(f"{name}." for name in names)
+        """Return the paths of the parts that have one of ``names``, or are nested under one."""
+        prefixes = tuple(f"{name}." for name in names)
         return [
             path
             for path, part in self.apart(hidden).items()
-            if is_stand_in(part) and f"{self.name_of(path)}.".startswith(beginnings)
+            if is_stand_in(part) and f"{self.name_of(path)}.".startswith(prefixes)
         ]
 
     def twins(self, renamings: Renamings, path: Path, value: Any) -> list[Part]:
-        """Where a part is under each renaming, and what it is then."""
+        """Return a part's path and value under each renaming."""
         if path and path[0] != "world":
-            return [(path, renamings.known(way, value)) for way in renamings.all]
-        of_keys, hint = self._hints[path] if path else ((), Any)
+            return [(path, renamings.known(renaming, value)) for renaming in renamings.all]
+        key_hints, hint = self._hints[path] if path else ((), Any)
         return [
             (
-                tuple(k if of is None else way(k, of) for k, of in zip(path, of_keys, strict=True)),
-                way(value, hint),
+                tuple(
+                    k if key_hint is None else renaming(k, key_hint)
+                    for k, key_hint in zip(path, key_hints, strict=True)
+                ),
+                renaming(value, hint),
             )
-            for way in renamings.all
+            for renaming in renamings.all
         ]
 
 
-def _but(these: dict[Path, Any], those: dict[Path, Any]) -> Iterable[Part]:
-    return (part for part in these.items() if those.get(part[0]) is not part[1])
+def _but(parts: dict[Path, Any], others: dict[Path, Any]) -> Iterable[Part]:
+    return (part for part in parts.items() if others.get(part[0]) is not part[1])
 
 
 def _hints_along(value: Any, path: Path) -> tuple[tuple[Hint, ...], Hint]:
-    """The annotation of each key on a path, None for fields and positions; and of its end."""
-    of_keys, hint = [], Any
+    """Return the type hint of each key in ``path`` (None for fields and indexes), and of the value
+    at its end.
+    """
+    key_hints, hint = [], Any
     key: Any
     for key in path:
-        of_key = None
+        key_hint = None
         try:
-            made_of = structure(value.__class__, hint)
-        except NameError:  # of a class within a function
-            made_of = Fields(tuple((each.name, Any) for each in attrs.fields(type(value))))
-        match made_of:
+            layout = structure(value.__class__, hint)
+        except NameError:  # the class is local to a function
+            layout = Fields(tuple((each.name, Any) for each in attrs.fields(type(value))))
+        match layout:
             case Fields(of, _):
                 hint = dict(of).get(key, Any)
             case Pairs(keys, values):
-                of_key, hint = keys, values
+                key_hint, hint = keys, values
             case Items(each, _):
                 hint = each
             case Places(hints):
                 hint = hints[key]
-        of_keys.append(of_key)
+        key_hints.append(key_hint)
         value = _inside(value, key)
-    return tuple(of_keys), hint
+    return tuple(key_hints), hint

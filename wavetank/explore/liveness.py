@@ -1,9 +1,10 @@
-"""What must come true eventually, asked of every world of a search: lassos.
+"""Liveness checking: evaluates ``eventually`` invariants from every state and finds lassos.
 
-Two questions. From every world the faults end and the layer's fair rounds run, clocks and all,
-until all is reached or they repeat. And no *other* fair run without faults may go round
-within the bounds while something is missing: there is such a loop just when a strongly connected
-component of those steps is fair as a whole (Lichtenstein and Pnueli, 1985).
+There are two checks. First, from every state, faults stop and the model's fair rounds run,
+including clocks, until every goal is reached or the rounds repeat. Second, no *other* fair,
+fault-free run may cycle within the bounds while a goal is unmet. Such a cycle exists if and only if
+a strongly connected component of the fault-free transitions is fair as a whole (Lichtenstein and
+Pnueli, 1985).
 """
 
 from __future__ import annotations
@@ -24,10 +25,12 @@ Way = tuple[Action, ...]
 
 
 class Node(NamedTuple):
-    """A world in the graph of fair steps.
+    """A state in the graph of fault-free transitions.
 
-    ``leads``: where each action does that is no fault, within the bounds. ``owed``: those that are.
-    ``is_missing``: whether something is not reached. ``values``: what is.
+    - ``leads``: the successor for each non-fault action that stays within the bounds.
+    - ``owed``: the actions that fairness requires in this state.
+    - ``is_missing``: whether some liveness goal is unmet.
+    - ``values``: the current value of each goal.
     """
 
     leads: dict[Action, int]
@@ -37,7 +40,10 @@ class Node(NamedTuple):
 
 
 class Lively(Plain):
-    """World by world, for no reduction here keeps loops; the graph is kept for :meth:`lasso`."""
+    """State space that records the transition graph for :meth:`lasso`.
+
+    It uses no reductions, because none of them preserves cycles.
+    """
 
     name = "world by world, with fair rounds from each"
 
@@ -54,17 +60,17 @@ class Lively(Plain):
         self._came: dict[int, tuple[int, Action] | None] = {}
 
     def _name(self, place: Place) -> int:
-        """Monitors are no part of it: they may count on while the world goes round."""
+        """Return a state's graph id. Monitors are excluded: they may keep counting in a cycle."""
         return self._fingerprint_of(place.world, *(place.ghosts[name] for name in self._ghosts))
 
     def steps(self, place: Place) -> Iterator[tuple[Action, Place]]:
-        """Every enabled small step, noted in the graph."""
+        """Yield every enabled small step, and record it in the graph."""
         name, leads = self._name(place), {}
         self._came.setdefault(name, None)
-        for action, then in super().steps(place):
-            leads[action] = self._name(then)
+        for action, successor in super().steps(place):
+            leads[action] = self._name(successor)
             self._came.setdefault(leads[action], (name, action))
-            yield action, then
+            yield action, successor
         reached = self._patient.reached(place.world, place.readings)
         layer = self.question.layer
         due = owed(layer, place.world)
@@ -77,32 +83,37 @@ class Lively(Plain):
                     "fair: there the layer's own order of the rounds was tried, and no other"
                 )
         self._graph[name] = Node(
-            {action: then for action, then in leads.items() if not is_fault(layer, action)},
+            {
+                action: successor
+                for action, successor in leads.items()
+                if not is_fault(layer, action)
+            },
             due,
             any(each.missing for each in reached),
             tuple(each.value for each in reached),
         )
 
     def ask(self, places: Sequence[Place]) -> None:
-        """Run the fair rounds from each; once for all that have the same ahead of them.
+        """Run the fair rounds from each state, once for all states that have the same future.
 
-        What is late and does not repeat is undecided, and waits: something else may break for sure.
+        A goal that is not reached in time, without the rounds repeating, is undecided. It is
+        reported last, because the search may still find a definite violation.
         """
         for place in places:
-            first, then = self._round(place)
-            ghosts = (then.ghosts[name] for name in self._ghosts)
+            round_actions, after_round = self._round(place)
+            ghosts = (after_round.ghosts[name] for name in self._ghosts)
             reached = self._patient.reached(place.world, place.readings)
-            is_so = ((bool(each.missing), each.value) for each in reached)
+            goal_status = ((bool(each.missing), each.value) for each in reached)
             bounds = self._patient.bounds(place.world).values()
-            shape = (self.question.layer.shape(then.world), *ghosts, *is_so, *bounds)
+            shape = (self.question.layer.shape(after_round.world), *ghosts, *goal_status, *bounds)
             if shape in self._settle:
                 continue
-            for way, there in (((), place), (first, then)):
-                calm = calm_down(self._patient, there.readings, there.world)
+            for path, start in (((), place), (round_actions, after_round)):
+                calm = calm_down(self._patient, start.readings, start.world)
                 if calm.verdict == "not_reached":
-                    self._late = self._late or (self._name(place), way)
+                    self._late = self._late or (self._name(place), path)
                 elif calm.findings:
-                    raise Broken(*way)
+                    raise Broken(*path)
             self._settle.add(shape)
 
     def _round(self, place: Place) -> tuple[Way, Place]:
@@ -117,88 +128,92 @@ class Lively(Plain):
     def _after(self, place: Place, action: Action, done: Sequence[Action] = ()) -> Place:
         try:
             readings, world = after(self._patient, place.readings, place.world, action)
-        except Exception:  # the run that is made of it tells what a step throws
+        except Exception:  # replaying the counterexample reports the exception
             raise Broken(*done, action) from None
         return Place(world, readings.monitors, readings.ghosts)
 
     def lasso(self) -> tuple[Way, Way] | None:
-        """The way to a nearest fair loop in which something is missing or moves, and the loop.
+        """Return the path to the nearest fair cycle in which a goal is unmet or changes, and the
+        cycle.
 
-        Where there is none: the way to the first world from which something was late, and no loop.
+        If there is no such cycle, return the path to the first state from which a goal was not
+        reached in time, and an empty cycle.
         """
         graph = self._graph
         order = {name: at for at, name in enumerate(self._came)}
-        found = [sorted(each, key=order.__getitem__) for each in _components(graph)]
-        for names in sorted(found, key=lambda each: order[each[0]]):
+        components = [sorted(each, key=order.__getitem__) for each in _components(graph)]
+        for names in sorted(components, key=lambda each: order[each[0]]):
             loop = _fair_loop({name: graph[name] for name in names})
             if loop:
                 return self._way_to(names[0]), loop
         return self._late and ((*self._way_to(self._late[0]), *self._late[1]), ())
 
     def _way_to(self, name: int) -> Way:
-        way, came = [], self._came.get(name)
-        while came is not None:
-            way.append(came[1])
-            came = self._came[came[0]]
-        return tuple(reversed(way))
+        path, parent = [], self._came.get(name)
+        while parent is not None:
+            path.append(parent[1])
+            parent = self._came[parent[0]]
+        return tuple(reversed(path))
 
 
 def _fair_loop(component: dict[int, Node]) -> Way:
-    """A fair loop from its first node in which not all stays reached; or ()."""
+    """Return a fair cycle from the first node in which a goal is unmet or changes, or ``()``."""
     first, start = next(iter(component.items()))
     loop: list[tuple[int, Action, int]] = []
 
     def go_on(is_goal: Callable[[int, Action, int], bool]) -> bool:
-        ways = {loop[-1][2] if loop else first: loop[:0]}
-        for name in (left := list(ways)):
-            for action, then in component[name].leads.items():
-                if then in component:
-                    way = [*ways[name], (name, action, then)]
-                    if is_goal(*way[-1]):
-                        loop.extend(way)
+        paths = {loop[-1][2] if loop else first: loop[:0]}
+        for name in (queue := list(paths)):
+            for action, successor in component[name].leads.items():
+                if successor in component:
+                    path = [*paths[name], (name, action, successor)]
+                    if is_goal(*path[-1]):
+                        loop.extend(path)
                         return True
-                    if then not in ways:
-                        ways[then] = way
-                        left.append(then)
+                    if successor not in paths:
+                        paths[successor] = path
+                        queue.append(successor)
         return False
 
-    def is_unsettled(_name: int, _action: Action, then: int) -> bool:
-        return component[then].is_missing or component[then].values != start.values
+    def is_unsettled(_name: int, _action: Action, successor: int) -> bool:
+        return component[successor].is_missing or component[successor].values != start.values
 
     if not go_on(is_unsettled):
         return ()
     for due in start.owed:
 
-        def is_fair(_name: int, action: Action, then: int, due: Action = due) -> bool:
-            return action == due or due not in component[then].owed
+        def is_fair(_name: int, action: Action, successor: int, due: Action = due) -> bool:
+            return action == due or due not in component[successor].owed
 
         if not any(is_fair(*step) for step in loop) and not go_on(is_fair):
             return ()
     if loop[-1][2] != first:
-        go_on(lambda _name, _action, then: then == first)
+        go_on(lambda _name, _action, successor: successor == first)
     return tuple(action for _, action, _ in loop)
 
 
 def _components(graph: dict[int, Node]) -> Iterator[list[int]]:
-    """The strongly connected components (Gabow, 2000), without recursion."""
-    at: dict[int, int | None] = {}
+    """Yield the strongly connected components (Gabow, 2000), without recursion."""
+    position: dict[int, int | None] = {}
     path: list[int] = []
     bounds: list[int] = []
-    left = [(name, False) for name in graph]
-    while left:
-        name, is_done = left.pop()
+    stack = [(name, False) for name in graph]
+    while stack:
+        name, is_done = stack.pop()
         if is_done:
-            if bounds[-1] == at[name]:
+            if bounds[-1] == position[name]:
                 component = path[bounds[-1] :]
                 del path[bounds.pop() :]
-                at.update(dict.fromkeys(component))
+                position.update(dict.fromkeys(component))
                 yield component
-        elif name not in at:
-            at[name] = len(path)
+        elif name not in position:
+            position[name] = len(path)
             bounds.append(len(path))
             path.append(name)
-            left.append((name, True))
-            left.extend((then, False) for then in graph[name].leads.values() if then in graph)
-        elif (earlier := at[name]) is not None:
+            stack.append((name, True))
+            stack.extend(
+                (successor, False) for successor in graph[name].leads.values() if successor in graph
+            )
+        elif (earlier := position[name]) is not None:
             while bounds[-1] > earlier:
                 bounds.pop()

@@ -1,8 +1,8 @@
-"""Values with no more of their fields than an invariant has ever read.
+"""Projections of values onto the fields that an invariant has read so far.
 
-Many members differ only in what one invariant does not read, and to it they are the same. What it
-reads is not declared but learned: an outline has nothing at first, raises when a field is missed,
-and has that field from then on.
+Many Raft member states differ only in fields that a given invariant does not read, so it cannot
+distinguish them. The fields are learned, not declared: a projection (*outline* in the code) starts
+with no fields and raises when a missing one is accessed. Later projections include that field.
 """
 
 from __future__ import annotations
@@ -16,18 +16,20 @@ import attrs
 from wavetank.explore.fingerprints import Numbers
 
 Read = dict[str, "Read"]
-"""The fields that are read of a value, and what is of each."""
+"""Tree of the fields that are read from a value, and from each of those fields in turn."""
 
 WHOLE = ""
-"""Among them when the value itself is compared, hashed or copied."""
+"""Key in :data:`Read` that marks a value that is itself compared, hashed or copied."""
 
 
 class ReadsMore(BaseException):
-    """An outline has lacked something; those that are made from now on have it."""
+    """Raised when a projection lacks a field. Projections built afterwards include it."""
 
 
 class Outlines:
-    """Numbers for outlines; ``values`` has them. Values of the classes ``opened`` are outlined."""
+    """Interning table of projections, stored in ``values``. Only instances of the ``opened``
+    classes are projected.
+    """
 
     def __init__(self, opened: frozenset[type]) -> None:
         self.read: Read = {}
@@ -36,7 +38,7 @@ class Outlines:
         self._numbers = Numbers[Hashable]()
 
     def __call__(self, value: Any) -> int:
-        """The number of the outline of ``value``, by what is known to be read."""
+        """Return the id of the projection of ``value`` onto the fields known to be read."""
         number = self._numbers(self._form(value, self.read))
         if number == len(self.values):
             self.values.append(self._outline(value, self.read))
@@ -66,7 +68,7 @@ def _class_of_outlines(kind: Any) -> Any:
     def whole(outline: Any, *_: Any) -> NoReturn:
         miss(outline, WHOLE)
 
-    of_all = dict.fromkeys(("__eq__", "__ne__", "__hash__"), whole)
+    methods = dict.fromkeys(("__eq__", "__ne__", "__hash__"), whole)
     return type(
-        kind.__name__, (kind,), {**of_all, "__getattr__": miss, "__dict__": property(whole)}
+        kind.__name__, (kind,), {**methods, "__getattr__": miss, "__dict__": property(whole)}
     )

@@ -1,4 +1,4 @@
-"""The user's own source files on which a search depends, and what in them tables cannot see."""
+"""Finds the user's source files, and scans them for code that makes a reduction unsound."""
 
 from __future__ import annotations
 
@@ -13,30 +13,30 @@ from wavetank.explore.space import Question
 from wavetank.extensions import loaded_extensions
 
 _BY_TEXT = ("getattr", "attrgetter")
-"""Functions that read a field whose name they are given."""
+"""Functions that read a field by a name passed as a string."""
 
 
 def own_files(question: Question | None = None) -> list[Path]:
-    """Those of extensions, rules and invariants, with all that they import but libraries."""
+    """Return the files of extensions, rules and invariants, and their non-library imports."""
     extensions = loaded_extensions()
     paths = {str(each.path) for each in extensions}
     modules = sys.modules.copy()
-    left = [name for name, each in modules.items() if _file_of(each) in paths]
-    left += [each.given for each in extensions]
+    pending = [name for name, each in modules.items() if _file_of(each) in paths]
+    pending += [each.given for each in extensions]
     if question is not None:
         functions = (*(r.step for r in question.rules), *(i.check for i in question.invariants))
-        left += [getattr(each, "__module__", "") for each in functions]
-    packages = {name.partition(".")[0] for name in left}
+        pending += [getattr(each, "__module__", "") for each in functions]
+    packages = {name.partition(".")[0] for name in pending}
     files: set[Path] = set()
-    while left:
-        name = left.pop()
+    while pending:
+        name = pending.pop()
         package, file = name.partition(".")[0], Path(_file_of(modules.get(name)))
         is_library = package in sys.stdlib_module_names or "site-packages" in file.parts
         if package == "wavetank" or (is_library and package not in packages):
             continue
         if file.suffix == ".py" and file.is_file() and file not in files:
             files.add(file)
-            left += _imported(modules[name], file)
+            pending += _imported(modules[name], file)
     return sorted(files)
 
 
@@ -45,7 +45,7 @@ def _file_of(module: object) -> str:
 
 
 def _imported(module: ModuleType, file: Path) -> Iterator[str]:
-    """All names in its import statements that may be those of modules."""
+    """Yield every name in the module's import statements that may be a module."""
     for _, node in _nodes([file]):
         if isinstance(node, ast.Import):
             yield from (each.name for each in node.names)
@@ -59,21 +59,21 @@ def _nodes(files: list[Path]) -> Iterator[tuple[Path, ast.AST]]:
 
 
 def unnoticed_look(files: list[Path]) -> str | None:
-    """The first place that tells values apart without asking them, so that no stand-in raises."""
+    """Describe the first expression that inspects a value in a way that no placeholder detects."""
     for file, node in _nodes(files):
         match node:
             case ast.Call(func=ast.Name(id="type" | "id" as name), args=[_]):
-                what = f"{name}(); it does notice isinstance() and __class__"
+                construct = f"{name}(); it does notice isinstance() and __class__"
             case ast.MatchMapping():
-                what = "a mapping pattern"
+                construct = "a mapping pattern"
             case _:
                 continue
-        return f"{file.name}, line {node.lineno}: no stand-in notices {what}"
+        return f"{file.name}, line {node.lineno}: no stand-in notices {construct}"
     return None
 
 
 def look_at_field(files: list[Path], names: tuple[str, ...]) -> str | None:
-    """The first place that reads a field with one of these names, of whatever value."""
+    """Describe the first expression that reads a field with one of ``names``, on any object."""
     for file, node in _nodes(files if names else []):
         match node:
             case ast.Attribute(attr=name):

@@ -1,4 +1,4 @@
-"""The worlds of any layer as they are, each step made by the layer's own rules."""
+"""Unoptimized state space: keeps whole states and runs the model's rules for every step."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from wavetank.support.errors import BadInput
 
 @frozen(slots=False)
 class Place:
-    """A ``world``, and what the ``monitors`` and ``ghosts`` know there."""
+    """A search state: the model state ``world`` and the values of ``monitors`` and ``ghosts``."""
 
     world: Any
     monitors: Values
@@ -28,12 +28,15 @@ class Place:
 
     @property
     def readings(self) -> Readings:
-        """As the checker takes them. Which situations were reached decides nothing."""
+        """The checker's view of this state. Coverage targets are omitted: they affect no result."""
         return Readings(self.monitors, (), self.ghosts)
 
 
 def beginning(question: Question, checker: Checker[Any] | None = None) -> Place:
-    """Where the search begins. Raises :class:`Broken`, ``BadInput`` if no run comes there."""
+    """Return the state in which the search starts, after the actions in ``question.after``.
+
+    Raises :class:`Broken` on a violation, and ``BadInput`` if one of the actions is not enabled.
+    """
     checker = checker or Checker.of(question.layer, question.of_kind(*ASKED))
     run = Run(question.layer, question.config, checker)
     for number, action in enumerate(question.after, 1):
@@ -51,7 +54,7 @@ def beginning(question: Question, checker: Checker[Any] | None = None) -> Place:
 
 
 class Plain(Space):
-    """Slow, and right for every layer: a user's own needs nothing more than its rules."""
+    """Slow state space that works for every model: a user-defined model needs only its rules."""
 
     name = "world by world"
     batch = 4
@@ -65,18 +68,21 @@ class Plain(Space):
         self._fingerprint = Fingerprinter()
 
     def first(self) -> Place:
-        """The initial world."""
+        """Return the initial state."""
         return beginning(self.question, self.checker)
 
     def step(self, place: Place, rule: Rule[Any], action: Action) -> Place | None:
-        """The place after an enabled action, None beyond the bounds; raises :class:`Broken`."""
+        """Return the state after an enabled action, or None if it exceeds the bounds.
+
+        Raises :class:`Broken` on a violation.
+        """
         began(action)
         try:
             moved = rule.step(place.world, action)
             if any(bound.of(moved.world) > bound.most for bound in self.question.at_most):
                 return None
             readings, findings = self.checker.read(place.readings, place.world, action, moved)
-        except BROKEN_OFF:  # the run that is made of it tells who throws what
+        except BROKEN_OFF:  # replaying the counterexample reports the exception
             raise Broken(action) from None
         finally:
             ended()
@@ -86,37 +92,41 @@ class Plain(Space):
         return Place(moved.world, readings.monitors, readings.ghosts)
 
     def steps(self, place: Place) -> Iterator[tuple[Action, Place]]:
-        """Every enabled small step, in the order of the table."""
+        """Yield every enabled small step, in the order of the model's rules."""
         for rule in self.rules:
             for action in rule.enabled(place.world):
-                then = self.step(place, rule, action)
-                if then is not None:
-                    yield action, then
+                successor = self.step(place, rule, action)
+                if successor is not None:
+                    yield action, successor
 
     def after(self, places: Sequence[Place]) -> list[list[Place]]:
-        """One step on."""
-        found = super().after(places)
+        """Return the successors of each state, and check symmetry where a check is due."""
+        successors = super().after(places)
         for place in places:
             if self.renamings is not None and self.renamings.is_due():
                 hold_against_twins(self, place, self.twins(place))
-        return found
+        return successors
 
     def look_again(self, place: Place) -> None:
-        """At what a symmetry takes off a world."""
+        """Check that the data that a symmetry strips from a state has no effect."""
         if self.renamings is not None:
             hold_against_tidied(self, place, lambda then: self.twins(then)[0])
 
     def twins(self, place: Place) -> list[Place]:
-        """The place under each renaming."""
-        ways = self.renamings
-        assert ways is not None
+        """Return the state under each renaming."""
+        renamings = self.renamings
+        assert renamings is not None
         return [
-            Place(way(place.world), ways.known(way, place.monitors), ways.known(way, place.ghosts))
-            for way in ways.all
+            Place(
+                renaming(place.world),
+                renamings.known(renaming, place.monitors),
+                renamings.known(renaming, place.ghosts),
+            )
+            for renaming in renamings.all
         ]
 
     def fingerprints(self, places: Sequence[Place]) -> list[int]:
-        """Of each place, or the least of its twins'."""
+        """Return each state's fingerprint; with symmetry, the smallest over all renamings."""
         if self.renamings is None:
             return [self._fingerprint(place) for place in places]
         return [min(map(self._fingerprint, self.twins(place))) for place in places]

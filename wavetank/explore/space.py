@@ -1,7 +1,8 @@
-"""What is searched: places, which of them follow on one, and what the invariants say there.
+"""The state space interface, and the definition of a search problem.
 
-A *place* is a world together with what the monitors and ghosts have seen on the way to it, in
-whatever form a space finds quickest. Two ways that come to the same place go on alike.
+A search state (*place* in the code) is a model state together with the values of the monitors and
+ghost variables, in whichever representation is fastest for the state space. Two paths that reach
+the same search state have the same future.
 """
 
 from __future__ import annotations
@@ -16,11 +17,11 @@ from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.world import Action, Layer, Rule
 
 ASKED = (Kind.ALWAYS, Kind.TRANSITION, Kind.HISTORY)
-"""What is asked on the way. What must come true eventually is asked by ``liveness``."""
+"""Invariant kinds that are checked during the search. ``liveness`` checks ``eventually`` ones."""
 
 
 class Broken(Exception):
-    """An invariant breaks. ``actions``: those that it still takes, where they are known."""
+    """Raised on an invariant violation. ``actions`` are the remaining steps to it, if known."""
 
     def __init__(self, *actions: Action) -> None:
         super().__init__(*actions)
@@ -28,7 +29,7 @@ class Broken(Exception):
 
 
 class DoesNotApply(Exception):
-    """A shortcut has failed its own check: the search begins again without ``what``."""
+    """Raised when an optimization fails its self-check; the search restarts without ``what``."""
 
     def __init__(self, what: Literal["tables", "symmetry", "confluence"], why: str) -> None:
         super().__init__(what, why)
@@ -37,9 +38,11 @@ class DoesNotApply(Exception):
 
 @frozen
 class Some:
-    """The actions of the kind ``name`` whose ``fields`` have one of the given values, as texts.
+    """A filter for the actions of type ``name`` whose ``fields`` have one of the given string
+    values.
 
-    ``only``: of that kind only these are taken; else they are left out.
+    With ``only``, the matching actions are the only ones of that type that are taken. Otherwise
+    they are excluded.
     """
 
     name: str
@@ -47,7 +50,7 @@ class Some:
     only: bool = False
 
     def has(self, action: Action) -> bool:
-        """Whether an action of this kind is among them."""
+        """Return whether an action of this type matches the filter."""
         return all(str(getattr(action, name)) in values for name, values in self.fields)
 
     def __str__(self) -> str:
@@ -56,7 +59,7 @@ class Some:
 
 @frozen
 class AtMost:
-    """A bound that no configuration has: no step is made after which ``of(world) > most``."""
+    """A bound outside the configuration: steps after which ``of(world) > most`` are not taken."""
 
     name: str
     most: int
@@ -65,11 +68,14 @@ class AtMost:
 
 @frozen
 class Question:
-    """What a search is about.
+    """A search problem.
 
-    ``layer`` and ``config``: the world. ``invariants``: those that are asked. ``without``: names of
-    actions that are left out; ``some``: of which kinds only some are taken. ``at_most``: further
-    bounds. ``after``: what has happened before the search begins.
+    - ``layer``, ``config``: the model and its configuration.
+    - ``invariants``: the invariants to check.
+    - ``without``: names of the action types to exclude.
+    - ``some``: filters that narrow an action type.
+    - ``at_most``: additional bounds.
+    - ``after``: actions to run before the search starts.
     """
 
     layer: Layer[Any]
@@ -82,7 +88,9 @@ class Question:
 
     @property
     def rules(self) -> tuple[Rule[Any], ...]:
-        """The small steps that are made. Schedules are left out: they are made of these."""
+        """The rules for the small steps to explore. Schedules are omitted: they consist of
+        these.
+        """
         start = self.layer.start(self.config)
         return tuple(
             _narrowed(rule, [some for some in self.some if some.name == rule.name])
@@ -91,26 +99,28 @@ class Question:
         )
 
     def of_kind(self, *kinds: Kind) -> tuple[Invariant, ...]:
-        """The invariants of these kinds."""
+        """Return the invariants of the given kinds."""
         return tuple(inv for inv in self.invariants if inv.kind in kinds)
 
 
-def _narrowed(rule: Rule[Any], choices: list[Some]) -> Rule[Any]:
-    wanted = {True} if any(some.only for some in choices) else set()
+def _narrowed(rule: Rule[Any], filters: list[Some]) -> Rule[Any]:
+    wanted = {True} if any(choice.only for choice in filters) else set()
 
     def why_not(world: Any, action: Action) -> str | None:
-        is_taken = {some.only for some in choices if some.has(action)} == wanted
+        is_taken = {choice.only for choice in filters if choice.has(action)} == wanted
         return rule.guard(world, action) if is_taken else "it is left out"
 
-    return evolve(rule, why_not=why_not) if choices else rule
+    return evolve(rule, why_not=why_not) if filters else rule
 
 
 class Space(ABC):
-    """Places, which are hashable, and how they follow on one another.
+    """A state space: hashable search states and the transitions between them.
 
-    ``name``: how the way of searching is called. ``batch``: places that are expanded at a time, a
-    few milliseconds' worth. ``taken``: names of the kinds of action that were made. ``remarks``:
-    what a user should know. ``checks``: how often each shortcut was checked.
+    - ``name``: a description of the search method.
+    - ``batch``: the number of states expanded at a time, a few milliseconds of work.
+    - ``taken``: names of the action types that were taken.
+    - ``remarks``: notes for the user.
+    - ``checks``: how often each optimization was checked.
     """
 
     name: str
@@ -123,26 +133,26 @@ class Space(ABC):
 
     @abstractmethod
     def first(self) -> Any:
-        """The place where the search begins; raises :class:`Broken`."""
+        """Return the state in which the search starts. Raises :class:`Broken`."""
 
     @abstractmethod
     def steps(self, place: Any) -> Iterator[tuple[Action, Any]]:
-        """Each action with the place after it; raises :class:`Broken` with one that breaks."""
+        """Yield each action and its successor. Raises :class:`Broken` with a violating action."""
 
     @abstractmethod
     def fingerprints(self, places: Sequence[Any]) -> list[int]:
-        """64 bits of each, the same in every process; places that are merged have the same."""
+        """Return a 64-bit fingerprint of each state, equal across processes and merged states."""
 
     def after(self, places: Sequence[Any]) -> list[list[Any]]:
-        """For each the places that are one step away; raises :class:`Broken`."""
+        """Return the successors of each state. Raises :class:`Broken`."""
         return [[then for _, then in self.steps(place)] for place in places]
 
-    def ask(self, places: Sequence[Any]) -> None:  # noqa: B027 (most ask when a step is made)
-        """Ask what is asked of places, once for each; raises :class:`Broken`."""
+    def ask(self, places: Sequence[Any]) -> None:  # noqa: B027 (most check during a step)
+        """Run the checks that apply to states, once for each. Raises :class:`Broken`."""
 
     def look_again(self, place: Any) -> None:  # noqa: B027
-        """Check a place by other means, as some are on the way; raises :class:`DoesNotApply`."""
+        """Cross-check a sampled state by an independent method. Raises :class:`DoesNotApply`."""
 
     def in_full(self, way: tuple[Action, ...]) -> tuple[Action, ...]:
-        """The way to what is broken, with the steps that were passed over."""
+        """Return the path to a violation with the steps that a reduction skipped filled in."""
         return way

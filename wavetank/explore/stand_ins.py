@@ -1,9 +1,9 @@
-"""Parts of a world that nobody may look at, so that it shows what a step depends on.
+"""Placeholders that raise on access, used to detect which parts of a state a step reads.
 
-A step is made once for the parts that it is about, and then taken as made wherever the same come up
-again, whatever the others are. That is right only if it does not look at the others: they are
-replaced by stand-ins that raise when it does. Checked so with every single step, nothing about the
-rules needs to be believed.
+A step is computed once for the parts that it concerns, and the result is reused wherever those
+parts recur, whatever the other parts are. That is sound only if the step does not read the others,
+so they are replaced by placeholders (*stand-ins*) that raise when accessed. Every step is checked
+this way, so nothing has to be assumed about the rules.
 """
 
 from __future__ import annotations
@@ -14,9 +14,10 @@ from typing import Any, NoReturn
 
 
 class LooksFurther(BaseException):
-    """A step or an invariant has looked at the ``part`` that it was thought not to depend on.
+    """Raised when a step or an invariant accesses a ``part`` that is a placeholder.
 
-    It is no ``Exception``, which whoever looks might take for an error of his own.
+    It does not derive from ``Exception``, so that the accessing code does not catch it as its own
+    error.
     """
 
     def __init__(self, part: Any) -> None:
@@ -25,7 +26,7 @@ class LooksFurther(BaseException):
 
 
 class StandIn:
-    """It can be handed on, and is itself. Whoever does anything else with it looks further."""
+    """An opaque value that can only be passed on or compared with itself. Other uses raise."""
 
     def __init__(self, part: Hashable) -> None:
         self.part = part
@@ -45,15 +46,15 @@ _OTHERS = (
 )
 for _name in (*_OTHERS.split(), *(side + op for op in _ARITHMETIC.split() for side in ("", "r"))):
     setattr(StandIn, f"__{_name}__", _looked_at)
-Sequence.register(StandIn)  # else a sequence pattern fails without asking for the length
+Sequence.register(StandIn)  # otherwise a sequence pattern fails without calling len()
 
 
 @cache
 def stand_in(part: Hashable) -> Any:
-    """That for the part of this name."""
+    """Return the placeholder for the part with this name."""
     return StandIn(part)
 
 
 def is_stand_in(value: object) -> bool:
-    """Found out without a look at it."""
+    """Return whether ``value`` is a placeholder, without accessing it."""
     return type(value) is StandIn

@@ -1,8 +1,9 @@
-"""Of worlds that differ by the names of interchangeable things alone, *twins*, one is enough.
+"""Symmetry reduction: explores one of each set of states that differ only by renaming.
 
-A place that is made of parts carries a *lane* for each renaming: the sum of the fingerprints of its
-renamed parts. A twin has the same lanes in another order, so the least of them is the same for all
-twins. As sums the lanes follow every step by a difference (Zobrist, 1970).
+Such states are called *twins* in the code. An encoded state carries one *lane* per renaming: the
+sum of the fingerprints of its renamed parts. A symmetric state has the same lanes in a different
+order, so the smallest lane is the same for all of them. Because lanes are sums, each step updates
+them by a delta (Zobrist, 1970).
 """
 
 from __future__ import annotations
@@ -24,34 +25,35 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.renaming import Renamer, Symmetry, exchanging
 
 MOST = 120
-"""Renamings that are looked at: those of five things."""
+"""Maximum number of renamings: the permutations of five items."""
 
 SPOTS_FIRST, SPOTS_EVERY = 1000, 16
-"""With spot checks the first so many places are held against their twins, then one in so many."""
+"""With spot checks, symmetry is checked for this many initial states, then at this interval."""
 
 LANE_BYTES = 10
-"""Room for the sum of 65,536 fingerprints."""
+"""Size of a lane: enough for the sum of 65,536 fingerprints."""
 
 
 def alike_in(start: Any, symmetry: Symmetry) -> list[list[Any]]:
-    """The groups of two or more things that can be exchanged and leave ``start`` as it is."""
-    same = Renamer(exchanging(start, [(symmetry, {})]))(start)
+    """Return the groups of two or more items that can be swapped without changing ``start``."""
+    unchanged = Renamer(exchanging(start, [(symmetry, {})]))(start)
     groups: list[list[Any]] = []
-    for thing in symmetry.of(start):
+    for item in symmetry.of(start):
         for group in groups:
-            swap = {thing: group[0], group[0]: thing}
-            if Renamer(exchanging(start, [(symmetry, swap)]))(start) == same:
-                group.append(thing)
+            swap = {item: group[0], group[0]: item}
+            if Renamer(exchanging(start, [(symmetry, swap)]))(start) == unchanged:
+                group.append(item)
                 break
         else:
-            groups.append([thing])
+            groups.append([item])
     return [group for group in groups if len(group) > 1]
 
 
 class Renamings:
-    """``all`` ways to exchange what is alike in ``start``, first that which exchanges nothing.
+    """The permutations of the items that are interchangeable in ``start``.
 
-    ``composed[one][other]``: which of them is the one, and then the other.
+    ``all`` lists them, starting with the identity. ``composed[a][b]`` is the index of renaming
+    ``a`` followed by renaming ``b``.
     """
 
     def __init__(
@@ -81,22 +83,22 @@ class Renamings:
         }
 
     def is_due(self) -> bool:
-        """Whether the next place is held against its twins."""
+        """Return whether symmetry should be checked for the next state."""
         self._places += 1
         is_spot = self._places <= SPOTS_FIRST or not self._places % SPOTS_EVERY
         return is_spot or not self._spot_checks
 
     def known(self, way: Renamer, states: Values) -> Values:
-        """What monitors or ghosts know, under other names."""
+        """Return the values of monitors or ghost variables under the renaming ``way``."""
         return FrozenMap({name: way(state, self._hints[name]) for name, state in states.items()})
 
 
-def _then(one: tuple[int, ...], other: tuple[int, ...]) -> tuple[int, ...]:
-    return tuple(other[at] for at in one)
+def _then(first: tuple[int, ...], second: tuple[int, ...]) -> tuple[int, ...]:
+    return tuple(second[at] for at in first)
 
 
 def _first_hint(function: Callable[..., Any]) -> Any:
-    """What the state of a monitor or ghost is made of, as its function says."""
+    """Return the state type of a monitor or ghost variable: its first parameter's annotation."""
     try:
         hints = typing.get_type_hints(function, include_extras=True)
     except NameError:
@@ -106,7 +108,7 @@ def _first_hint(function: Callable[..., Any]) -> Any:
 
 @contextmanager
 def of_twins() -> Iterator[None]:
-    """What breaks in here has held under the first names."""
+    """Treat a violation inside this block as a symmetry failure: the original state had none."""
     try:
         yield
     except Broken:
@@ -114,44 +116,46 @@ def of_twins() -> Iterator[None]:
 
 
 def hold_against_twins(space: Space, place: Any, twins: Iterable[Any]) -> None:
-    """Raise :class:`DoesNotApply` unless the twins hold, and go on, as the place does."""
+    """Raise :class:`DoesNotApply` unless ``twins`` are valid and have the same successors as
+    ``place``.
+    """
     space.checks["symmetry"] += 1
     _hold_against(space, place, twins)
 
 
 def hold_against_tidied(space: Space, place: Any, tidied: Callable[[Any], Any]) -> None:
-    """The same of each place one step on, beside what ``Symmetry.tidy`` leaves of it."""
-    for _, then in space.steps(place):
-        if (twin := tidied(then)) != then:
+    """Check that each successor of ``place`` is equivalent to its ``Symmetry.tidy`` form."""
+    for _, successor in space.steps(place):
+        if (twin := tidied(successor)) != successor:
             try:
                 _leads_to(space, twin)
-            except Broken:  # it has its turn later
+            except Broken:  # the search reports it when it gets there
                 continue
             try:
-                _hold_against(space, twin, [then])
+                _hold_against(space, twin, [successor])
             except DoesNotApply:
                 raise DoesNotApply("symmetry", "what `tidy` takes off makes a difference") from None
 
 
 def _hold_against(space: Space, place: Any, twins: Iterable[Any]) -> None:
-    own = _leads_to(space, place)
+    expected = _leads_to(space, place)
     for twin in dict.fromkeys(twins):
         with of_twins():
             space.ask([twin])
-            other = _leads_to(space, twin)
-        if own.keys() != other.keys():
-            action = (own | other)[min(own.keys() ^ other.keys())]
+            actual = _leads_to(space, twin)
+        if expected.keys() != actual.keys():
+            action = (expected | actual)[min(expected.keys() ^ actual.keys())]
             raise DoesNotApply("symmetry", f"names make a difference when {action.sentence()}")
 
 
 def _leads_to(space: Space, place: Any) -> dict[int, Any]:
     steps = list(space.steps(place))
-    fingerprints = space.fingerprints([then for _, then in steps])
+    fingerprints = space.fingerprints([successor for _, successor in steps])
     return dict(zip(fingerprints, (action for action, _ in steps), strict=True))
 
 
 class Lanes:
-    """A lane for each of so many renamings, in ``bits`` bits of a place's number."""
+    """Layout of the lanes for ``count`` renamings, which take ``bits`` bits of an encoded state."""
 
     def __init__(self, count: int) -> None:
         self.count = count
@@ -159,11 +163,11 @@ class Lanes:
         self._unpack = Struct("<" + "Q2x" * count).unpack
 
     def of(self, fingerprints: Iterable[int]) -> int:
-        """The lanes of a part that has these fingerprints under the renamings."""
+        """Pack a part's fingerprints, one per renaming, into lanes."""
         return sum(each << 8 * LANE_BYTES * at for at, each in enumerate(fingerprints))
 
     def least(self, places: Sequence[int], at: int = 0) -> list[int]:
-        """The fingerprints of places that have nothing but their lanes from bit ``at`` on."""
+        """Return the smallest lane of each state. Only lanes may be stored from bit ``at`` up."""
         if self.count == 1:
             return [place >> at & ALL_BITS for place in places]
         size, unpack = self.bits // 8, self._unpack

@@ -1,8 +1,8 @@
-"""Long runs that look for counterexamples."""
+"""Hunts: long random searches for counterexamples."""
 
 DEFAULT_BUDGET = "30s"
-"""How long a hunt takes when nothing is said; here, for who imports nothing else."""
+"""Default duration of a hunt. Defined here so that using it imports nothing else."""
 
 WALK = "walk"
 DRIVER_NAMES = (WALK, "explore", "machine", "backend", "binary")
-"""Who can choose the steps of a hunt; the first does unless another is named."""
+"""The drivers that can choose a hunt's steps. The first is the default."""

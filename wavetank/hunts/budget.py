@@ -1,4 +1,4 @@
-"""How long a hunt may take."""
+"""Time and step limits for a hunt."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from wavetank.support.errors import BadInput
 
 @frozen
 class Budget:
-    """How long to hunt: at most so many seconds, at most so many steps; None: no such limit.
+    """The limits of a hunt, in ``seconds`` and ``steps``. None means no limit.
 
-    ``of_cpu``: the seconds are those that the process computes.
+    With ``of_cpu``, seconds are the process's CPU time.
     """
 
     seconds: float | None = None
@@ -22,7 +22,7 @@ class Budget:
 
     @classmethod
     def parse(cls, text: str) -> Budget:
-        """``"60s"`` or ``"2m"`` are times, ``"100000"`` is a number of steps."""
+        """Parse a duration (``"60s"``, ``"2m"``) or a number of steps (``"100000"``)."""
         number, unit = (text[:-1], text[-1]) if text[-1:] in ("s", "m") else (text, "")
         try:
             value = float(number) if unit else int(number.replace("_", ""))

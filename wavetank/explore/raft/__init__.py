@@ -1,7 +1,7 @@
-"""A group of Raft members by tables: millions of worlds, but only thousands of different members.
+"""Memoized state space for Raft: millions of group states, but only thousands of member states.
 
-``moves`` makes each step of a member once, with what it sends as data (``wire``). ``bundles`` takes
-together the values of a member that nobody else can tell apart, ``backlogs`` those of a link.
-``places`` makes one number of a group, ``questions`` and ``monitors`` ask the invariants, and
-``tables`` is the space of all that.
+Each transition of a member is computed once, with the messages that it sends recorded as data.
+Member states that no other member can distinguish are merged into *bundles*, and the queues of a
+link into *backlogs*. A group is encoded as one integer. Invariants and monitors are memoized too.
+:class:`~wavetank.explore.raft.tables.Tables` combines all of this into a state space.
 """

@@ -1,10 +1,11 @@
-"""Confluence on links: when a message arrives that changes nothing, it need not be said when.
+"""Confluence reduction for links: abstracts from when a message with no effect is delivered.
 
-A late vote or a second acknowledgement is *ignored*: its receiver stays as it is, and sends and
-shows nothing. It cannot just be taken off, for it fills a bounded link until it arrives, and may
-matter to a later value of its receiver. So a link stands in a place as a *backlog*: all the queues
-that it can hold, before and after what is ignored has arrived. Whether a message is ignored is
-looked up for each value of the receiver's bundle. Without confluence a backlog is one queue.
+A late vote or a duplicate acknowledgement is *ignored*: the receiver does not change, sends nothing
+and emits no observation. The message cannot simply be removed, because it occupies a bounded link
+until it is delivered and may matter to a later state of the receiver. A link is therefore
+represented by a *backlog*: the set of all queues that it can hold, before and after ignored
+messages are delivered. Whether a message is ignored is looked up for every state in the receiver's
+bundle. Without confluence, a backlog has exactly one queue.
 """
 
 from __future__ import annotations
@@ -19,12 +20,12 @@ from wavetank.model.raft.group.links import Deliver
 
 
 class Backlogs:
-    """What becomes of the links of a place.
+    """Memoized transitions of the links in a search state.
 
-    ``ignored[link, shown, bundle, rest]``: what a delivery does to the link if it does nothing
-    else, or None.
-    ``difference[at, backlog, done, shown]``: what a step adds to a place by one link; the queues
-    that do not look as it has seen them drop out.
+    - ``ignored[link, shown, bundle, rest]``: a delivery's operations on the link if it has no other
+      effect, else None.
+    - ``difference[at, backlog, done, shown]``: the delta that a step adds to a search state for one
+      link. Queues that do not match what the step read are dropped from the backlog.
     """
 
     def __init__(self, moves: Moves, *, confluence: bool) -> None:
@@ -41,18 +42,20 @@ class Backlogs:
         ]
 
     def arriving(self, link: Link, place: int) -> list[Shown]:
-        """The ways in which the link can look to its receiver; none for an empty one."""
+        """Return the distinct views that the receiver can have of a link; none if it is empty."""
         queues = self.places.backlog.values[place >> self.places.links[link] & FIELD]
         return sorted({self._shown(link, queue, place) for queue in queues if queue})
 
     def closed(self, place: int) -> int:
-        """The place with all that its links can come to while their receivers notice nothing."""
+        """Return the state with each backlog closed under the delivery of ignored messages."""
         for mask, table in self._closing:
             place += table[place & mask]
         return place
 
     def _shown(self, link: Link, queue: int, place: int) -> Shown:
-        """The head alone, unless a rule or an invariant wants more for a value of the receiver."""
+        """Return a view of the head only, unless a rule or an invariant reads further for some
+        state of the receiver.
+        """
         places = self.places
         head = Shown(places.links[link], self._heads[queue], is_whole=False)
         for value, _ in places.bundle.values[place >> places.members[link[1]] & FIELD]:
@@ -63,16 +66,16 @@ class Backlogs:
     def _closed(self, link: Link, place: int) -> int:
         places, at = self.places, self.places.links[link]
         backlog, bundle = place >> at & FIELD, place >> places.members[link[1]] & FIELD
-        found = set(places.backlog.values[backlog])
-        for queue in (left := [each for each in found if each]):
+        reachable = set(places.backlog.values[backlog])
+        for queue in (pending := [each for each in reachable if each]):
             done = self.ignored[link, self._shown(link, queue, place), bundle, place & FIELD]
-            if done is not None and (then := self._after[at, queue, done]) not in found:
-                found.add(then)
-                left += [then] if then else []
-        return places.difference(at, backlog, places.backlog(frozenset(found)))
+            if done is not None and (successor := self._after[at, queue, done]) not in reachable:
+                reachable.add(successor)
+                pending += [successor] if successor else []
+        return places.difference(at, backlog, places.backlog(frozenset(reachable)))
 
-    def _ignored(self, about: tuple[Link, Shown, int, int]) -> int | None:
-        link, shown, bundle, rest = about
+    def _ignored(self, key: tuple[Link, Shown, int, int]) -> int | None:
+        link, shown, bundle, rest = key
         if not self._confluence:
             return None
         done: set[int | None] = set()
@@ -84,13 +87,13 @@ class Backlogs:
         return done.pop() if len(done) == 1 else None
 
     def _only_done(self, move: Move, link: Link, value: int, rest: int) -> int | None:
-        _, then, links, seen = move.label
-        if (move.value, then) != (value, rest) or seen or move.open or move.is_broken:
+        _, rest_after, links, observed = move.label
+        if (move.value, rest_after) != (value, rest) or observed or move.open or move.is_broken:
             return None
         return links[0][1] if [at for at, _ in links] == [self.places.links[link]] else None
 
-    def _difference(self, about: tuple[int, int, int | None, Shown | None]) -> int:
-        at, backlog, done, shown = about
+    def _difference(self, key: tuple[int, int, int | None, Shown | None]) -> int:
+        at, backlog, done, shown = key
         queues = set(self.places.backlog.values[backlog])
         if shown is not None:
             queues = {q for q in queues if shown.queue == (q if shown.is_whole else self._heads[q])}
@@ -98,8 +101,8 @@ class Backlogs:
             queues = {self._after[at, queue, done] for queue in queues}
         return self.places.difference(at, backlog, self.places.backlog(frozenset(queues)))
 
-    def _queue_after(self, about: tuple[int, int, int]) -> int:
-        at, queue, done = about
+    def _queue_after(self, key: tuple[int, int, int]) -> int:
+        at, queue, done = key
         places = self.places
         before, capacity = places.queue.values[queue], places.start.network.capacity
         return places.queue(

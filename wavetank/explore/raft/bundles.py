@@ -1,13 +1,14 @@
-"""Confluence: when a member takes a step that nobody else can see, it need not be said when.
+"""Confluence reduction for members: abstracts from when a member takes an invisible step.
 
-A *silent* step sends nothing and spends nothing. A member stands in a place as a *bundle*: all the
-values that it can have come to by such steps. Each combination of the members' values is a world
-that can be reached, and no world is left out.
+A *silent* step sends no message and uses up no bound. A member is represented by a *bundle*: the
+set of all states that it can reach by silent steps. Every combination of the members' states is a
+reachable group state, and no reachable state is omitted.
 
-Nothing is believed to commute. Every other action is looked up for every value of the bundle. Where
-all show the others the same, the silent steps are confluent with it, and it is one step to one
-bundle. Where they do not, there is a step for each way in which it can look. (It is the subset
-construction, for each member by itself.) Without silent steps a bundle is one value.
+Commutativity is checked, never assumed. Every other action is looked up for every state in the
+bundle. If its visible effect is the same for all of them, the silent steps are confluent with it,
+and it becomes one step to one bundle. Otherwise there is one step for each distinct visible effect.
+(This is the subset construction, applied to each member separately.) Without silent steps, a bundle
+has exactly one state.
 """
 
 from __future__ import annotations
@@ -24,20 +25,25 @@ from wavetank.model.raft.group.observed import Applied, Crashed, Restored
 from wavetank.model.sorts import MemberId
 
 SILENT = (ApplyEntry, HearDisk)
-"""The actions of which it is asked, each time, whether they are silent. Syncs seldom commute:
-with them there are a quarter more places."""
+"""Action types that may be silent; each occurrence is checked. Syncs are excluded because they
+seldom commute: including them adds 25% more search states.
+"""
 
 IN_ORDER = (Applied, Crashed, Restored)
-"""What is never told before what its member has done silently: such a step splits its bundle."""
+"""Observations that monitors must not receive before the member's earlier silent ones. A step that
+emits one splits the bundle.
+"""
 
 VALUES_MOST = 5_000
 
 
 class Step(NamedTuple):
-    """What is done to a bundle, and looks the same to others.
+    """A transition of a bundle, whose visible effect is the same for all states that take it.
 
-    ``bundle``: that afterwards. ``untold``: what is, of the values that take the step; ``told``:
-    with what all of that begins, which the monitors are told now. The others as in a move.
+    - ``bundle``: the resulting bundle.
+    - ``untold``: the pending observations of the states that take the step.
+    - ``told``: their common prefix, which is passed to the monitors now.
+    - ``label``, ``open``, ``is_broken``: as in :class:`Move`.
     """
 
     label: Label
@@ -49,7 +55,7 @@ class Step(NamedTuple):
 
 
 class Bundles:
-    """The steps of bundles; only actions of the classes ``silent`` may be passed over."""
+    """Transitions of bundles. Only actions of the types in ``silent`` may be collapsed."""
 
     def __init__(self, moves: Moves, silent: tuple[type, ...]) -> None:
         self.moves, self.places, self.silent = moves, moves.places, silent
@@ -58,53 +64,61 @@ class Bundles:
             lambda seen: any(isinstance(s, IN_ORDER) for s in self.places.seen.values[seen])
         )
 
-    def _after_silent(self, move: Move, untold: Untold, rest: int) -> tuple[int, Untold] | None:
-        """What a move leads to if it is silent."""
-        action, then, links, seen = move.label
-        if type(action) not in self.silent or then != rest or links or move.open or move.is_broken:
+    def _after_silent(self, move: Move, pending: Untold, rest: int) -> tuple[int, Untold] | None:
+        """Return the resulting state and pending observations if a move is silent, else None."""
+        action, rest_after, links, observed = move.label
+        if (
+            type(action) not in self.silent
+            or rest_after != rest
+            or links
+            or move.open
+            or move.is_broken
+        ):
             return None
-        return move.value, (*untold, seen) if seen else untold
+        return move.value, (*pending, observed) if observed else pending
 
-    def _closed(self, about: tuple[MemberId, Bundle, int]) -> int:
-        """The bundle of a member's values, with all that silent steps make of them."""
-        member, values, rest = about
-        found, left = set(values), list(values) if self.silent else []
-        while left:
-            value, untold = left.pop()
+    def _closed(self, key: tuple[MemberId, Bundle, int]) -> int:
+        """Return the id of the bundle that closes a member's states under silent steps."""
+        member, values, rest = key
+        reachable, stack = set(values), list(values) if self.silent else []
+        while stack:
+            value, pending = stack.pop()
             for move in self.moves.alone[member, value, rest][0]:
-                then = self._after_silent(move, untold, rest)
-                if then is not None and then not in found:
-                    found.add(then)
-                    left.append(then)
-            if len(found) > VALUES_MOST:
+                successor = self._after_silent(move, pending, rest)
+                if successor is not None and successor not in reachable:
+                    reachable.add(successor)
+                    stack.append(successor)
+            if len(reachable) > VALUES_MOST:
                 raise DoesNotApply("confluence", f"the silent steps of member {member} do not end")
-        return self.places.bundle(frozenset(found))
+        return self.places.bundle(frozenset(reachable))
 
     def steps(
         self, member: MemberId, bundle: int, rest: int, moves_of: Callable[[int], Iterable[Move]]
     ) -> list[Step]:
-        """The steps that the moves of a bundle's values add up to."""
+        """Group the moves of a bundle's states into bundle steps."""
         values = self.places.bundle.values[bundle]
-        alike: dict[tuple[Label, Untold], list[tuple[Move, Untold]]] = {}
-        for value, untold in values:
+        groups: dict[tuple[Label, Untold], list[tuple[Move, Untold]]] = {}
+        for value, pending in values:
             for move in moves_of(value):
-                if self._after_silent(move, untold, rest) not in values:
-                    first = untold if self._keeps_order[move.label.seen] else ()
-                    alike.setdefault((move.label, first), []).append((move, untold))
+                if self._after_silent(move, pending, rest) not in values:
+                    first = pending if self._keeps_order[move.label.seen] else ()
+                    groups.setdefault((move.label, first), []).append((move, pending))
         steps = []
-        for (label, _), moves in alike.items():
+        for (label, _), moves in groups.items():
             self.moves.space.checks["confluence"] += len(moves) - 1
-            untolds = frozenset([untold for _, untold in moves])
-            told = _beginning_of(untolds)
-            then = frozenset([(move.value, untold[len(told) :]) for move, untold in moves])
-            left = tuple([each for move, _ in moves for each in move.open])
+            all_pending = frozenset([pending for _, pending in moves])
+            prefix = _beginning_of(all_pending)
+            successors = frozenset(
+                [(move.value, pending[len(prefix) :]) for move, pending in moves]
+            )
+            deferred = tuple([each for move, _ in moves for each in move.open])
             is_broken = any(move.is_broken for move, _ in moves)
-            after = self.closed[member, then, label.rest]
-            steps.append(Step(label, after, untolds, told, left, is_broken))
+            after = self.closed[member, successors, label.rest]
+            steps.append(Step(label, after, all_pending, prefix, deferred, is_broken))
         return steps
 
 
 def _beginning_of(rows: frozenset[Untold]) -> Untold:
-    """The longest that all of them have."""
+    """Return the longest common prefix of ``rows``."""
     first, last = min(rows), max(rows)
     return next((first[:at] for at, seen in enumerate(first) if seen != last[at]), first)

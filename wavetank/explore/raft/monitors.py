@@ -1,7 +1,8 @@
-"""The monitors as one more part: what an observation makes of their states is looked up too.
+"""Memoized history monitors: the effect of an observation on their state is a table lookup.
 
-What silent steps show is told later than it happens. That is right if the monitors come to the same
-in whichever order they are told, and hold all along; it is asked of every state where it matters.
+Observations of silent steps reach the monitors later than they occur. This is sound if the monitors
+reach the same state in every order, with no violation on the way. That condition is checked in
+every state where it matters.
 """
 
 from __future__ import annotations
@@ -19,9 +20,10 @@ from wavetank.model.world import Transition
 
 
 class Monitors:
-    """States of the monitors, by their numbers. All raises :class:`Broken` where one breaks.
+    """Monitor states, by id. Every method raises :class:`Broken` if a monitor is violated.
 
-    ``untold[bundle]``: the number of all that may be untold of it; ``sets`` gives such numbers.
+    ``untold[bundle]`` is the id, in ``sets``, of the set of the bundle's pending observation
+    sequences.
     """
 
     def __init__(self, places: Places, question: Question) -> None:
@@ -35,38 +37,40 @@ class Monitors:
         self.in_any_order = Table(self._in_any_order)
         self.overtaking = Table(self._overtaking)
 
-    def _told(self, about: tuple[int, int]) -> int:
-        """The state after a state and something that is seen."""
-        state, seen = about
+    def _told(self, key: tuple[int, int]) -> int:
+        """Return the monitor state that follows a given state and one step's observations."""
+        state, observed = key
         places, start = self.places, self.places.start
         none: Any = None
         readings = Readings(places.monitors.values[state], ())
         try:
             after, findings = self.checker.read(
-                readings, start, none, Transition(start, places.seen.values[seen])
+                readings, start, none, Transition(start, places.seen.values[observed])
             )
-        except Exception:  # the run that is made of it tells what it throws
+        except Exception:  # replaying the counterexample reports the exception
             raise Broken from None
         if findings:
             raise Broken
         return places.monitors(after.monitors)
 
     def after(self, state: int, *rows: Iterable[int]) -> int:
-        """The state after all of this, in order."""
-        told = self.told
-        for seen in chain(*rows):
-            state = told[state, seen]
+        """Return the monitor state after all the observations in ``rows``, in order."""
+        transitions = self.told
+        for observed in chain(*rows):
+            state = transitions[state, observed]
         return state
 
-    def _in_any_order(self, about: tuple[int, ...]) -> None:
-        """Ask of a state and each member's untold: whoever was last, it comes to the same."""
-        state, *sets = about
-        beginnings = [
+    def _in_any_order(self, key: tuple[int, ...]) -> None:
+        """Check that every interleaving of the members' pending observations gives the same
+        state.
+        """
+        state, *sets = key
+        prefixes = [
             sorted({row[:end] for row in self.sets.values[each] for end in range(len(row) + 1)})
             for each in sets
         ]
         states: dict[tuple[Untold, ...], int] = {}
-        for rows in product(*beginnings):
+        for rows in product(*prefixes):
             reached = {
                 self.told[states[*rows[:at], row[:-1], *rows[at + 1 :]], row[-1]]
                 for at, row in enumerate(rows)
@@ -74,17 +78,19 @@ class Monitors:
             }
             states[rows] = self._the_one(reached or {state})
 
-    def _overtaking(self, about: tuple[int, Untold, int, tuple[int, ...]]) -> int:
-        """The state once a member's step is told before what is untold, if that comes to the same.
+    def _overtaking(self, key: tuple[int, Untold, int, tuple[int, ...]]) -> int:
+        """Return the monitor state after a step's observations overtake the pending ones.
 
-        Of a state, what of its own is told first, what is seen, and the untold, its own first.
+        Checks that the order does not matter. The key consists of the monitor state, the member's
+        own pending prefix that is delivered first, the step's observations, and the pending sets of
+        all members, starting with the member that steps.
         """
-        state, told, seen, sets = about
-        then = self.after(state, told, (seen,))
+        state, prefix, observed, sets = key
+        next_state = self.after(state, prefix, (observed,))
         for own, *others in product(*(self.sets.values[each] for each in sets)):
-            truly = self.after(state, own, *others, (seen,))
-            self._the_one({truly, self.after(then, own[len(told) :], *others)})
-        return then
+            in_order = self.after(state, own, *others, (observed,))
+            self._the_one({in_order, self.after(next_state, own[len(prefix) :], *others)})
+        return next_state
 
     def _the_one(self, states: set[int]) -> int:
         if len(states) > 1:

@@ -1,6 +1,7 @@
-"""What an action does to one member, made once by the layer's own rule.
+"""Memoized transitions of a single Raft member, each computed once by the model's own rule.
 
-It is made in a group in which all other members are stand-ins, and the network is a wire.
+The rule runs on a group in which all other members are placeholders and the network is a
+:class:`Wire`, which only records operations.
 """
 
 from __future__ import annotations
@@ -24,14 +25,15 @@ from wavetank.model.world import Action, Observation, Rule, Transition
 from wavetank.runs.failure import BROKEN_OFF, began, ended
 
 ARRIVALS = (Deliver, Drop, Duplicate, Reorder)
-"""The actions on a link that are about what is on it."""
+"""Actions that operate on the messages in a link."""
 
 
 class Label(NamedTuple):
-    """What others can see of a step, by numbers.
+    """The externally visible effect of a step, as interned ids.
 
-    ``rest``: that afterwards. ``links``: the field of each link that something is done to, and
-    what. ``seen``: what concerns the monitors, 0 for nothing.
+    - ``rest``: the shared state after the step.
+    - ``links``: for each affected link, its bit offset and the operations on it.
+    - ``seen``: the observations that a monitor consumes; 0 for none.
     """
 
     action: Action
@@ -41,7 +43,9 @@ class Label(NamedTuple):
 
 
 class Open(NamedTuple):
-    """An ``invariant`` that needs other members to judge the step ``moved`` of a ``member``."""
+    """A deferred check: ``invariant`` needs other members to evaluate step ``moved`` of
+    ``member``.
+    """
 
     invariant: Invariant
     member: MemberId
@@ -51,7 +55,7 @@ class Open(NamedTuple):
 
 
 class Move(NamedTuple):
-    """A step: its ``label``, the member's ``value`` afterwards, and what its invariants say."""
+    """A member's step: its ``label``, the member's new state ``value``, and invariant results."""
 
     label: Label
     value: int
@@ -60,7 +64,7 @@ class Move(NamedTuple):
 
 
 class Shown(NamedTuple):
-    """What a step is shown of the link in the field ``at``: a ``queue``, or only its head."""
+    """A step's view of the link at bit offset ``at``: a whole ``queue``, or only its head."""
 
     at: int
     queue: int
@@ -68,7 +72,7 @@ class Shown(NamedTuple):
 
 
 class Further(NamedTuple):
-    """An action of a member that looks at one ``part`` more: another member, or a link."""
+    """A member's action that reads one additional ``part``: another member, or a link."""
 
     rule: Rule[RaftGroup]
     action: Action
@@ -76,12 +80,13 @@ class Further(NamedTuple):
 
 
 class Moves:
-    """All moves made so far, and how a new one is made.
+    """Cache of member transitions, computed on demand.
 
-    ``alone[member, value, rest]``: what it can do by itself, and the actions that look further.
-    What is about nobody counts as the first member's. ``arriving[link, shown, value, rest]``: what
-    can become of the messages on a link whose target has this value; None where that, or what an
-    invariant says of it, depends on more than is shown.
+    - ``alone[member, value, rest]``: the moves that depend on this member only, and the actions
+      that read more. Actions that name no member are assigned to the first member.
+    - ``arriving[link, shown, value, rest]``: the moves that act on a link's messages when the
+      receiver is in state ``value``. None if a rule or an invariant reads more of the link than
+      ``shown``.
     """
 
     def __init__(self, places: Places, question: Question, space: Space) -> None:
@@ -94,9 +99,9 @@ class Moves:
         self._actions = Table(self._actions_of)
         self._monitors = question.of_kind(Kind.HISTORY)
 
-    def _actions_of(self, about: tuple[Any, int]) -> list[tuple[Rule[RaftGroup], Action]]:
-        """All actions of a member or on a link, with this rest."""
-        whose, rest = about
+    def _actions_of(self, key: tuple[Any, int]) -> list[tuple[Rule[RaftGroup], Action]]:
+        """Return all actions of a member or of a link, for a given shared state."""
+        owner, rest = key
         group = self.shown(rest, {}, {})
 
         def of(action: Any) -> Any:
@@ -109,15 +114,15 @@ class Moves:
                 (rule, action)
                 for rule in self.rules
                 for action in starmap(rule.action, product(*rule.domains(group)))
-                if of(action) == whose
+                if of(action) == owner
             ]
         except LooksFurther:
             raise DoesNotApply("tables", "it depends on members which actions there are") from None
 
-    def _alone(self, about: tuple[MemberId, int, int]) -> tuple[list[Move], list[Further]]:
-        member, value, rest = about
+    def _alone(self, key: tuple[MemberId, int, int]) -> tuple[list[Move], list[Further]]:
+        member, value, rest = key
         group = self.shown(rest, {member: self.places.values.values[value]}, {})
-        moves, further = [], []
+        moves, dependent = [], []
         for rule, action in self._actions[member, rest]:
             try:
                 if rule.why_not(group, action) is None:
@@ -125,23 +130,25 @@ class Moves:
             except LooksFurther as looks:
                 if looks.part not in self.places.members | self.places.links:
                     raise DoesNotApply("tables", f"{rule.name} looks at {looks.part}") from None
-                further.append(Further(rule, action, looks.part))
-        return moves, further
+                dependent.append(Further(rule, action, looks.part))
+        return moves, dependent
 
-    def _arriving(self, about: tuple[Link, Shown, int, int]) -> list[Move] | None:
-        link, shown, value, rest = about
+    def _arriving(self, key: tuple[Link, Shown, int, int]) -> list[Move] | None:
+        link, shown, value, rest = key
         queue: Any = self.places.queue.values[shown.queue]
         links: dict[Link, Any] = {link: queue if shown.is_whole else Head(queue[0])}
         group = self.shown(rest, {link[1]: self.places.values.values[value]}, links)
         try:
             return self.of(self._actions[link, rest], group, link[1], rest)
-        except LooksFurther:  # behind the head: of any other look ``of`` makes something else
+        except LooksFurther:  # read past the head; ``of`` converts every other access
             return None
 
     def of(
         self, actions: Iterable[tuple[Any, ...]], group: RaftGroup, member: MemberId, rest: int
     ) -> list[Move]:
-        """The moves of those actions that are enabled; all that they may look at is shown."""
+        """Return the moves of the enabled ``actions``. ``group`` must have all that they may
+        read.
+        """
         moves = []
         for rule, action, *_ in actions:
             try:
@@ -154,25 +161,25 @@ class Moves:
         return moves
 
     def shown(self, rest: int, members: dict[Any, Any], links: dict[Link, Queue]) -> RaftGroup:
-        """A group in which nothing can be looked at but this."""
+        """Return a group with placeholders for all but the given members and links."""
         group = self.places.rests.values[rest]
-        every = self.places.by_id([members.get(each, stand_in(each)) for each in group.ids])
-        return evolve(group, members=every, network=Wire.of(group.network, links))
+        all_members = self.places.by_id([members.get(each, stand_in(each)) for each in group.ids])
+        return evolve(group, members=all_members, network=Wire.of(group.network, links))
 
     def _move(
         self, rule: Rule[RaftGroup], action: Action, group: RaftGroup, member: MemberId, rest: int
     ) -> Move:
-        places, was = self.places, group.members[member]
+        places, old_member = self.places, group.members[member]
         began(action)
         try:
             moved = rule.step(group, action)
-            left = self._ask(member, group, action, moved)
-        except BROKEN_OFF:  # the run that is made of it tells who throws what
-            left = None
+            deferred = self._ask(member, group, action, moved)
+        except BROKEN_OFF:  # replaying the counterexample reports the exception
+            deferred = None
         finally:
             ended()
-        if left is None:
-            return Move(Label(action, rest), places.values(was), is_broken=True)
+        if deferred is None:
+            return Move(Label(action, rest), places.values(old_member), is_broken=True)
         self.space.taken.add(rule.name)
         self.space.checks["tables"] += 1
         after, wire = moved.world, moved.world.network
@@ -188,20 +195,29 @@ class Moves:
             for link, at in (places.links.items() if wire.done else ())
             if (done := wire.done_to(link))
         ]
-        seen = tuple(filter(self._concerns_a_monitor, moved.observed))
-        label = Label(action, places.rest(after), tuple(links), places.seen(seen))
-        now = after.members[member]
-        return Move(label, places.values(was) if now is was else places.value(now), left)
+        observed = tuple(filter(self._concerns_a_monitor, moved.observed))
+        label = Label(action, places.rest(after), tuple(links), places.seen(observed))
+        new_member = after.members[member]
+        return Move(
+            label,
+            places.values(old_member) if new_member is old_member else places.value(new_member),
+            deferred,
+        )
 
     def _concerns_a_monitor(self, seen: Observation) -> bool:
-        """Nothing else is in a label: steps whose labels differ are never taken together."""
+        """Return whether a monitor consumes an observation.
+
+        Other observations stay out of labels, because steps with different labels are never merged.
+        """
         return any(inv.is_told(seen) for inv in self._monitors)
 
     def _ask(
         self, member: MemberId, before: RaftGroup, action: Action, moved: Transition[RaftGroup]
     ) -> tuple[Open, ...] | None:
-        """The invariants of steps that need to see more; None if one of the others breaks."""
-        left = []
+        """Evaluate the transition invariants; return the deferred checks, or None on a
+        violation.
+        """
+        deferred = []
         for inv in self.invariants:
             try:
                 if says_something(ask_step(inv, before, action, moved)):
@@ -209,27 +225,34 @@ class Moves:
             except LooksFurther as looks:
                 if looks.part == BEHIND:
                     raise
-                left.append(Open(inv, member, before, action, moved))
-        return tuple(left)
+                deferred.append(Open(inv, member, before, action, moved))
+        return tuple(deferred)
 
 
 def says_something(said: Iterable[str]) -> bool:
-    """Whether there is a sentence; an empty one counts, as it does in a run."""
+    """Return whether an invariant yielded a message. An empty string counts, as in a run."""
     return any(True for _ in said)
 
 
 def ask_step(inv: Invariant, before: Any, action: Action, moved: Transition[Any]) -> Iterable[str]:
-    """What an invariant of steps says of one. Its ``when`` would look at all, and is not asked."""
+    """Evaluate a transition invariant on one step, and return its violation messages.
+
+    Its ``when`` condition is skipped, because it would read the whole state.
+    """
     view, after = inv.reads or inv.each, moved.world
     if view is not None:
         before, after = view(before), view(after)
-    said: Iterable[str] = ()
+    messages: Iterable[str] = ()
     if inv.sees is not None:
-        if shown := tuple([seen for seen in moved.observed if inv.is_told(seen)]):
-            said = inv.check(before, action, after, shown)
+        if observations := tuple(
+            [observation for observation in moved.observed if inv.is_told(observation)]
+        ):
+            messages = inv.check(before, action, after, observations)
     elif inv.each is not None:
         changes = after.changes_from(before)
-        said = (words for key, old, new in changes for words in inv.check(key, old, action, new))
+        messages = (
+            message for key, old, new in changes for message in inv.check(key, old, action, new)
+        )
     elif before is not after:
-        said = inv.check(before, action, after)
-    return said
+        messages = inv.check(before, action, after)
+    return messages

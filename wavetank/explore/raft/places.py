@@ -1,7 +1,8 @@
-"""A group of Raft members as one whole number: each part of it by the number of its value.
+"""Encodes a Raft group as one integer, with a bit field for the interned id of each part.
 
-From the lowest bit: the rest, the monitors, each member's bundle, each link's backlog, the lanes
-of ``symmetry``. What a step changes is a difference; what it depends on is the number under a mask.
+From the lowest bit, the fields are: the shared state (``rest``), the monitors, each member's
+bundle, each link's backlog, and the symmetry lanes. A step's effect is an integer delta, and the
+parts that it depends on are selected by a bit mask.
 """
 
 from __future__ import annotations
@@ -26,31 +27,32 @@ from wavetank.model.world import Observation
 BITS = 23
 FIELD = (1 << BITS) - 1
 REST, MONITORS = 0, BITS
-"""Where these two fields begin."""
+"""Bit offsets of the shared state and of the monitors."""
 
 Untold = tuple[int, ...]
-"""What was observed of some steps and is not told to the monitors yet, by its numbers."""
+"""Ids of the observations of silent steps that the monitors have not received yet."""
 
 Bundle = frozenset[tuple[int, Untold]]
-"""The values that a member may have, by their numbers, each with what is untold of it."""
+"""The ids of the states that a member may be in, each with its pending observations."""
 
 Backlog = frozenset[int]
-"""The queues that a link may hold, by their numbers."""
+"""The ids of the queues that a link may hold."""
 
 NOTHING: FrozenMap[Any, Any] = FrozenMap()
 
 
 def mask_of(fields: Iterable[int]) -> int:
-    """The bits of the fields that begin there."""
+    """Return the bit mask of the fields that start at these offsets."""
     return sum(FIELD << at for at in set(fields))
 
 
 class Places:
-    """The numbers of all parts of a group, and the way to a place's number and back.
+    """Interning tables for the parts of a group, and conversion to and from the encoded form.
 
-    ``members`` and ``links``: where the field of each begins; ``whose``: the other way round.
-    ``weights[at, number]``: what a part adds to the number of a place. A *rest* is a group without
-    its members and messages.
+    - ``members``, ``links``: the bit offset of each member's and each link's field.
+    - ``whose``: the member or link at each offset.
+    - ``weights[at, number]``: a part's contribution to an encoded state.
+    - ``rests``: the shared states. A *rest* is a group without its members and messages.
     """
 
     def __init__(self, start: RaftGroup, renamings: Renamings | None) -> None:
@@ -81,18 +83,18 @@ class Places:
         self._of_parts = Table(self._fingerprint_of)
 
     def value(self, member: Member) -> int:
-        """The number of a member's value; under symmetry without what goes by name."""
+        """Return the id of a member's state. With symmetry, name-dependent data is stripped."""
         if self.renamings is not None and member.memory is not None:
             member = evolve(member, memory=anonymous(member.memory))
         return self.values(member)
 
     def rest(self, group: RaftGroup) -> int:
-        """The number of what belongs to nobody: faults left, bounds used, links cut, clocks."""
+        """Return the id of the shared state: remaining faults, used bounds, cut links, clocks."""
         network = Network(NOTHING, group.network.cut, group.network.capacity)
         return self.rests(evolve(group, members=NOTHING, network=network))
 
     def number(self, group: RaftGroup, monitors: Values, bundles: Iterable[int]) -> int:
-        """The number of the place whose members have these bundles."""
+        """Encode the search state in which the members have these bundles."""
         parts = [(REST, self.rest(group)), (MONITORS, self.monitors(monitors))]
         parts += zip(self.members.values(), bundles, strict=True)
         for link, at in self.links.items():
@@ -100,19 +102,19 @@ class Places:
         return sum(self.weights[part] for part in parts)
 
     def difference(self, at: int, before: int, after: int) -> int:
-        """What is added to a place when the part in this field becomes another."""
+        """Return the delta for changing the field at offset ``at`` from ``before`` to ``after``."""
         return 0 if before == after else self.weights[at, after] - self.weights[at, before]
 
     def bundles(self, place: int) -> list[int]:
-        """Those of the members, in order."""
+        """Return the id of each member's bundle, in member order."""
         return [place >> at & FIELD for at in self.members.values()]
 
     def backlogs(self, place: int) -> list[Backlog]:
-        """Those of the links, in order."""
+        """Return each link's backlog, in link order."""
         return [self.backlog.values[place >> at & FIELD] for at in self.links.values()]
 
     def with_single_queues(self, place: int) -> Iterator[int]:
-        """The place with each choice of one queue for every link."""
+        """Yield the state once for each choice of a single queue per link."""
         choices = [self._to_single[at, place >> at & FIELD] for at in self.links.values()]
         return (sum(differences, place) for differences in product(*filter(None, choices)))
 
@@ -122,58 +124,61 @@ class Places:
         return [self.difference(*part, single) for single in singles if single != part[1]]
 
     def group(self, rest: int, members: Iterable[Any], queues: Iterable[Queue]) -> RaftGroup:
-        """The group of these parts, in order."""
+        """Build a group from its shared state, and its members and queues in field order."""
         group = self.rests.values[rest]
-        flying = {link: queue for link, queue in zip(self.links, queues, strict=True) if queue}
-        network = evolve(group.network, queues=FrozenMap(flying))
+        in_flight = {link: queue for link, queue in zip(self.links, queues, strict=True) if queue}
+        network = evolve(group.network, queues=FrozenMap(in_flight))
         return evolve(group, members=self.by_id(members), network=network)
 
     def by_id(self, members: Iterable[Any]) -> FrozenMap[MemberId, Any]:
-        """The members, which are in order."""
+        """Return the members, given in field order, as a map keyed by member id."""
         return FrozenMap(zip(self.members, members, strict=True))
 
     def twins(self, place: int) -> list[int]:
-        """The place under each renaming."""
+        """Return the encoded state under each renaming."""
         parts = [self._twins[at, place >> at & FIELD] for at in range(0, self.end, BITS)]
         return [sum(map(self.weights.__getitem__, twin)) for twin in zip(*parts, strict=True)]
 
     def _renamed(self, numbers: Numbers[Any]) -> Table[int, list[int]]:
-        """The numbers of a value's twins. Theirs follow from them, without any more renaming."""
+        """Return a table of each value's ids under all renamings.
+
+        The entries for the renamed values are derived by composition, without renaming them again.
+        """
 
         def twins_of(number: int) -> list[int]:
             assert self.renamings is not None
-            twins = [numbers(way(numbers.values[number])) for way in self.renamings.all]
-            for twin, then in zip(twins, self.renamings.composed, strict=True):
-                table[twin] = [twins[way] for way in then]
+            twins = [numbers(renaming(numbers.values[number])) for renaming in self.renamings.all]
+            for twin, composition in zip(twins, self.renamings.composed, strict=True):
+                table[twin] = [twins[renaming] for renaming in composition]
             return twins
 
         table = Table(twins_of)
         return table
 
     def _twins_of(self, part: tuple[int, int]) -> list[tuple[int, int]]:
-        """Where a part is under each renaming, and its number then."""
+        """Return a part's bit offset and id under each renaming."""
         at, number = part
         if self.renamings is None:
             return [part]
-        twins, whose = [], self.whose.get(at)
-        for lane, way in enumerate(self.renamings.all):
+        twins, owner = [], self.whose.get(at)
+        for lane, renaming in enumerate(self.renamings.all):
             if at == REST:
-                twins.append((at, self.rests(way(self.rests.values[number]))))
+                twins.append((at, self.rests(renaming(self.rests.values[number]))))
             elif at == MONITORS:
-                known = self.renamings.known(way, self.monitors.values[number])
+                known = self.renamings.known(renaming, self.monitors.values[number])
                 twins.append((at, self.monitors(known)))
-            elif whose in self.links:
-                link = way(whose, tuple[MemberId, MemberId])
+            elif owner in self.links:
+                link = renaming(owner, tuple[MemberId, MemberId])
                 queues = (self._queue_twins[queue][lane] for queue in self.backlog.values[number])
                 twins.append((self.links[link], self.backlog(frozenset(queues))))
-            elif whose is not None:
+            elif owner is not None:
                 bundle = frozenset(
                     (self._value_twins[value][lane], tuple(self._seen_twins[s][lane] for s in seen))
                     for value, seen in self.bundle.values[number]
                 )
-                twins.append((self.members[way(whose, MemberId)], self.bundle(bundle)))
-        for twin, then in zip(twins, self.renamings.composed, strict=True):
-            self._twins[twin] = [twins[way] for way in then]
+                twins.append((self.members[renaming(owner, MemberId)], self.bundle(bundle)))
+        for twin, composition in zip(twins, self.renamings.composed, strict=True):
+            self._twins[twin] = [twins[renaming] for renaming in composition]
         return twins
 
     def _weight(self, part: tuple[int, int]) -> int:
@@ -182,7 +187,7 @@ class Places:
         return (number << at) + (lanes << self.end)
 
     def _fingerprint_of(self, part: tuple[int, int]) -> int:
-        """By the value, for numbers differ between processes."""
+        """Return the fingerprint of a part's value. Ids differ between processes."""
         at, number = part
         if at in (REST, MONITORS):
             numbers: Any = self.rests if at == REST else self.monitors

@@ -1,7 +1,8 @@
-"""The invariants of a group, each asked once for every combination that it can tell apart.
+"""Memoized Raft invariants: each is evaluated once per combination that it can distinguish.
 
-Each is shown outlines of its own. Of bundles and backlogs it is asked about every combination of
-their values: so also about all worlds that confluence passes over.
+Each invariant sees its own projections of members and messages. It is evaluated on every
+combination of the states in bundles and backlogs, which includes all states that the confluence
+reduction skips.
 """
 
 from __future__ import annotations
@@ -33,14 +34,14 @@ T = TypeVar("T")
 OPENED = frozenset((Member, Memory, Node, Disk, Stable, Unstable, Message))
 
 KEPT_MOST = 400_000
-"""Entries of a table that grows with the worlds rather than their parts; then it is emptied."""
+"""Size at which a cache that grows with the number of group states, not of parts, is cleared."""
 
 
 class Reader:
-    """The outlines that one invariant or rule is shown, and what it was asked.
+    """The projections that one invariant or rule sees, and the combinations already checked.
 
-    ``of_bundle`` and ``of_queue`` (a backlog of one): the number, in ``rows``, of the numbers of
-    their outlines.
+    ``of_bundle`` and ``of_queue`` map a bundle, or a backlog with one queue, to the id in ``rows``
+    of the tuple of its projection ids.
     """
 
     def __init__(self, places: Places) -> None:
@@ -57,7 +58,7 @@ class Reader:
         self.held: set[Hashable] = set()
 
     def learning(self, ask: Callable[..., T], *about: Any) -> T:
-        """Ask until the outlines have all that is read."""
+        """Call ``ask`` repeatedly until the projections include every field that it reads."""
         while True:
             try:
                 return ask(*about)
@@ -67,7 +68,10 @@ class Reader:
 
 
 class Questions:
-    """What is asked of places. ``asked``: how often an invariant was. Raises :class:`Broken`."""
+    """Evaluates invariants on encoded states, and raises :class:`Broken` on a violation.
+
+    ``asked`` counts the evaluations.
+    """
 
     def __init__(self, places: Places, invariants: Sequence[Invariant]) -> None:
         self.places = places
@@ -86,23 +90,25 @@ class Questions:
         self._needs_members: dict[tuple[Any, ...], bool] = {}
 
     def ask(self, places: Sequence[int]) -> list[int]:
-        """Ask all invariants of worlds; the places of which that was not only looked up."""
-        news = []
+        """Check all state invariants. Return the states that needed an evaluation (cache
+        misses).
+        """
+        evaluated = []
         mask, views, held = self._of_members, self._views, self._views_held
         fields = self.places.members.items()
         by_members = {place & mask: place for place in places}
         for members in set(by_members) - self._members_held:
-            asked = self.asked
-            shown = [views[member, members >> at & FIELD] for member, at in fields]
-            if not held.issuperset(zip(*shown, strict=True)):
-                self._ask_together(members, list(zip(*shown, strict=True)))
+            count_before = self.asked
+            member_views = [views[member, members >> at & FIELD] for member, at in fields]
+            if not held.issuperset(zip(*member_views, strict=True)):
+                self._ask_together(members, list(zip(*member_views, strict=True)))
             self._members_held.add(members)
-            if asked != self.asked:
-                news.append(by_members[members])
+            if count_before != self.asked:
+                evaluated.append(by_members[members])
         mask, others = self._of_others, self._others_held
         for place in places if self._whole else ():
             if place & mask not in others:
-                asked = self.asked
+                count_before = self.asked
                 singles = set(self.places.with_single_queues(place))
                 if len(singles) != prod(map(len, self.places.backlogs(place))):
                     raise DoesNotApply("confluence", "a queue that it passes over was not asked")
@@ -113,40 +119,42 @@ class Questions:
                 ]
                 if not any(needs):
                     others.add(place & mask)
-                if asked != self.asked:
-                    news.append(place)
-        for kept in (self._members_held, others):
-            if len(kept) > KEPT_MOST:
-                kept.clear()
-        return news
+                if count_before != self.asked:
+                    evaluated.append(place)
+        for cache in (self._members_held, others):
+            if len(cache) > KEPT_MOST:
+                cache.clear()
+        return evaluated
 
     def has_left_out(self, place: int, among: Sequence[int]) -> bool:
-        """Whether there is something to ask of places ``among`` it that is not asked of it."""
-        asked = None
-        while asked != self.asked:  # an outline that grows makes the same questions new
-            asked = self.asked
+        """Return whether the states ``among`` need an evaluation that checking ``place`` omits."""
+        count_before = None
+        while count_before != self.asked:  # a grown projection invalidates earlier cache entries
+            count_before = self.asked
             self._members_held.discard(place & self._of_members)
             self._others_held.discard(place & self._of_others)
             self.ask([place])
         self.ask(among)
-        return asked != self.asked
+        return count_before != self.asked
 
-    def _say(self, check: Callable[..., Iterable[str]], *shown: Any) -> None:
+    def _say(self, check: Callable[..., Iterable[str]], *arguments: Any) -> None:
         self.asked += 1
         try:
-            holds = not says_something(check(*shown))
-        except Exception:  # the run that is made of it tells what it throws
+            holds = not says_something(check(*arguments))
+        except Exception:  # replaying the counterexample reports the exception
             holds = False
         if not holds:
             raise Broken
 
-    def _ask_alone(self, about: tuple[Any, int]) -> None:
+    def _ask_alone(self, key: tuple[Any, int]) -> None:
         for inv in self._each:
-            self._say(inv.check, about[0], self.places.values.values[about[1]])
+            self._say(inv.check, key[0], self.places.values.values[key[1]])
 
-    def _views_of(self, about: tuple[Any, int]) -> list[int]:
-        """What each invariant of several members sees of a bundle, in numbers of its own."""
-        member, bundle = about
+    def _views_of(self, key: tuple[Any, int]) -> list[int]:
+        """Return the id of each multi-member invariant's view of a bundle, distinct per
+        invariant.
+        """
+        member, bundle = key
         for value, _ in self.places.bundle.values[bundle]:
             self._alone[member, value]
         return [self._view(at, bundle) for at in range(len(self._together))]
@@ -169,23 +177,25 @@ class Questions:
         return inv.check(self.places.by_id(members))
 
     def _ask_each(
-        self, reader: Reader, bundles: list[int], about: Hashable, check: Callable[[Any], Any]
+        self, reader: Reader, bundles: list[int], context: Hashable, check: Callable[[Any], Any]
     ) -> None:
-        """Ask about each combination of the bundles' outlines, once for one ``about``."""
+        """Check each combination of the bundles' projections, once per ``context``."""
         rows = [reader.of_bundle[bundle] for bundle in bundles]
         for chosen in product(*[reader.rows.values[row] for row in rows]):
-            if (about, *chosen) not in reader.held:
+            if (context, *chosen) not in reader.held:
                 self._say(check, [reader.members.values[each] for each in chosen])
-                reader.held.add((about, *chosen))
+                reader.held.add((context, *chosen))
 
     def _ask_whole(self, inv: Invariant, place: int) -> bool:
-        """Ask one that reads more than members; whether it has looked at them."""
-        reader, about = self.readers[inv], self._about(inv, place)
-        if about not in self._needs_members:
+        """Check an invariant that reads more than members. Return whether it reads members too."""
+        reader, context = self.readers[inv], self._about(inv, place)
+        if context not in self._needs_members:
             self._find_out_needs(inv, place)
-        if not self._needs_members[about]:
+        if not self._needs_members[context]:
             return False
-        self._ask_each(reader, self.places.bundles(place), about, partial(self._of_group, about))
+        self._ask_each(
+            reader, self.places.bundles(place), context, partial(self._of_group, context)
+        )
         return True
 
     def _about(self, inv: Invariant, place: int) -> tuple[Any, ...]:
@@ -193,22 +203,26 @@ class Questions:
         return (inv, place & FIELD, *[of_queue[place >> at & FIELD] for at in fields])
 
     def _find_out_needs(self, inv: Invariant, place: int) -> None:
-        """It is shown members under all names if it wants them under any: twins are asked alike."""
-        abouts = [self._about(inv, twin) for twin in self.places.twins(place)]
-        needs = [self._ask_without_members(abouts[0])]
-        with of_twins():
-            needs += map(self._ask_without_members, abouts[1:])
-        self._needs_members.update(dict.fromkeys(abouts, any(needs)))
+        """Record whether an invariant reads members.
 
-    def _ask_without_members(self, about: tuple[Any, ...]) -> bool:
+        If it does under one renaming, it gets them under all, so symmetric states are checked
+        alike.
+        """
+        contexts = [self._about(inv, twin) for twin in self.places.twins(place)]
+        needs = [self._ask_without_members(contexts[0])]
+        with of_twins():
+            needs += map(self._ask_without_members, contexts[1:])
+        self._needs_members.update(dict.fromkeys(contexts, any(needs)))
+
+    def _ask_without_members(self, context: tuple[Any, ...]) -> bool:
         try:
-            self._say(self._of_group, about, [stand_in(each) for each in self.places.members])
+            self._say(self._of_group, context, [stand_in(each) for each in self.places.members])
         except LooksFurther:
             return True
         return False
 
-    def _of_group(self, about: tuple[Any, ...], members: list[Member]) -> Any:
-        inv, rest, *rows = about
+    def _of_group(self, context: tuple[Any, ...], members: list[Member]) -> Any:
+        inv, rest, *rows = context
         reader = self.readers[inv]
         queues = [tuple([reader.messages.values[m] for m in reader.rows.values[at]]) for at in rows]
         group = self.places.group(rest, members, queues)
@@ -217,7 +231,9 @@ class Questions:
         return inv.check(group if inv.reads is None else inv.reads(group))
 
     def ask_open(self, asked: Open, place: int) -> None:
-        """Ask an invariant of a step with the other members of the place."""
+        """Evaluate a deferred transition invariant with the other members of ``place`` filled
+        in.
+        """
         others = {each: at for each, at in self.places.members.items() if each != asked.member}
 
         def check(members: list[Member]) -> Iterable[str]:

@@ -1,7 +1,8 @@
-"""The space of a group: a step that was made once is looked up, wherever the same comes up again.
+"""State space of a Raft group, in which each transition is computed once and then looked up.
 
-Each table is keyed by a place under a mask, and has *rows*: what an action adds to the place, and a
-further table for what depends on more (room on the links that it sends on, the monitors).
+Each table is keyed by a masked encoded state and holds *rows*. A row has the delta that an action
+adds to the state, and a second table for effects that depend on more fields (free capacity on the
+links that it sends on, and the monitors).
 """
 
 from __future__ import annotations
@@ -32,11 +33,11 @@ from wavetank.model.sorts import MemberId
 from wavetank.model.world import Action
 
 Row = tuple[int, int, Table[int, int], Action]
-"""The difference, the mask and table of what is added to it, the action."""
+"""A transition: its delta, the mask and table of an additional delta, and the action."""
 
 
 class Tables(Space):
-    """The places of a group of Raft members. ``confluence``: silent steps are passed over."""
+    """Memoized state space of a Raft group. With ``confluence``, silent steps are collapsed."""
 
     name = "by tables over members and links"
     batch = 256
@@ -72,7 +73,7 @@ class Tables(Space):
         self._grown = 0
 
     def number(self, place: Place) -> int:
-        """The number of a place."""
+        """Encode a search state as an integer."""
         places, rest = self.places, self.places.rest(place.world)
         bundles = [
             self.bundles.closed[each, frozenset({(places.value(member), ())}), rest]
@@ -81,35 +82,37 @@ class Tables(Space):
         return places.number(place.world, place.monitors, bundles)
 
     def worlds(self, place: int, most: int | None = None) -> Iterator[Place]:
-        """All that a number stands for: one, unless silent steps are passed over.
+        """Yield the states that an encoded state represents: one, unless confluence is enabled.
 
-        ``most``: so many of them, evenly spread.
+        With ``most``, yield an evenly spaced sample of at most that many.
         """
         places = self.places
         bundles = [places.bundle.values[each] for each in places.bundles(place)]
-        every = list(product(product(*bundles), product(*places.backlogs(place))))
-        for chosen, held in every[:: -(-len(every) // (most or len(every)))]:
-            queues = [places.queue.values[queue] for queue in held]
+        combinations = list(product(product(*bundles), product(*places.backlogs(place))))
+        for chosen, queue_ids in combinations[
+            :: -(-len(combinations) // (most or len(combinations)))
+        ]:
+            queues = [places.queue.values[queue] for queue in queue_ids]
             members = [places.values.values[value] for value, _ in chosen]
             state = self.monitors.after(place >> MONITORS & FIELD, *(seen for _, seen in chosen))
             group = places.group(place & FIELD, members, queues)
             yield Place(group, places.monitors.values[state], NOTHING)
 
     def first(self) -> int:
-        """The initial group."""
+        """Return the initial state."""
         return self.backlogs.closed(self.number(self.plain.first()))
 
     def steps(self, place: int) -> Iterator[tuple[Action, int]]:
-        """By the rows of all that can happen."""
-        for about, table in self._tables:
-            for difference, mask, more, action in table[place & about]:
+        """Yield every enabled action and its successor state, from the table rows."""
+        for key_mask, table in self._tables:
+            for difference, mask, extra, action in table[place & key_mask]:
                 try:
-                    yield action, self.backlogs.closed(place + difference + more[place & mask])
+                    yield action, self.backlogs.closed(place + difference + extra[place & mask])
                 except Broken:
                     raise Broken(action) from None
 
     def after(self, places: Sequence[int]) -> list[list[int]]:
-        """The same, and here the time is spent."""
+        """Return the successors of each state. This is the hot path of the search."""
         if self._grown > 2 * KEPT_MOST:
             self._grown = 0
             for table in self._growing:
@@ -117,9 +120,9 @@ class Tables(Space):
         tables = self._tables
         after = (
             [
-                place + difference + more[place & mask]
-                for about, table in tables
-                for difference, mask, more, _ in table[place & about]
+                place + difference + extra[place & mask]
+                for key_mask, table in tables
+                for difference, mask, extra, _ in table[place & key_mask]
             ]
             for place in (places if self.places.renamings is None else self._with_twins(places))
         )
@@ -128,117 +131,129 @@ class Tables(Space):
         return list(after)
 
     def _news(self) -> int:
-        """How often the model or an invariant was asked."""
+        """Return how often the model or an invariant has been evaluated."""
         tables: list[Sized] = [self._alone, self._arriving, self._of_two, self.monitors.told]
         tables.append(self.backlogs.ignored)
         return sum(len(each) for each in tables) + self.checks["tables"] + self.questions.asked
 
     def _with_twins(self, places: Sequence[int]) -> Iterator[int]:
-        """The places; each for which anything had to be asked is held against all its twins."""
-        news = self._news()
+        """Yield the states, and check symmetry for each one whose expansion had a cache miss."""
+        evaluations = self._news()
         for place in places:
             yield place
-            if news != self._news():
+            if evaluations != self._news():
                 twins = self.places.twins(place)
                 hold_against_twins(self, place, twins[1:])
                 if len({self._looks_further(twin) for twin in twins}) > 1:
                     raise DoesNotApply("symmetry", "other members are read under some names only")
-                news = self._news()
+                evaluations = self._news()
 
     def _looks_further(self, place: int) -> tuple[int, int]:
-        """How often rules, and invariants of steps, want other members.
+        """Return how many rules, and how many transition invariants, read other members.
 
-        A twin that wants more would have to be asked again where the place itself is looked up.
+        A symmetric state that reads more would need an evaluation where this one has a cache hit.
         """
         fields = self.places.members.items()
-        others = [self._alone[who, place >> at & FIELD, place & FIELD][1] for who, at in fields]
-        rows = (row for about, table in self._tables for row in table[place & about])
-        return sum(map(len, others)), sum(self._open[id(more)] for _, _, more, _ in rows)
+        others = [
+            self._alone[member, place >> at & FIELD, place & FIELD][1] for member, at in fields
+        ]
+        rows = (row for key_mask, table in self._tables for row in table[place & key_mask])
+        return sum(map(len, others)), sum(self._open[id(extra)] for _, _, extra, _ in rows)
 
     def ask(self, places: Sequence[int]) -> None:
-        """The invariants of worlds; and the monitors, about what silent steps show."""
-        news = self.questions.ask(places)
-        if self.places.renamings is not None and news:
+        """Check the state invariants, and the monitors on the observations of silent steps."""
+        evaluated = self.questions.ask(places)
+        if self.places.renamings is not None and evaluated:
             with of_twins():
-                self.questions.ask([twin for each in news for twin in self.places.twins(each)])
+                self.questions.ask([twin for each in evaluated for twin in self.places.twins(each)])
         monitors, mask = self.monitors, self._members | FIELD << MONITORS
         for place in {place & mask for place in places} if self.bundles.silent else ():
-            untold = [monitors.untold[bundle] for bundle in self.places.bundles(place)]
-            monitors.in_any_order[place >> MONITORS & FIELD, *untold]
+            pending = [monitors.untold[bundle] for bundle in self.places.bundles(place)]
+            monitors.in_any_order[place >> MONITORS & FIELD, *pending]
 
     def fingerprints(self, places: Sequence[int]) -> list[int]:
-        """The least of the lanes."""
+        """Return the smallest symmetry lane of each state."""
         return self.places.lanes.least(places, self.places.end)
 
     def look_again(self, place: int) -> None:
-        """Hold the tables against the rules and all invariants, in some worlds of a place."""
-        after = [then for _, then in self.steps(place)]
+        """Cross-check the tables against the rules and all invariants, on a sample of ``place``."""
+        after = [successor for _, successor in self.steps(place)]
         try:
-            truly = [then for each in self.worlds(place, 4) for _, then in self.plain.steps(each)]
+            expected = [
+                successor
+                for each in self.worlds(place, 4)
+                for _, successor in self.plain.steps(each)
+            ]
         except Broken:
             self.ask(after)
             raise DoesNotApply("tables", "an invariant breaks in whole worlds only") from None
         if not self.bundles.silent:
-            if set(map(self.number, truly)) != set(after):
+            if set(map(self.number, expected)) != set(after):
                 raise DoesNotApply("tables", "they lead elsewhere than the rules")
-        elif not all(self._is_among(then, [place, *after]) for then in truly):
+        elif not all(self._is_among(successor, [place, *after]) for successor in expected):
             raise DoesNotApply("confluence", "a step of the rules leads to a world that it lacks")
         elif self.questions.has_left_out(place, list(map(self.number, self.worlds(place, 16)))):
             raise DoesNotApply("confluence", "a world that it passes over was not asked")
-        if self.places.renamings is not None and truly:
-            self._look_at_names(truly[place % len(truly)])
+        if self.places.renamings is not None and expected:
+            self._look_at_names(expected[place % len(expected)])
 
-    def _look_at_names(self, there: Place) -> None:
-        """A world goes on alike without what was said to make no difference."""
+    def _look_at_names(self, state: Place) -> None:
+        """Check that stripping name-dependent data from a state does not change its successors."""
         places = self.places
-        members = [places.values.values[places.value(m)] for m in there.world.members.values()]
-        tidied = evolve(there, world=evolve(there.world, members=places.by_id(members)))
-        with suppress(Broken):  # it has its turn later
-            one, other = self.plain.after([there, tidied])
+        members = [places.values.values[places.value(m)] for m in state.world.members.values()]
+        tidied = evolve(state, world=evolve(state.world, members=places.by_id(members)))
+        with suppress(Broken):  # the search reports it when it gets there
+            one, other = self.plain.after([state, tidied])
             if set(map(self.number, one)) != set(map(self.number, other)):
                 raise DoesNotApply("symmetry", "what is taken off a member makes a difference")
 
-    def _is_among(self, there: Place, numbers: list[int]) -> bool:
-        places, own = self.places, self.number(there)
-        values = [places.value(member) for member in there.world.members.values()]
-        queues = places.backlogs(own)
+    def _is_among(self, state: Place, numbers: list[int]) -> bool:
+        places, encoded = self.places, self.number(state)
+        values = [places.value(member) for member in state.world.members.values()]
+        queues = places.backlogs(encoded)
         for place in numbers:
-            if (place ^ own) & FIELD or not all(map(le, queues, places.backlogs(place))):
+            if (place ^ encoded) & FIELD or not all(map(le, queues, places.backlogs(place))):
                 continue
-            untold = [
+            pending = [
                 [seen for each, seen in places.bundle.values[bundle] if each == value]
                 for value, bundle in zip(values, places.bundles(place), strict=True)
             ]
-            for rows in product(*untold):
-                if self.monitors.after(place >> MONITORS & FIELD, *rows) == own >> MONITORS & FIELD:
+            for rows in product(*pending):
+                if (
+                    self.monitors.after(place >> MONITORS & FIELD, *rows)
+                    == encoded >> MONITORS & FIELD
+                ):
                     return True
         return False
 
     def in_full(self, way: tuple[Action, ...]) -> tuple[Action, ...]:
-        """With as few silent steps in between as it takes for something to break."""
+        """Return the path with the fewest silent steps inserted that reproduces the violation."""
         if not self.bundles.silent:
             return way
-        every = Tables(self.plain.question)
+        unreduced = Tables(self.plain.question)
         try:
-            ways: dict[tuple[int, int], tuple[Action, ...]] = {(every.first(), 0): ()}
+            paths: dict[tuple[int, int], tuple[Action, ...]] = {(unreduced.first(), 0): ()}
         except Broken:
             return ()
-        for place, done in (left := list(ways)):
+        for place, done in (queue := list(paths)):
             try:
-                every.ask([place])
-                steps = list(every.steps(place))
+                unreduced.ask([place])
+                steps = list(unreduced.steps(place))
             except Broken as broken:
-                return (*ways[place, done], *broken.actions)
-            for action, then in steps:
-                is_silent = self._is_silent(action, place ^ then)
-                for now, may in ((done + 1, action in way[done : done + 1]), (done, is_silent)):
-                    if may and (then, now) not in ways:
-                        ways[then, now] = (*ways[place, done], action)
-                        left.append((then, now))
+                return (*paths[place, done], *broken.actions)
+            for action, successor in steps:
+                is_silent = self._is_silent(action, place ^ successor)
+                for next_done, is_allowed in (
+                    (done + 1, action in way[done : done + 1]),
+                    (done, is_silent),
+                ):
+                    if is_allowed and (successor, next_done) not in paths:
+                        paths[successor, next_done] = (*paths[place, done], action)
+                        queue.append((successor, next_done))
         raise DoesNotApply("confluence", "a monitor breaks only when it is told in another order")
 
     def _is_silent(self, action: Action, changed: int) -> bool:
-        """Of a step of a search without confluence, by the bits that it has ``changed``."""
+        """Return whether a step of an unreduced search is silent, given its ``changed`` bits."""
         links = dict(self.places.links)
         if isinstance(action, Deliver):
             del links[action.source, action.target]
@@ -250,28 +265,28 @@ class Tables(Space):
         rows: list[Row] = []
         rest, members = place & FIELD, self.places.members
         for member, at in members.items():
-            about = member, place >> at & FIELD, rest
-            own, others = self._alone[about]
+            key = member, place >> at & FIELD, rest
+            own, others = self._alone[key]
             rows += own
             for other in others:
-                rows += self._others.learning(self._beside, about, other, place >> members[other])
+                rows += self._others.learning(self._beside, key, other, place >> members[other])
         return rows
 
-    def _rows_alone(self, about: tuple[MemberId, int, int]) -> tuple[list[Row], list[MemberId]]:
-        """What a member with this bundle and rest can do by itself, and at whom else it looks."""
-        member, bundle, rest = about
+    def _rows_alone(self, key: tuple[MemberId, int, int]) -> tuple[list[Row], list[MemberId]]:
+        """Return the rows that depend on this member only, and the other members that it reads."""
+        member, bundle, rest = key
         alone, places = self.moves.alone, self.places
-        further = [f for v, _ in places.bundle.values[bundle] for f in alone[member, v, rest][1]]
-        for rule, _, part in further:
+        dependent = [f for v, _ in places.bundle.values[bundle] for f in alone[member, v, rest][1]]
+        for rule, _, part in dependent:
             if part in places.links and not (self._senders_look and part[0] == member):
                 raise DoesNotApply("tables", f"{rule.name} looks at a link")
-        others = sorted({each.part for each in further if each.part in places.members})
-        return self._rows(*about, lambda value: alone[member, value, rest][0]), others
+        others = sorted({each.part for each in dependent if each.part in places.members})
+        return self._rows(*key, lambda value: alone[member, value, rest][0]), others
 
     def _further(
         self, member: MemberId, rest: int, part: Any, shown: Any, value: int
     ) -> list[Move]:
-        """The moves of the member that look at this other member or link."""
+        """Return the member's moves that read ``part``, which is another member or a link."""
         actions = [each for each in self.moves.alone[member, value, rest][1] if each.part == part]
         if not actions:
             return []
@@ -280,11 +295,11 @@ class Tables(Space):
         (links if part in self.places.links else members)[part] = shown
         return self.moves.of(actions, self.moves.shown(rest, members, links), member, rest)
 
-    def _beside(self, about: tuple[MemberId, int, int], other: MemberId, field: int) -> list[Row]:
-        return self._of_two[*about, other, self._others.of_bundle[field & FIELD]]
+    def _beside(self, key: tuple[MemberId, int, int], other: MemberId, field: int) -> list[Row]:
+        return self._of_two[*key, other, self._others.of_bundle[field & FIELD]]
 
-    def _rows_of_two(self, about: tuple[MemberId, int, int, MemberId, int]) -> list[Row]:
-        member, bundle, rest, other, row = about
+    def _rows_of_two(self, key: tuple[MemberId, int, int, MemberId, int]) -> list[Row]:
+        member, bundle, rest, other, row = key
         outline, *more = self._others.rows.values[row]
         if more:
             raise DoesNotApply("confluence", "a member can tell whether another has stepped")
@@ -301,11 +316,11 @@ class Tables(Space):
 
     def _rows_of_link(self, link: Link, place: int) -> list[Row]:
         bundle = place >> self.places.members[link[1]] & FIELD
-        looks = self.backlogs.arriving(link, place)
-        return [row for each in looks for row in self._arriving[link, each, bundle, place & FIELD]]
+        views = self.backlogs.arriving(link, place)
+        return [row for each in views for row in self._arriving[link, each, bundle, place & FIELD]]
 
-    def _rows_arriving(self, about: tuple[Link, Shown, int, int]) -> list[Row]:
-        link, shown, bundle, rest = about
+    def _rows_arriving(self, key: tuple[Link, Shown, int, int]) -> list[Row]:
+        link, shown, bundle, rest = key
         is_ignored = self.backlogs.ignored[link, shown, bundle, rest] is not None
 
         def moves_of(value: int) -> list[Move]:
@@ -317,7 +332,11 @@ class Tables(Space):
     def _rows(
         self, member: MemberId, bundle: int, rest: int, moves_of: Any, shown: Shown | None = None
     ) -> list[Row]:
-        """``shown``: what the moves have seen of a link. Of one queue that is all there is."""
+        """Build the rows for a bundle's moves.
+
+        ``shown`` is the view of a link that the moves read. It is dropped without confluence, where
+        a link has only one queue.
+        """
         rows, places = [], self.places
         shown = shown if self.bundles.silent else None
         for step in self.bundles.steps(member, bundle, rest, moves_of):
@@ -329,35 +348,35 @@ class Tables(Space):
                 mask |= FIELD << MONITORS
             if step.open or (label.seen and self.bundles.silent):
                 mask |= self._members ^ FIELD << places.members[member]
-            same = member, shown, label[2:], step.told, step.untold, step.is_broken
-            if (key := (same, *map(id, step.open))) not in self._shared:
-                more = self._shared[key] = Table(partial(self._more, member, step, shown))
-                self._growing.append(more)
-                self._open[id(more)] = len(step.open)
+            effect = member, shown, label[2:], step.told, step.untold, step.is_broken
+            if (key := (effect, *map(id, step.open))) not in self._shared:
+                extra = self._shared[key] = Table(partial(self._more, member, step, shown))
+                self._growing.append(extra)
+                self._open[id(extra)] = len(step.open)
             rows.append((difference, mask, self._shared[key], label.action))
         return rows
 
     def _more(self, member: MemberId, step: Step, shown: Shown | None, place: int) -> int:
-        """What a step does to the links and the monitors of a place; raises :class:`Broken`."""
+        """Return a step's delta for the links and monitors. Raises :class:`Broken`."""
         self._grown += 1
         if step.is_broken:
             raise Broken
-        for asked in step.open:
-            self.questions.ask_open(asked, place)
-        _, _, links, seen = step.label
+        for deferred in step.open:
+            self.questions.ask_open(deferred, place)
+        _, _, links, observed = step.label
         difference = 0
         for at, done in {**({shown.at: None} if shown else {}), **dict(links)}.items():
-            looked = shown if shown and shown.at == at else None
-            difference += self.backlogs.difference[at, place >> at & FIELD, done, looked]
+            view = shown if shown and shown.at == at else None
+            difference += self.backlogs.difference[at, place >> at & FIELD, done, view]
         monitors, state = self.monitors, place >> MONITORS & FIELD
-        if not seen:
-            then = monitors.after(state, step.told)
+        if not observed:
+            next_state = monitors.after(state, step.told)
         elif self.bundles.silent:
             fields = self.places.members.items()
             others = [monitors.untold[place >> at & FIELD] for each, at in fields if each != member]
-            then = monitors.overtaking[
-                state, step.told, seen, (monitors.sets(step.untold), *others)
+            next_state = monitors.overtaking[
+                state, step.told, observed, (monitors.sets(step.untold), *others)
             ]
         else:
-            then = monitors.told[state, seen]
-        return difference + self.places.difference(MONITORS, state, then)
+            next_state = monitors.told[state, observed]
+        return difference + self.places.difference(MONITORS, state, next_state)

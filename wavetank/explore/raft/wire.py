@@ -1,7 +1,7 @@
-"""Sends as data: a network that only notes what is done to it.
+"""A network that records operations instead of performing them.
 
-Whether there is room on a link is no business of the member that sends. So its step is made once,
-and what it has done is done to any queue afterwards.
+A sender's step does not depend on whether a link has free capacity. The step is therefore computed
+once, and the recorded operations can be applied to any queue afterwards.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ Link = tuple[Any, Any]
 Queue = tuple[Any, ...]
 
 Done = tuple[str, tuple[Any, ...]]
-"""Something that was done to the network: the name of its method, and the arguments."""
+"""A recorded network operation: the method name and its arguments."""
 
 
 BEHIND = "the messages behind the oldest"
 
 
 class Head(StandIn):
-    """A queue of which only the oldest message may be looked at; the others are ``BEHIND``."""
+    """A queue placeholder that exposes only the oldest message; the others are :data:`BEHIND`."""
 
     def __init__(self, oldest: Any) -> None:
         super().__init__(BEHIND)
@@ -44,14 +44,18 @@ class Head(StandIn):
 
 @frozen
 class Wire(Network[Any, Any]):
-    """``known``: what is on the links that may be looked at. ``done``: what was done, in order."""
+    """A recording network.
+
+    ``known`` holds the queues of the links that may be read, and ``done`` the recorded operations
+    in order.
+    """
 
     known: FrozenMap[Link, Queue] = FrozenMap()
     done: tuple[Done, ...] = ()
 
     @classmethod
     def of(cls, network: Network[Any, Any], known: dict[Link, Queue]) -> Wire:
-        """The network with nothing known of it but this."""
+        """Return a recording copy of ``network`` in which only the ``known`` links can be read."""
         return cls(
             stand_in("all that is in flight"), network.cut, network.capacity, FrozenMap(known)
         )
@@ -61,11 +65,11 @@ class Wire(Network[Any, Any]):
         return evolve(self, queues=queues, done=(*self.done, (method, arguments)))
 
     def send(self, source: Any, target: Any, message: Any) -> Wire:
-        """Noted."""
+        """Record a send."""
         return self._noted("send", source, target, message)
 
     def waiting(self, source: Any, target: Any) -> Queue:
-        """Only of a known link, before anything was done."""
+        """Return a link's queue. This is allowed only for a known link, before any operation."""
         if self.done or (source, target) not in self.known:
             raise LooksFurther((source, target))
         return self.known[source, target]
@@ -73,32 +77,38 @@ class Wire(Network[Any, Any]):
     def has_got(
         self, before: Network[Any, Any], source: Any, target: Any, such: Callable[[Any], bool]
     ) -> bool:
-        """Not unless such a one was sent; then it depends on the room that there is."""
+        """Return False if no matching message was sent or duplicated.
+
+        Otherwise the result depends on the link's free capacity, so raise :class:`LooksFurther`.
+        """
         done = self.done_to((source, target))
-        if any(method == "duplicate" or (method == "send" and such(of[2])) for method, of in done):
+        if any(
+            method == "duplicate" or (method == "send" and such(arguments[2]))
+            for method, arguments in done
+        ):
             raise LooksFurther((source, target))
         return False
 
     def take(self, source: Any, target: Any, position: int) -> tuple[Any, Wire]:
-        """Noted; the message is that of the known link."""
+        """Record the removal of a message from a known link, and return the message."""
         message = self.waiting(source, target)[position]
         return message, self._noted("take", source, target, position)
 
     def duplicate(self, source: Any, target: Any, position: int) -> Wire:
-        """Noted."""
+        """Record the duplication of a message."""
         return self._noted("duplicate", source, target, position)
 
     def without(self, address: Any) -> Wire:
-        """Noted: it clears every link to ``address``."""
+        """Record that every link to ``address`` is cleared."""
         return self._noted("without", address)
 
     def done_to(self, link: Link) -> tuple[Done, ...]:
-        """What of it concerns one link."""
+        """Return the recorded operations that affect one link."""
         return tuple([each for each in self.done if each[1][:2] in (link, link[1:])])
 
 
 def queue_after(link: Link, queue: Queue, done: tuple[Done, ...], capacity: int) -> Queue:
-    """What is on a link once that was done to it, by the model's own network."""
+    """Return a link's queue after replaying the operations ``done`` on the model's own network."""
     network: Network[Any, Any] = Network(FrozenMap({link: queue} if queue else {}), (), capacity)
     for method, arguments in done:
         result = getattr(network, method)(*arguments)

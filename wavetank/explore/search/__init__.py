@@ -1,8 +1,9 @@
-"""Goes through a space, in one process or several, and keeps no world but those that wait.
+"""State space traversal in one or more processes, keeping only the frontier states in full.
 
-``visited`` has a fingerprint of each place, ``trail`` from which other it was come to. With these
-any process can make any place again: so a counterexample is told, work is handed from one
-``worker`` to another, and a ``checkpoint`` is resumed. ``shifts`` leads them.
+The visited set holds a fingerprint of each state, and the parent log holds the state from which it
+was reached. With these, any process can reconstruct any state. That is how a counterexample is
+built, how work moves between workers, and how a checkpoint is resumed. :func:`search` coordinates
+the workers.
 """
 
 from wavetank.explore.search.shifts import (

@@ -1,4 +1,7 @@
-"""Workers in processes of their own. They are forked, and so have the defect and a user's files."""
+"""Pool of search worker processes.
+
+Workers are forked, so they inherit the injected defect and the user's extensions.
+"""
 
 from __future__ import annotations
 
@@ -14,11 +17,11 @@ from wavetank.runs.failure import watched
 
 
 class WorkerLost(Exception):
-    """The process of a worker has ended, for want of memory perhaps."""
+    """Raised when a worker process has exited, for example because it ran out of memory."""
 
 
 class Crew:
-    """Some workers; the first of them works in this process."""
+    """A pool of workers. The first worker runs in the calling process."""
 
     def __init__(self, workers: Sequence[Worker]) -> None:
         self._own = workers[0]
@@ -26,14 +29,14 @@ class Crew:
         self._processes = []
         context = multiprocessing.get_context("fork")
         for worker in workers[1:]:
-            self._pipes[worker.number], theirs = context.Pipe()
-            process = context.Process(target=self._serve, args=(worker, theirs), daemon=True)
+            self._pipes[worker.number], child_pipe = context.Pipe()
+            process = context.Process(target=self._serve, args=(worker, child_pipe), daemon=True)
             process.start()
-            theirs.close()
+            child_pipe.close()
             self._processes.append(process)
 
     def _serve(self, worker: Worker, pipe: Connection) -> None:
-        """Do as asked until whoever asks is gone. What an interrupt means is for him to say."""
+        """Serve requests until the parent closes the pipe. Only the parent handles interrupts."""
         for number in (signal.SIGINT, signal.SIGTERM):
             signal.signal(number, signal.SIG_IGN)
         for other in self._pipes.values():
@@ -42,30 +45,33 @@ class Crew:
             while True:
                 method, arguments = pipe.recv()
                 try:
-                    answer = method(worker, *arguments)
+                    result = method(worker, *arguments)
                 except Exception as error:
-                    answer = error
-                pipe.send(answer)
+                    result = error
+                pipe.send(result)
 
     def ask(self, method: Callable[..., Any], whom: Mapping[int, tuple[Any, ...]]) -> list[Any]:
-        """Call a method of these workers at once, each with his arguments. Raises what they do."""
+        """Call ``method`` on several workers in parallel, and re-raise their exceptions.
+
+        ``whom`` maps each worker's number to its arguments.
+        """
         try:
             for number, arguments in whom.items():
                 if number:
                     self._pipes[number].send((method, arguments))
-            answers = [
+            results = [
                 self._pipes[number].recv() if number else method(self._own, *whom[0])
                 for number in sorted(whom)
             ]
         except (EOFError, ConnectionError):
             raise WorkerLost from None
-        for answer in answers:
-            if isinstance(answer, Exception):
-                raise answer
-        return answers
+        for result in results:
+            if isinstance(result, Exception):
+                raise result
+        return results
 
     def close(self) -> None:
-        """End the processes."""
+        """Kill the worker processes."""
         for process, pipe in zip(self._processes, self._pipes.values(), strict=True):
             process.kill()
             process.join()

@@ -1,7 +1,8 @@
-"""A search as a row of short shifts, between which it is told, limited, shared out and saved.
+"""Search coordinator: runs the workers in short rounds (*shifts*).
 
-Breadth first, nobody begins with a depth before all are done with the one before it: so the first
-place where something breaks is a nearest one, with any number of workers.
+Between rounds it reports progress, checks the limits, rebalances work and saves the checkpoint. In
+a breadth-first search no worker starts a depth before all workers have finished the previous one,
+so the first violation found is a nearest one, with any number of workers.
 """
 
 from __future__ import annotations
@@ -32,9 +33,9 @@ SAVE_SECONDS = 10.0
 
 @frozen
 class Limits:
-    """Where a search stops though there is more: at so many steps from the start, places, seconds.
+    """Limits that stop a search early: ``depth`` in steps, ``places`` in states, and ``seconds``.
 
-    None: no such limit. Places and seconds count from where it was resumed.
+    None means no limit. States and seconds are counted from the point where the search was resumed.
     """
 
     depth: int | None = None
@@ -44,10 +45,12 @@ class Limits:
 
 @frozen
 class Means:
-    """How a search goes about it.
+    """Execution options of a search.
 
-    ``depth_first``: else breadth first. ``workers``: processes. ``spill``: a folder for all that is
-    kept of the places seen, None for memory. ``checkpoint``: a folder to resume it from.
+    - ``depth_first``: search depth first instead of breadth first.
+    - ``workers``: the number of processes.
+    - ``spill``: a directory for the data on visited states, or None to keep it in memory.
+    - ``checkpoint``: a directory from which the search can be resumed.
     """
 
     depth_first: bool = False
@@ -58,14 +61,18 @@ class Means:
 
 @frozen
 class Searched:
-    """How far a search came.
+    """Progress or final result of a search.
 
-    ``distinct`` places were found by ``generated`` steps, in ``seconds``. Breadth first, all that
-    are at most ``depth`` steps from the start are among them; depth first, it is the longest way.
-    ``waiting``: places of which it was not looked what follows. ``way``: the actions to what is
-    broken, None when nothing was. ``stopped``: what ended it early: ``depth``, ``places``,
-    ``seconds``, ``interrupted``, ``worker`` (one was lost) or "". ``taken``, ``remarks``,
-    ``checks``: as a space has them. ``resumed``: places that a checkpoint had.
+    - ``distinct``, ``generated``, ``seconds``: distinct states found, transitions taken, and
+      elapsed time.
+    - ``depth``: breadth first, every state within this many steps of the start has been found;
+      depth first, the length of the longest path.
+    - ``waiting``: the number of states not yet expanded.
+    - ``way``: the actions that lead to a violation, or None.
+    - ``stopped``: why the search ended early: ``depth``, ``places``, ``seconds``, ``interrupted``,
+      ``worker`` (a worker was lost), or "".
+    - ``taken``, ``remarks``, ``checks``: as in :class:`Space`.
+    - ``resumed``: the number of states loaded from a checkpoint.
     """
 
     distinct: int = 0
@@ -82,7 +89,7 @@ class Searched:
 
     @property
     def is_complete(self) -> bool:
-        """Whether there are no more places than these."""
+        """Whether every reachable state was explored."""
         return self.way is None and not self.stopped
 
 
@@ -99,11 +106,12 @@ def search(
     exact: bool = False,
     checkpoint: Checkpoint | None = None,
 ) -> Searched:
-    """Search until there is nothing new, something breaks, or a limit is reached.
+    """Search until no new state is left, an invariant is violated, or a limit is reached.
 
-    An interrupt ends it like a limit; a second one at once, with the checkpoint of before.
-    ``exact``: places are known again by all of them; that, and a limit of the depth when depth
-    first, take one worker and no checkpoint. Raises ``DoesNotApply`` as the space does.
+    An interrupt stops the search like a limit. A second interrupt stops it at once, leaving the
+    previous checkpoint. With ``exact``, whole states are compared instead of fingerprints. Both
+    ``exact`` and a depth-limited depth-first search require one worker and no checkpoint.
+    Propagates :class:`DoesNotApply` from the state space.
     """
     with ExitStack() as stack:
         stack.enter_context(watched())
@@ -112,14 +120,14 @@ def search(
         except Broken as broken:
             return Searched(1, way=space.in_full(broken.actions))
         stack.callback(gc.set_threshold, *gc.get_threshold())
-        gc.set_threshold(200_000, 50, 1000)  # tables only grow: to look through them is in vain
-        going = _Search(space, limits, means, exact, checkpoint, stack)
+        gc.set_threshold(200_000, 50, 1000)  # tables only grow, so collecting them is wasted work
+        coordinator = _Search(space, limits, means, exact, checkpoint, stack)
         try:
-            return going.to_its_end(on_progress)
+            return coordinator.to_its_end(on_progress)
         except KeyboardInterrupt:
-            return evolve(going.now, stopped="interrupted")
+            return evolve(coordinator.now, stopped="interrupted")
         except WorkerLost:
-            return evolve(going.now, stopped="worker")
+            return evolve(coordinator.now, stopped="worker")
 
 
 class _Search:
@@ -155,21 +163,23 @@ class _Search:
         self._shift(self._shares_at_first(), places=0)
         saved = monotonic()
         with interrupts_noted() as interrupts:
-            while self.now.waiting and not (why := self._why_over(bool(interrupts))):
+            while self.now.waiting and not (reason := self._why_over(bool(interrupts))):
                 self._shift(*self._plan())
                 for report in self.reports:
                     if report.broken is not None:
-                        way = self.space.in_full(self.trail.way(self.space, report.broken))
-                        return evolve(self.now, way=way)
+                        path = self.space.in_full(self.trail.way(self.space, report.broken))
+                        return evolve(self.now, way=path)
                 if monotonic() - saved > SAVE_SECONDS:
                     self._save()
                     saved = monotonic()
                 on_progress(self.now)
             self._save()
-        return evolve(self.now, stopped=why if self.now.waiting else "")
+        return evolve(self.now, stopped=reason if self.now.waiting else "")
 
     def _shares_at_first(self) -> dict[int, Waiting]:
-        """Who begins with which places: the first one, or those that waited in the checkpoint."""
+        """Return each worker's initial frontier: the start state, or a share of the
+        checkpoint's.
+        """
         self._make_room()
         if self.checkpoint is None or not self.checkpoint.saved:
             first = [self.space.first()]
@@ -177,14 +187,18 @@ class _Search:
             self.visited.add(fingerprints, first, 0)
             return {0: {0: self.trail.append(0, fingerprints, [0])}}
         assert isinstance(self.visited, Fingerprints)
-        for some in self.trail.fingerprints():
-            self.visited.put(some)
+        for batch in self.trail.fingerprints():
+            self.visited.put(batch)
         count = len(self.all)
         return {
             each: {
                 depth: share
-                for depth, of in self.checkpoint.waiting.items()
-                if (share := of[len(of) * each // count : len(of) * (each + 1) // count])
+                for depth, numbers in self.checkpoint.waiting.items()
+                if (
+                    share := numbers[
+                        len(numbers) * each // count : len(numbers) * (each + 1) // count
+                    ]
+                )
             }
             for each in self.all
         }
@@ -210,27 +224,27 @@ class _Search:
         return "interrupted" if is_interrupted else ""
 
     def _loads(self) -> list[int]:
-        """How many places each worker could expand now."""
+        """Return the number of states that each worker could expand now."""
         if self.means.depth_first:
             return [sum(report.waiting.values()) for report in self.reports]
         depth = self._nearest()
         return [report.waiting.get(depth, 0) for report in self.reports]
 
     def _plan(self) -> tuple[dict[int, Waiting], int, list[int]]:
-        """Who has nothing to do takes over from who has most; then all that follows is his, too."""
+        """Move work from the busiest workers to idle ones, which then also own its successors."""
         self._make_room()
         loads, shares = self._loads(), {}
-        least = 2 if self.means.depth_first else self.space.batch
+        min_load = 2 if self.means.depth_first else self.space.batch
         for idle in (each for each in self.all if not loads[each]):
             busy = max((each for each in self.all if each not in shares), key=loads.__getitem__)
-            if loads[busy] >= least:
-                has = self.reports[busy].waiting
-                depth = min(has)
-                count = (has[depth] + 2) // 3  # a third: he has to make them again first
+            if loads[busy] >= min_load:
+                frontier = self.reports[busy].waiting
+                depth = min(frontier)
+                count = (frontier[depth] + 2) // 3  # only a third: it must rebuild them first
                 (shares[idle],) = self.crew.ask(Worker.give, {busy: (depth, count)})
-                has[depth] -= count
-                if not has[depth]:
-                    del has[depth]
+                frontier[depth] -= count
+                if not frontier[depth]:
+                    del frontier[depth]
                 loads[busy], loads[idle] = loads[busy] - count, count
         places = self.room // 2
         if self.limits.places is not None:

@@ -1,7 +1,7 @@
-"""How each place was come to: its fingerprint and the number of the one before it, 16 bytes.
+"""Parent log: a 16-byte record per state, with its fingerprint and its parent's number.
 
-Each worker appends to a file of its own, and all can read all of them. The *number* of a place is
-that of the file and of its record there; the first place has 0.
+Each worker appends to its own file, and every worker can read all files. A state's *number*
+combines the index of the file with the index of the record in it; the initial state has number 0.
 """
 
 from __future__ import annotations
@@ -19,21 +19,21 @@ RECORD = Struct("QQ")
 RECORD_BITS = 40
 
 Waiting = Mapping[int, Sequence[int]]
-"""The numbers of places, by how many steps lead to them on the trail."""
+"""State numbers, grouped by their depth in the parent log."""
 
 
 class Trail:
-    """The records in these ``files``, by worker."""
+    """The parent log, stored in ``files``, one per worker."""
 
     def __init__(self, files: Sequence[IO[bytes]]) -> None:
         self.files = files
 
     def lengths(self) -> list[int]:
-        """Records in each file."""
+        """Return the number of records in each file."""
         return [os.fstat(file.fileno()).st_size // RECORD.size for file in self.files]
 
     def append(self, worker: int, fingerprints: list[int], parents: list[int]) -> range:
-        """Write records; their numbers."""
+        """Append records to a worker's file, and return their numbers."""
         file = self.files[worker]
         first = (worker << RECORD_BITS) + file.seek(0, os.SEEK_END) // RECORD.size
         records = parents * 2
@@ -47,45 +47,50 @@ class Trail:
         return RECORD.unpack(os.pread(self.files[worker].fileno(), RECORD.size, at * RECORD.size))
 
     def fingerprints(self) -> Iterator[Sequence[int]]:
-        """All of them, some at a time."""
+        """Yield all recorded fingerprints, in batches."""
         for file in self.files:
             file.seek(0)
             while records := file.read(RECORD.size << 16):
                 yield array("Q", records)[::2]
 
     def places(self, space: Space, waiting: Waiting) -> Iterator[tuple[int, list[Any]]]:
-        """The places of these numbers by depth, made again with all that are on the way to them."""
+        """Rebuild the states in ``waiting`` from their ancestors, and yield them by depth."""
         levels: list[dict[int, tuple[int, ...]]] = [{}]
         for depth in range(max(waiting), 0, -1):
             needed = {*waiting.get(depth, ()), *(parent for _, parent in levels[-1].values())}
             levels.append({number: self._record(number) for number in needed})
-        made = {0: space.first()}
+        rebuilt = {0: space.first()}
         for depth in range(len(levels)):
             if depth in waiting:
-                yield depth, [made[number] for number in waiting[depth]]
+                yield depth, [rebuilt[number] for number in waiting[depth]]
             records = levels.pop()
-            parents = [made[number] for number in sorted({of for _, of in records.values()})]
+            parents = [
+                rebuilt[number]
+                for number in sorted({parent_number for _, parent_number in records.values()})
+            ]
             wanted = {fingerprint: number for number, (fingerprint, _) in records.items()}
-            made = {}
+            rebuilt = {}
             for at in range(0, len(parents), space.batch):
                 after = [p for each in space.after(parents[at : at + space.batch]) for p in each]
                 found = zip(space.fingerprints(after), after, strict=True)
-                made.update({wanted[each]: place for each, place in found if each in wanted})
-            if len(made) < len(records):
+                rebuilt.update({wanted[each]: place for each, place in found if each in wanted})
+            if len(rebuilt) < len(records):
                 raise _lost()
 
     def way(self, space: Space, number: int) -> tuple[Action, ...]:
-        """The actions that lead to the place of this number, and on to what breaks after it."""
+        """Return the actions that lead to state ``number`` and on to the violation that follows
+        it.
+        """
         fingerprints, actions = [], []
         while number:
             fingerprint, number = self._record(number)
             fingerprints.append(fingerprint)
         place = space.first()
         for fingerprint in reversed(fingerprints):
-            for action, then in space.steps(place):
-                if space.fingerprints([then]) == [fingerprint]:
+            for action, successor in space.steps(place):
+                if space.fingerprints([successor]) == [fingerprint]:
                     actions.append(action)
-                    place = then
+                    place = successor
                     break
             else:
                 raise _lost()
@@ -96,11 +101,11 @@ class Trail:
 
 
 def breaking(space: Space, place: Any) -> tuple[Action, ...] | None:
-    """What is to be done in a place for something to break; None if all holds one step on."""
+    """Return the actions that cause a violation from ``place``, or None if no next step does."""
     try:
-        for action, then in space.steps(place):
+        for action, successor in space.steps(place):
             try:
-                space.ask([then])
+                space.ask([successor])
             except Broken as broken:
                 return (action, *broken.actions)
     except Broken as broken:

@@ -1,4 +1,4 @@
-"""The places that were seen: fingerprints in a table that processes share, or all of each."""
+"""Visited sets: a fingerprint table shared between processes, or a dict in one process."""
 
 from __future__ import annotations
 
@@ -13,17 +13,18 @@ from typing import IO, Any
 
 
 def scratch_file(folder: Path | None) -> IO[bytes]:
-    """A file without a name: in the folder, or for None in memory where the system can."""
+    """Open an anonymous file in ``folder``; for None, in memory if the system supports it."""
     if folder is None and hasattr(os, "memfd_create"):
         return os.fdopen(os.memfd_create("wavetank"), "r+b")
     return tempfile.TemporaryFile(dir=folder)
 
 
 class Fingerprints:
-    """Open addressing in a mapped ``file``; on a disk, the system keeps in memory what fits.
+    """Open-addressing hash set in a memory-mapped ``file``. On disk, the OS caches what fits.
 
-    ``is_shared``: processes that were forked add to it too. Most fingerprints are there already,
-    which is seen without a lock; under the lock none is added twice, so counts are exact.
+    ``is_shared`` means that forked processes add to it too. Most fingerprints are already present,
+    which is detected without a lock. Insertions take the lock, so none is added twice and counts
+    are exact.
     """
 
     def __init__(self, file: IO[bytes], *, is_shared: bool) -> None:
@@ -32,59 +33,60 @@ class Fingerprints:
         self._slots = memoryview(b"").cast("Q")
 
     def make_room(self, count: int) -> None:
-        """For so many in all, at most half full. Nobody else may use the table meanwhile."""
+        """Grow the table to hold ``count`` entries at most half full. Needs exclusive access."""
         if 2 * count <= len(self._slots):
             return
-        had = self._slots
+        old_slots = self._slots
         slots = 4 << count.bit_length()
         begin = os.fstat(self._file.fileno()).st_size
-        if hasattr(os, "posix_fallocate"):  # a full disk is an error now, not a signal later
+        if hasattr(os, "posix_fallocate"):  # on a full disk, fail now instead of by a signal later
             os.posix_fallocate(self._file.fileno(), begin, 8 * slots)
         self._file.truncate(begin + 8 * slots)
         self.follow()
-        for at in range(0, len(had), 1 << 16):
-            self.put(array("Q", filter(None, had[at : at + (1 << 16)])))
+        for at in range(0, len(old_slots), 1 << 16):
+            self.put(array("Q", filter(None, old_slots[at : at + (1 << 16)])))
 
     def follow(self) -> None:
-        """Take up the latest table: it ends the file, and is larger than all before it together."""
+        """Map the latest table: it ends the file, and is larger than all earlier ones together."""
         end = os.fstat(self._file.fileno()).st_size
         size = 1 << end.bit_length() - 1
         if size != self._slots.nbytes:
             self._slots = memoryview(mmap.mmap(self._file.fileno(), end))[end - size :].cast("Q")
 
     def put(self, fingerprints: Sequence[int]) -> list[int]:
-        """Add them; the positions of those that are new."""
-        slots, last, new = self._slots, len(self._slots) - 1, []
+        """Insert fingerprints without locking, and return the indexes of the new ones."""
+        slots, mask, new = self._slots, len(self._slots) - 1, []
         for position, fingerprint in enumerate(fingerprints):
-            at = fingerprint & last
-            while (there := slots[at]) != fingerprint:
-                if not there:
+            at = fingerprint & mask
+            while (occupant := slots[at]) != fingerprint:
+                if not occupant:
                     slots[at] = fingerprint
                     new.append(position)
                     break
-                at = at + 1 & last
+                at = at + 1 & mask
         return new
 
     def add(self, fingerprints: Sequence[int], places: Sequence[Any], depth: int) -> list[int]:
-        """Add places that are so many steps from the start; the positions of those to expand."""
+        """Add states found at ``depth``, and return the indexes of those to expand."""
         if not self._is_shared:
             return self.put(fingerprints)
-        slots, last = self._slots, len(self._slots) - 1
-        perhaps = [at for at, each in enumerate(fingerprints) if slots[each & last] != each]
-        fingerprints = [fingerprints[at] for at in perhaps]
+        slots, mask = self._slots, len(self._slots) - 1
+        candidates = [at for at, each in enumerate(fingerprints) if slots[each & mask] != each]
+        fingerprints = [fingerprints[at] for at in candidates]
         fcntl.lockf(self._file, fcntl.LOCK_EX)
         try:
             new = self.put(fingerprints)
         finally:
             fcntl.lockf(self._file, fcntl.LOCK_UN)
-        return [perhaps[at] for at in new]
+        return [candidates[at] for at in new]
 
 
 class Remembered:
-    """In one process: the places themselves if ``exact``, each with its distance from the start.
+    """Single-process visited set that stores each state's depth; keyed by whole states if
+    ``exact``.
 
-    ``again``: a place is expanded again when a shorter way leads to it, without which a depth-first
-    search that is cut off at some depth would miss what is nearer.
+    With ``again``, a state is expanded again when a shorter path to it is found. Otherwise a
+    depth-limited depth-first search would miss states within the limit.
     """
 
     def __init__(self, *, exact: bool, again: bool) -> None:
@@ -92,16 +94,16 @@ class Remembered:
         self._exact, self._again = exact, again
 
     def add(self, fingerprints: Sequence[int], places: Sequence[Any], depth: int) -> list[int]:
-        """As :meth:`Fingerprints.add`."""
+        """Add states found at ``depth``, and return the indexes of those to expand."""
         new = []
         for position, key in enumerate(places if self._exact else fingerprints):
-            had = self.depths.get(key)
-            if had is None or (self._again and depth < had):
+            known_depth = self.depths.get(key)
+            if known_depth is None or (self._again and depth < known_depth):
                 self.depths[key] = depth
                 new.append(position)
         return new
 
     def still_at(self, depth: int, fingerprints: Sequence[int], places: Sequence[Any]) -> list[int]:
-        """The positions of those to which no shorter way was found."""
+        """Return the indexes of the states to which no path shorter than ``depth`` was found."""
         keys = places if self._exact else fingerprints
         return [position for position, key in enumerate(keys) if self.depths[key] == depth]

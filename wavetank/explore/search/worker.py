@@ -1,4 +1,4 @@
-"""One who expands places: those that he has found first, with tables of his own."""
+"""Search worker: expands the states that it found first, using its own memo tables."""
 
 from __future__ import annotations
 
@@ -14,16 +14,18 @@ from wavetank.explore.search.visited import Fingerprints, Remembered
 from wavetank.explore.space import Broken, DoesNotApply, Space
 
 LOOK_EVERY = 16
-"""Of so many batches one place is checked by other means; at first many more are."""
+"""Number of batches per cross-checked state. Early in a search, checks are much more frequent."""
 
 
 @frozen
 class Shift:
-    """What a worker is to do before he reports.
+    """A worker's instructions for one round.
 
-    Expand the places that are ``depth`` steps from the start, for None the deepest, but none that
-    are ``deepest`` steps from it. Stop after ``seconds``, or when ``places`` are new; the table has
-    ``room`` for so many. ``calls``: when there are none left he lets the others stop too.
+    - ``depth``: expand the states at this depth; None for the deepest ones.
+    - ``deepest``: never expand states at this depth.
+    - ``seconds``, ``places``: stop after this time, or after finding this many new states.
+    - ``room``: the number of new states for which the visited set has capacity.
+    - ``calls``: when this worker finishes, it signals the others to stop too.
     """
 
     depth: int | None
@@ -36,11 +38,14 @@ class Shift:
 
 @frozen
 class Report:
-    """Where a worker stands.
+    """A worker's status after a round.
 
-    ``generated``: steps of this shift. ``waiting``: how many places, by depth. ``depth``: of the
-    deepest that he has found. ``broken``: the number of a place after which something breaks.
-    ``is_cramped``: he needs more room. ``taken``, ``remarks``, ``checks``: as his space has them.
+    - ``generated``: transitions taken in this round.
+    - ``waiting``: the number of unexpanded states, by depth.
+    - ``depth``: the depth of the deepest state that it has found.
+    - ``broken``: the number of a state from which a step leads to a violation.
+    - ``is_cramped``: whether it needs more capacity in the visited set.
+    - ``taken``, ``remarks``, ``checks``: copied from its :class:`Space`.
     """
 
     generated: int
@@ -54,7 +59,9 @@ class Report:
 
 
 class Worker:
-    """The ``number``-th of them. ``bell``: a byte that all share; set, it ends their shifts."""
+    """The search worker with index ``number``. ``bell`` is a shared byte; setting it ends the
+    round.
+    """
 
     def __init__(
         self,
@@ -70,7 +77,7 @@ class Worker:
         self._depth = self._expanded = self._next_look = 0
 
     def work(self, shift: Shift) -> Report:
-        """Do a shift."""
+        """Run one round."""
         if isinstance(self.visited, Fingerprints):
             self.visited.follow()
         space, until = self.space, monotonic() + shift.seconds
@@ -98,15 +105,17 @@ class Worker:
         if shift.calls:
             self.bell[0] = 1
         waiting = {depth: len(places) for depth, (_, places) in self._levels.items()}
-        told = space.taken, space.remarks, space.checks
-        return Report(generated, waiting, self._depth, broken, is_cramped, *told)
+        statistics = space.taken, space.remarks, space.checks
+        return Report(generated, waiting, self._depth, broken, is_cramped, *statistics)
 
     def _drop_the_nearer(self, depth: int) -> None:
-        """Depth first, a place waits where it is cut off, though a shorter way has expanded it."""
+        """Drop states at the depth limit that were since expanded by a shorter path (depth
+        first).
+        """
         assert isinstance(self.visited, Remembered)
         numbers, places = self._levels.pop(depth)
-        if left := self.visited.still_at(depth, self.space.fingerprints(places), places):
-            self._wait(depth, [numbers[at] for at in left], [places[at] for at in left])
+        if remaining := self.visited.still_at(depth, self.space.fingerprints(places), places):
+            self._wait(depth, [numbers[at] for at in remaining], [places[at] for at in remaining])
 
     def _next(self, shift: Shift) -> int | None:
         if shift.depth is not None:
@@ -114,9 +123,13 @@ class Worker:
         return next((depth for depth in reversed(self._levels) if depth != shift.deepest), None)
 
     def _note(self, depth: int, numbers: Any, after: list[list[Any]]) -> int:
-        """Let those of the places wait that are new; how many they are."""
-        found = {then: number for number, each in zip(numbers, after, strict=True) for then in each}
-        places, parents = list(found), list(found.values())
+        """Check and enqueue the successors that are new, and return their count."""
+        parent_of = {
+            successor: number
+            for number, each in zip(numbers, after, strict=True)
+            for successor in each
+        }
+        places, parents = list(parent_of), list(parent_of.values())
         fingerprints = self.space.fingerprints(places)
         new = self.visited.add(fingerprints, places, depth)
         if new:
@@ -151,17 +164,17 @@ class Worker:
             del self._levels[depth]
 
     def give(self, depth: int, count: int) -> Waiting:
-        """Leave so many places of this depth to somebody else."""
+        """Remove ``count`` states at ``depth`` from the frontier, for another worker to take."""
         given = {depth: self._levels[depth][0][:count]}
         self._drop(depth, slice(count))
         return given
 
     def take(self, waiting: Waiting, shift: Shift) -> Report:
-        """Make these places again, let them wait here, and do a shift."""
+        """Rebuild the states in ``waiting``, add them to the frontier, and run one round."""
         for depth, places in self.trail.places(self.space, waiting) if waiting else ():
             self._wait(depth, waiting[depth], places)
         return self.work(shift)
 
     def waiting(self) -> Waiting:
-        """The numbers of all that wait."""
+        """Return the numbers of all states in the frontier."""
         return {depth: numbers for depth, (numbers, _) in self._levels.items()}
