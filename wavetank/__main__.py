@@ -1,4 +1,4 @@
-"""``python -m wavetank`` is the command line."""
+"""Entry point for ``python -m wavetank``."""
 
 import sys
 

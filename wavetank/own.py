@@ -1,16 +1,16 @@
-"""The one door for what you bring: invariants, faults, actions, controllers, worlds.
+"""Public extension API: custom invariants, faults, actions, controllers and models.
 
-Everything that such a file needs can be imported from here; what lies behind may move::
+Import everything that an extension needs from here; the modules behind it may move::
 
     from wavetank.own import RaftGroup, always
 
     @always("raft", source="our operations handbook, page 3")
     def terms_stay_small(group: RaftGroup) -> Iterator[str]:
-        '''No member ever gets beyond term 3.'''
+        '''No member's term exceeds 3.'''
         ...
 
-``examples/`` has a file of each kind. What breaks the contract is refused when the file is
-loaded, in one message with file and line.
+``examples/`` has one file for each kind of extension. An extension that violates its contract is
+rejected when the file is loaded, with one message that gives the file and line.
 """
 
 from __future__ import annotations
@@ -153,11 +153,11 @@ from wavetank.views.scene import Standing as Standing
 from wavetank.worlds import World, layer_named, put_controller, put_rule, put_world, world_names
 
 STOCK_CHECKS = invariant_modules("wavetank.invariants.own")
-"""Declare what must hold of any controller, and are loaded with the first."""
+"""Modules with the invariants for any custom controller; loaded when the first one is added."""
 
 
 def add_rule(world: str, rule: Row[Any]) -> None:
-    """Add a kind of action, a fault of your own say, to the world of this name."""
+    """Add a kind of action, such as a custom fault, to the model named ``world``."""
     place = place_of_caller()
     check_rule(world, rule, place)
     put_rule(world, rule, place)
@@ -167,11 +167,13 @@ def add_rule(world: str, rule: Row[Any]) -> None:
 def add_controller(
     controller: Controller, *, periodic: bool = False, singleton: bool = False
 ) -> None:
-    """Let a controller of your own run in every world that runs controllers.
+    """Run a custom controller in every model that runs controllers.
 
-    The stock checks are asked of it: it comes to rest, misses nothing, is idempotent, leaves
-    nothing behind, deletes only its own. ``periodic``: it is meant to write once a minute or more
-    often, for ever (a heartbeat, say). ``singleton``: users never make a second object of its kind.
+    The built-in controller invariants apply to it: it converges, misses no change, is idempotent,
+    leaks no objects, and deletes only objects that it owns.
+
+    - ``periodic``: it is meant to write at least once a minute forever, for example a heartbeat.
+    - ``singleton``: users never create a second object of its kind.
     """
     place = place_of_caller()
     check_controller(controller, place)
@@ -187,7 +189,7 @@ def add_controller(
 
 
 def add_plugin(plugin: Plugin) -> None:
-    """Build every scheduler with a plugin of your own; a profile can name it in ``disabled``."""
+    """Add a custom plugin to every scheduler. A profile can list it in ``disabled``."""
     place = place_of_caller()
     built = scheduler(plugins=(checked(plugin, place),))
     try:
@@ -197,10 +199,10 @@ def add_plugin(plugin: Plugin) -> None:
 
 
 def add_defect(defect: Defect) -> None:
-    """Add a bug of your own to the bank: it can be hunted, replayed and measured by its id.
+    """Add a custom defect to the bug catalogue, to hunt, replay and benchmark by its id.
 
-    It may replace functions of the model or of your own modules. Without a ``config`` it is hunted
-    in all variants of its world.
+    It may replace functions of the model or of your own modules. Without a ``config``, it is hunted
+    in all variants of its model.
     """
     place = place_of_caller()
     try:
@@ -219,11 +221,12 @@ def add_defect(defect: Defect) -> None:
 def add_world(
     layer: Layer[Any], *, scene: str | Scene = "", invariants: tuple[str, ...] = ()
 ) -> None:
-    """Add a world of your own; it can be hunted, replayed and shown under its layer's name.
+    """Register a custom model, to hunt, replay and show under the name ``layer.name``.
 
-    ``scene``: how it looks, or the module whose ``SCENE`` says so; without one each field of its
-    state is a line.
-    ``invariants``: modules that declare what must hold; those of your own file need not be named.
+    - ``scene``: how states are displayed, or a module that defines ``SCENE``. By default, each
+      field of the state is one line.
+    - ``invariants``: modules that declare its invariants. Those in the calling file need not be
+      listed.
     """
     place = place_of_caller()
     check_layer(layer, place)

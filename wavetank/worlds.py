@@ -1,8 +1,8 @@
-"""The registry of worlds: each row is a system that can be put into the tank, with all it brings.
+"""Registry of the models that the simulator can run.
 
-A row names the layer, how its worlds look, its invariants, and whether it runs controllers.
-Nothing else in the tank knows a world by name. Users add rows, and rules and controllers to those
-that are there, through ``wavetank.own``.
+Each entry gives a model's ``Layer``, its view, its invariants, and whether it runs controllers. No
+other part of the simulator refers to a model by name. Users add models, and add rules and
+controllers to existing ones, through ``wavetank.own``.
 """
 
 from __future__ import annotations
@@ -25,16 +25,19 @@ if TYPE_CHECKING:
 
 @frozen
 class World:
-    """One row of the registry.
+    """A registry entry for one model.
 
-    ``name``: of the layer and of the world. ``make(controllers)``: the layer; the controllers are
-    the user's own, and none where it runs none; raises ``ValueError`` for what it cannot take.
-    ``invariants``: modules that declare what must hold. ``scene``: how its worlds look, or the
-    module whose ``SCENE`` says so. ``has_controllers``: whether a user's controllers run in it.
-    ``look``: steps of a look at it, for the tour. ``is_hunted``: whether drivers can do something
-    with it; what clients from outside do, none of them can make up. ``variants``: where further
-    configurations to hunt in are, by name; "" for none. ``swarm``: where the function is that draws
-    any configuration from a ``Random``; "" for none.
+    - ``name``: the model's name, which is also that of its ``Layer``.
+    - ``make(controllers)``: builds the ``Layer`` with the user's controllers (none if the model
+      runs no controllers). Raises ``ValueError`` for one that it cannot accept.
+    - ``invariants``: modules that declare its invariants.
+    - ``scene``: how states are displayed, or a module that defines ``SCENE``.
+    - ``has_controllers``: whether custom controllers run in it.
+    - ``look``: the number of steps of its short hunt in ``wavetank tour``.
+    - ``is_hunted``: whether drivers can run it. They cannot generate the requests of external
+      clients.
+    - ``variants``: ``module:name`` of its additional named configurations, or "".
+    - ``swarm``: ``module:name`` of a function that draws a configuration from a ``Random``, or "".
     """
 
     name: str
@@ -48,35 +51,37 @@ class World:
     swarm: str = ""
 
 
-def _named(place: str) -> Any:
-    """What ``module:name`` is; imported when it is asked for, for no command needs all worlds."""
-    module, _, name = place.partition(":")
+def _named(reference: str) -> Any:
+    """Import ``module:name``. Imports are deferred because no command needs every model."""
+    module, _, name = reference.partition(":")
     return getattr(import_module(module), name)
 
 
-def _fixed(place: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
-    return lambda controllers: _named(place)
+def _fixed(reference: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
+    return lambda controllers: _named(reference)
 
 
 def _run_by(module: str, stock: str, make: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
-    """``stock`` is the layer without controllers of the user's own, ``make`` makes it with them."""
+    """Return a factory that uses the layer ``stock``, or calls ``make`` for custom controllers."""
     return lambda controllers: (
         _named(f"{module}:{make}")(controllers) if controllers else _named(f"{module}:{stock}")
     )
 
 
-def _served(place: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
-    """The layer for clients from outside that ``place`` makes; the one without controllers once."""
-    alone = cache(lambda: _served_with(place, ()))
-    return lambda controllers: _served_with(place, controllers) if controllers else alone()
+def _served(reference: str) -> Callable[[tuple[Controller, ...]], Layer[Any]]:
+    """Return a factory for a served model. The layer without custom controllers is cached."""
+    default_layer = cache(lambda: _served_with(reference, ()))
+    return lambda controllers: (
+        _served_with(reference, controllers) if controllers else default_layer()
+    )
 
 
-def _served_with(place: str, controllers: tuple[Controller, ...]) -> Layer[Any]:
-    """What clients from outside write is held to rules in CEL too, where somebody can read them."""
+def _served_with(reference: str, controllers: tuple[Controller, ...]) -> Layer[Any]:
+    """Build a served model that validates writes against CEL rules, if CEL is installed."""
     from wavetank.model.apiserver.admission.config import Admission
     from wavetank.support.cel import cel_rules
 
-    layer: Layer[Any] = _named(place)(controllers, admission=Admission(rules=cel_rules()))
+    layer: Layer[Any] = _named(reference)(controllers, admission=Admission(rules=cel_rules()))
     return layer
 
 
@@ -169,21 +174,21 @@ SHIPPED = (
         is_hunted=False,
     ),
 )
-"""Those that come with wavetank, the smallest first."""
+"""The built-in models, smallest first."""
 
 SMALLEST = SHIPPED[0].name
-"""What is hunted when nothing else is said."""
+"""The default model for hunts."""
 
 MANIFESTS = "kube"
-"""The world that is made of manifests."""
+"""The model that is built from manifests."""
 
 ORDINARY_DAYS = "operations"
-"""The world in which manifests are rolled out and drained without a fault."""
+"""The model that simulates rollouts and drains of manifests without faults."""
 
 
 @frozen
 class _Added:
-    """Something of the user's own, and the place in their file where they added it."""
+    """A user extension, and the ``file:line`` at which it was registered."""
 
     what: Any
     place: str
@@ -196,12 +201,14 @@ _controllers: dict[str, _Added] = {}
 
 
 def worlds() -> tuple[World, ...]:
-    """All worlds to hunt in, the smallest of the shipped ones first, the user's own last."""
+    """Return the models that can be hunted: built-in ones first, smallest first, then custom
+    ones.
+    """
     return tuple(world for world in _worlds.values() if world.is_hunted)
 
 
 def world_names() -> tuple[str, ...]:
-    """Their names, in the same order."""
+    """Return the names of the models that can be hunted, in the order of :func:`worlds`."""
     return tuple(world.name for world in worlds())
 
 
@@ -213,7 +220,7 @@ def invariants_of(name: str) -> tuple[str, ...]:
 
 
 def world_named(name: str) -> World:
-    """The world of this name. Raises ``BadInput`` with the nearest names when there is none."""
+    """Return the entry for a model. Raises ``BadInput`` with suggestions for an unknown name."""
     if name not in _worlds:
         raise BadInput(
             f"unknown world {shortened(name)!r}{nearest(name, _worlds)}; "
@@ -223,30 +230,30 @@ def world_named(name: str) -> World:
 
 
 def variants_of(name: str) -> Mapping[str, Any]:
-    """Further configurations of a world, by name; what is rare in the plain one is frequent."""
+    """Return a model's named variants: configurations that make rare behaviour frequent."""
     place = world_named(name).variants
     found: Mapping[str, Any] = _named(place) if place else {}
     return found
 
 
 def swarm_of(name: str) -> Callable[[Any], Any] | None:
-    """What draws a configuration of a world from a ``Random``, where there is such a thing."""
+    """Return the function that draws a random configuration for a model, or None."""
     place = world_named(name).swarm
     return _named(place) if place else None
 
 
 def layer_named(name: str) -> Layer[Any]:
-    """The layer of the world of this name, with what users have added to it.
+    """Return a model's ``Layer``, including the rules and controllers that users have added.
 
-    Raises ``BadInput``: there is no such world, or something added does not fit it.
+    Raises ``BadInput`` if the model is unknown or an extension is incompatible with it.
     """
     world = world_named(name)
     added = tuple(_controllers.values()) if world.has_controllers else ()
     try:
         layer = world.make(tuple(each.what for each in added))
     except ValueError as error:
-        at = ", ".join(each.place for each in added) or name
-        raise BadInput(f"{at}: {error}") from None
+        locations = ", ".join(each.place for each in added) or name
+        raise BadInput(f"{locations}: {error}") from None
     for each in _rules.get(name, ()):
         try:
             layer = layer.with_rules(each.what)
@@ -256,39 +263,39 @@ def layer_named(name: str) -> Layer[Any]:
 
 
 def is_extended(name: str) -> bool:
-    """Whether a user has brought this world, or rules or controllers for it."""
+    """Return whether the model is user-defined, or has custom rules or controllers."""
     world = _worlds.get(name)
-    runs = world is not None and world.has_controllers and bool(_controllers)
-    return name in _places or bool(_rules.get(name)) or runs
+    has_own_controllers = world is not None and world.has_controllers and bool(_controllers)
+    return name in _places or bool(_rules.get(name)) or has_own_controllers
 
 
 def own_controllers() -> dict[str, Controller]:
-    """The controllers that a user has brought, by the place where each was added."""
+    """Return the custom controllers, keyed by the source location that registered each."""
     return {e.place: e.what for e in _controllers.values() if e.what.configured is None}
 
 
 def own_plugins() -> tuple[Any, ...]:
-    """The plugins of the scheduler that a user has brought."""
+    """Return the custom scheduler plugins."""
     built = (each.what for each in _controllers.values() if each.what.configured is not None)
     return tuple(plugin for each in built for plugin in each.start.plugins)
 
 
 def added_rules(name: str) -> dict[str, str]:
-    """The kinds of action that users have brought for this world, each with its place."""
+    """Return the names of a model's custom rules, each with its source location."""
     return {each.what.name: each.place for each in _rules.get(name, ())}
 
 
 def put_rule(name: str, rule: Row[Any], place: str) -> None:
-    """Let ``name`` have a further kind of action; the same class of action again is no news."""
+    """Register a rule for the model ``name``, unless its action class is already registered."""
     present = _rules.get(name, ())
     if all(each.what.action is not rule.action for each in present):
         _rules[name] = (*present, _Added(rule, place))
 
 
 def put_controller(controller: Controller, place: str) -> None:
-    """Let a controller run wherever controllers run.
+    """Register a controller for every model that runs controllers.
 
-    Raises ``ValueError`` when there is one of that name from somewhere else.
+    Raises ``ValueError`` if its name was registered from a different location.
     """
     known = _controllers.get(controller.name)
     if known is not None and known.place != place:
@@ -299,7 +306,7 @@ def put_controller(controller: Controller, place: str) -> None:
 
 
 def put_world(world: World, place: str) -> None:
-    """Add a row. Raises ``ValueError`` when there is a world of that name from somewhere else."""
+    """Register a model. Raises ``ValueError`` if its name was registered from another location."""
     if world.name in _worlds and _places.get(world.name) != place:
         known = _places.get(world.name, "wavetank")
         raise ValueError(f"there is a world {world.name!r} already, from {known}: choose a name")

@@ -1,1 +1,1 @@
-"""Load-time checks that extensions keep the contracts of the model."""
+"""Load-time validation of user extensions against the model's contracts."""

@@ -1,7 +1,8 @@
-"""Whether what a user brings keeps the contract; what does not is told with file and line.
+"""Validation of user-defined rules, controllers, models, invariants and ghost variables.
 
-Everything is tried where it is added, on the first world of the default configuration, so that
-a mistake is one message at once and no traceback in the middle of a hunt.
+Each extension is exercised when it is registered, on the initial state of the default
+configuration. An error is then reported immediately as one message with file and line, not as a
+traceback in the middle of a hunt.
 """
 
 from __future__ import annotations
@@ -43,17 +44,17 @@ SEES: dict[Kind, tuple[str, ...]] = {
     Kind.EVENTUALLY: ("part",),
     Kind.SOMETIMES: ("part",),
 }
-"""What the function of an invariant of each kind is called with."""
+"""Parameters passed to an invariant function, by invariant kind."""
 
 
 def is_ours(filename: str) -> bool:
-    """Whether a file is part of wavetank."""
+    """Return whether a file is part of wavetank."""
     path = Path(filename)
     return any(path.is_relative_to(room) for room in _ROOMS)
 
 
 def place_of_caller() -> str:
-    """``file:line`` of the innermost call that is not wavetank's own."""
+    """Return ``file:line`` of the innermost caller outside wavetank."""
     for frame in reversed(extract_stack()):
         if not is_ours(frame.filename) and not frame.filename.startswith("<"):
             return f"{short_name(frame.filename)}:{frame.lineno}"
@@ -61,7 +62,7 @@ def place_of_caller() -> str:
 
 
 def place_of_error(trace: TracebackType | None) -> str | None:
-    """``file:line`` of the innermost frame of a user's own file; None when there is none."""
+    """Return ``file:line`` of the innermost traceback frame in user code, or None."""
     for frame in reversed(extract_tb(trace)):
         name = frame.filename
         if not (is_ours(name) or "site-packages" in name or name.startswith(("<", _STDLIB))):
@@ -70,13 +71,13 @@ def place_of_error(trace: TracebackType | None) -> str | None:
 
 
 def short_name(filename: str) -> str:
-    """The file as the user would write it from here."""
+    """Return the path relative to the working directory if it is below it, else unchanged."""
     path = Path(filename)
     return str(path.relative_to(Path.cwd())) if path.is_relative_to(Path.cwd()) else filename
 
 
 def check_rule(name: str, rule: Any, place: str) -> None:
-    """Raises ``BadInput`` unless ``rule`` can be a row of the table of the world ``name``."""
+    """Raise ``BadInput`` unless ``rule`` is a well-formed rule and the model ``name`` exists."""
     if name not in world_names():
         raise BadInput(
             f"{place}: add_rule: unknown world {shortened(str(name))!r}"
@@ -96,7 +97,7 @@ def check_rule(name: str, rule: Any, place: str) -> None:
 
 
 def try_rule(layer: Layer[Any], rule: Row[Any], place: str) -> None:
-    """Try the rule in the first worlds; raises ``BadInput`` where it does not keep the contract."""
+    """Exercise the rule on the first few states; raise ``BadInput`` if it violates the contract."""
     what = f"the rule of {rule.action.__name__}"
     _check_fault(layer, rule, f"{place}: {what}")
     world = layer.start(layer.config())
@@ -115,7 +116,7 @@ def try_rule(layer: Layer[Any], rule: Row[Any], place: str) -> None:
 
 
 def _check_fault(layer: Layer[Any], rule: Row[Any], what: str) -> None:
-    """A budget of a name that nothing else has is always spent."""
+    """Reject an unknown fault name: its budget would always be exhausted."""
     faults = getattr(layer.start(layer.config()), "faults", None)
     if rule.fault is None or not isinstance(faults, Faults):
         return
@@ -129,7 +130,7 @@ def _check_fault(layer: Layer[Any], rule: Row[Any], what: str) -> None:
 
 
 def check_controller(controller: Any, place: str) -> None:
-    """Raises ``BadInput`` unless it is a controller with a name that a process can have."""
+    """Raise ``BadInput`` unless ``controller`` is a controller with a valid process name."""
     if not isinstance(controller, Controller):
         raise BadInput(f"{place}: add_controller: expected what controller(...) returns")
     name = controller.name
@@ -141,7 +142,7 @@ def check_controller(controller: Any, place: str) -> None:
 
 
 def check_layer(layer: Any, place: str) -> None:
-    """Raises ``BadInput`` unless it is a layer that can be put into the tank."""
+    """Raise ``BadInput`` unless ``layer`` is a model that the simulator can run."""
     if not isinstance(layer, Layer):
         raise BadInput(f"{place}: add_world: expected a Layer, found {layer!r}")
     if not isinstance(layer.name, str) or not re.fullmatch(r"[\w-]+", layer.name):
@@ -167,7 +168,7 @@ def check_layer(layer: Any, place: str) -> None:
 
 
 def check_looks(scene: Any, invariants: Any, place: str) -> None:
-    """Raises ``BadInput`` unless ``scene`` and ``invariants`` are what ``add_world`` takes."""
+    """Raise ``BadInput`` unless ``scene`` and ``invariants`` are valid for ``add_world``."""
     if not isinstance(scene, str) and not hasattr(scene, "cards"):
         raise BadInput(f"{place}: add_world: scene must be a Scene, or a module, not {scene!r:.60}")
     if not isinstance(invariants, tuple):
@@ -177,23 +178,23 @@ def check_looks(scene: Any, invariants: Any, place: str) -> None:
 
 
 class _Trying(Action):
-    """Something of the user's is tried: stands for an action while that is watched."""
+    """Placeholder action for the hang watchdog while user code is being validated."""
 
 
 def _tried(place: str, what: str, call: Callable[[], Any]) -> Any:
-    """What the user's function returns; what it raises is told with the line where."""
+    """Return the result of a user's function; raise ``BadInput`` if it raises or hangs."""
     try:
         with watched(SURELY_HANGS_AFTER), stepping(_Trying()):
             return call()
     except StepHangs:
         raise BadInput(f"{place}: {what} does not end") from None
     except Exception as error:
-        at = place_of_error(error.__traceback__) or place
-        raise BadInput(f"{at}: {what} raises {type(error).__name__}: {error}") from None
+        location = place_of_error(error.__traceback__) or place
+        raise BadInput(f"{location}: {what} raises {type(error).__name__}: {error}") from None
 
 
 def check_invariants(invariants: Iterable[Invariant]) -> None:
-    """Raises ``BadInput`` for the first that would never be asked, or not as it expects."""
+    """Raise ``BadInput`` for the first invariant that could not be checked as it is declared."""
     for inv in invariants:
         _check_fields(inv)
         _check_component(inv)
@@ -211,13 +212,13 @@ def _check_component(inv: Invariant) -> None:
 
 
 def _check_is_part(place: str, what: str, component: str) -> None:
-    seen: list[str] = []
+    components: list[str] = []
     for name in world_names():
         parts = [part.name for part in layer_named(name).components]
         if component in parts:
             return
-        seen += parts
-    known = list(dict.fromkeys(seen))
+        components += parts
+    known = list(dict.fromkeys(components))
     raise BadInput(
         f"{place}: {what}: no world has a component {component!r}"
         f"{nearest(component, known)}; there are: {', '.join(known)}"
@@ -225,17 +226,22 @@ def _check_is_part(place: str, what: str, component: str) -> None:
 
 
 def _check_fields(inv: Invariant) -> None:
-    """What stands in the brackets of its decorator."""
-    said: dict[str, Any] = {"lasting": inv.lasting}
+    """Validate the arguments of the invariant's decorator."""
+    round_counts: dict[str, Any] = {"lasting": inv.lasting}
     if not callable(inv.within):
-        said["within"] = inv.within
-    for name, value in said.items():
+        round_counts["within"] = inv.within
+    for name, value in round_counts.items():
         if type(value) is not int or value < 0:
             raise BadInput(
                 f"{_place(inv)}: invariant {inv.name}: {name} is a number of rounds, not {value!r}"
             )
-    several: dict[str, Any] = {"ghosts": inv.ghosts, "sees": inv.sees, "by": inv.by, "of": inv.of}
-    for name, value in several.items():
+    tuple_fields: dict[str, Any] = {
+        "ghosts": inv.ghosts,
+        "sees": inv.sees,
+        "by": inv.by,
+        "of": inv.of,
+    }
+    for name, value in tuple_fields.items():
         if value is not None and not isinstance(value, tuple):
             raise BadInput(
                 f"{_place(inv)}: invariant {inv.name}: {name} must be a tuple, as in "
@@ -255,8 +261,8 @@ def _place_of_ghost(ghost: Ghost[Any]) -> str:
 
 
 def _check_ghosts(inv: Invariant) -> None:
-    named: tuple[Any, ...] = inv.ghosts
-    for ghost in named:
+    ghosts: tuple[Any, ...] = inv.ghosts
+    for ghost in ghosts:
         if not isinstance(ghost, Ghost):
             name = getattr(ghost, "__name__", repr(ghost))
             raise BadInput(
@@ -271,34 +277,34 @@ def _check_ghosts(inv: Invariant) -> None:
                     f"{_place_of_ghost(other)}: choose a name"
                 )
         _check_is_part(place, f"ghost {ghost.name}", ghost.component)
-        given = ("value", "before", "seen", "after")
+        parameters = ("value", "before", "seen", "after")
         try:
-            inspect.signature(ghost.fold).bind(*given)
+            inspect.signature(ghost.fold).bind(*parameters)
         except TypeError:
-            words = ", ".join(given)
+            signature = ", ".join(parameters)
             raise BadInput(
-                f"{place}: ghost {ghost.name}: @ghost calls it with ({words}); "
-                f"write def {ghost.name}({words})"
+                f"{place}: ghost {ghost.name}: @ghost calls it with ({signature}); "
+                f"write def {ghost.name}({signature})"
             ) from None
 
 
 def _given(inv: Invariant) -> tuple[str, ...]:
-    """What the checker calls an invariant with, in words."""
-    given = SEES[inv.kind]
+    """Return the names of the arguments that the checker passes to an invariant."""
+    parameters = SEES[inv.kind]
     if inv.each is not None:
-        given = ("key", *given) if inv.kind is Kind.TRANSITION else ("key", "value")
+        parameters = ("key", *parameters) if inv.kind is Kind.TRANSITION else ("key", "value")
     if inv.kind is Kind.TRANSITION and inv.sees is not None:
-        given = (*given, "observed")
-    return (*given, *(ghost.name for ghost in inv.ghosts))
+        parameters = (*parameters, "observed")
+    return (*parameters, *(ghost.name for ghost in inv.ghosts))
 
 
 def _check_signature(inv: Invariant) -> None:
-    given = _given(inv)
+    parameters = _given(inv)
     try:
-        inspect.signature(inv.check).bind(*given)
+        inspect.signature(inv.check).bind(*parameters)
     except TypeError:
-        words = ", ".join(given)
+        signature = ", ".join(parameters)
         raise BadInput(
-            f"{_place(inv)}: invariant {inv.name}: @{inv.kind.value} calls it with ({words}); "
-            f"write def {inv.name}({words})"
+            f"{_place(inv)}: invariant {inv.name}: @{inv.kind.value} calls it with ({signature}); "
+            f"write def {inv.name}({signature})"
         ) from None

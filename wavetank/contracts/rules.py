@@ -1,7 +1,8 @@
-"""What a row of a layer's table promises to those who drive it, asked of the first worlds.
+"""Checks that a rule or schedule satisfies the contract that drivers rely on.
 
-Rules of this file: it says what is wrong, in words, and what would be right; whose row it is and
-where it was written is known to ``additions.py``. ``tests/model/worlds/contract`` checks more.
+The checks run on the first few states of a model. Each error says what is wrong and what is
+expected; the caller adds the rule's name and source location. ``tests/model/worlds/contract``
+checks more.
 """
 
 from __future__ import annotations
@@ -18,26 +19,26 @@ from wavetank.model.domains import OpenDomain
 from wavetank.model.world import Action, Layer, Observation, Row, Rule, Transition
 
 TRIED = 16
-"""Actions of a new row that are tried in one world."""
+"""Maximum number of a new rule's actions that are tried in one state."""
 
 STEPS = 4
-"""Worlds in which a new row is tried: the first, and those that its own actions lead to."""
+"""Number of states in which a new rule is tried: the initial one, then those its actions reach."""
 
 COMPARED = 1000
-"""Combinations of the domains' values that are held against what is enabled, at most."""
+"""Maximum number of domain value combinations that are compared with the enabled actions."""
 
 
 class Broken(Exception):
-    """A promise is broken; the text says which, and what would be right."""
+    """A violation of the rule contract. The message says what is wrong and what is expected."""
 
 
 def hold_to_contract(
     layer: Layer[Any], row: Row[Any], tried: Callable[[str, Callable[[], Any]], Any]
 ) -> None:
-    """Raises :class:`Broken` for the first promise that the row does not keep.
+    """Raise :class:`Broken` for the first contract violation by ``row``.
 
-    The row has as many domains as its action has fields.
-    ``tried(what, call)`` calls a function of the row's author, and tells what that raises.
+    The row must have one domain per field of its action. ``tried(what, call)`` calls one of the
+    row's functions and reports any exception that it raises.
     """
     _look_at(row)
     world = layer.start(layer.config())
@@ -64,13 +65,13 @@ def _enabled(row: Row[Any], world: Any) -> list[Any]:
 
 
 def _value(value: Any) -> str:
-    """The digest of a frozen value; raises ``TypeError`` for anything else."""
+    """Return the digest of a frozen value; raise ``TypeError`` for any other value."""
     hash(value)
     return digest(value)
 
 
 def _look_at(row: Row[Any]) -> None:
-    """What can be seen without a world."""
+    """Check the row's weight and name, which need no state."""
     if type(row.weight) is not int or row.weight < 0:
         raise Broken(f"weight must be a whole number from 0, not {row.weight!r}")
     if not isinstance(row.name, str) or not row.name:
@@ -98,13 +99,13 @@ def _hold_enabled(
     world: Any,
     domains: tuple[Any, ...],
     enabled: list[Any],
-    tried: Callable[[str, Callable[[], Any]], Any],
+    call_user_code: Callable[[str, Callable[[], Any]], Any],
 ) -> None:
-    """What is enabled are the values of the domains for which there is no reason against it."""
+    """Check that the enabled actions are exactly the domain values that ``why_not`` accepts."""
     for action in enabled:
         if type(action) is not row.action:
             raise Broken(f"candidates(world) lists {action!r:.60}, which is no {_name(row)}")
-        tried(f"{action}, as a frozen value,", partial(_value, action))
+        call_user_code(f"{action}, as a frozen value,", partial(_value, action))
         if not isinstance(action.sentence(), str):
             raise Broken(f"{_name(row)}.sentence() must return a text, not {action.sentence()!r}")
     if any(isinstance(values, OpenDomain) for values in domains):
@@ -112,7 +113,7 @@ def _hold_enabled(
     possible = []
     for values in islice(product(*domains), COMPARED):
         action = row.action(*values)
-        reason = tried(f"why_not(world, {action})", partial(row.why_not, world, action))
+        reason = call_user_code(f"why_not(world, {action})", partial(row.why_not, world, action))
         if reason is None:
             possible.append(action)
         elif not isinstance(reason, str):
@@ -122,33 +123,36 @@ def _hold_enabled(
             )
     if possible[:TRIED] != enabled:
         missing = next((each for each in possible if each not in enabled), None)
-        said = f"leaves out {missing}" if missing is not None else f"lists {enabled[-1]}"
+        problem = f"leaves out {missing}" if missing is not None else f"lists {enabled[-1]}"
         raise Broken(
-            f"candidates(world) {said}; it lists what there is to act on, all of it, "
+            f"candidates(world) {problem}; it lists what there is to act on, all of it, "
             "out of the domains and in their order"
         )
 
 
 def _stepped(
-    layer: Layer[Any], world: Any, action: Any, tried: Callable[[str, Callable[[], Any]], Any]
+    layer: Layer[Any],
+    world: Any,
+    action: Any,
+    call_user_code: Callable[[str, Callable[[], Any]], Any],
 ) -> Any:
-    """The world after a step, which must be a step of the model."""
+    """Return the state after ``action``, checking that the step is pure and deterministic."""
     what = f"step(world, {action})"
-    was = tried("the world", partial(_value, world))
-    ends = []
+    digest_before = call_user_code("the world", partial(_value, world))
+    digests = []
     for _ in range(2):
         after = world
-        for moved in _moves(layer, world, action, tried, what):
-            after = moved.world
+        for transition in _moves(layer, world, action, call_user_code, what):
+            after = transition.world
         if type(after) is not type(world):
             raise Broken(
                 f"{what} leads to a world of type {type(after).__name__}, not "
                 f"{type(world).__name__}"
             )
-        ends.append(tried(what, partial(_value, after)))
-    if digest(world) != was:
+        digests.append(call_user_code(what, partial(_value, after)))
+    if digest(world) != digest_before:
         raise Broken(f"{what} changes the world that it is given; it returns another one")
-    if ends[0] != ends[1]:
+    if digests[0] != digests[1]:
         raise Broken(f"{what} leads to another world when it is made again; it must be a function")
     return after
 
@@ -157,29 +161,39 @@ def _moves(
     layer: Layer[Any],
     world: Any,
     action: Any,
-    tried: Callable[[str, Callable[[], Any]], Any],
+    call_user_code: Callable[[str, Callable[[], Any]], Any],
     what: str,
 ) -> Iterator[Transition[Any]]:
     row = layer.rule_of(action)
     if isinstance(row, Rule):
-        made = [tried(what, lambda: layer.step(world, action))]
+        transitions = [call_user_code(what, lambda: layer.step(world, action))]
     else:
         assert row is not None
-        steps = tried(what, lambda: row.steps(world, action))
-        small = tried(what, lambda: next(steps, None)) if isinstance(steps, Generator) else steps
+        steps = call_user_code(what, lambda: row.steps(world, action))
+        small = (
+            call_user_code(what, lambda: next(steps, None))
+            if isinstance(steps, Generator)
+            else steps
+        )
         if not isinstance(steps, Generator) or not isinstance(small, Action | None):
             raise Broken(
                 f"steps(world, {action}) must be a generator that yields actions, as in "
                 f"`world = yield Tick(1)`; found {small!r:.60}"
             )
-        made = tried(what, lambda: [done for _, done in layer.transitions(world, action)])
-    for moved in made:
-        if not isinstance(moved, Transition):
-            raise Broken(f"step must return a Transition(world), not {type(moved).__name__}")
-        seen = moved.observed
-        if not isinstance(seen, tuple) or any(not isinstance(each, Observation) for each in seen):
-            raise Broken(f"{what} observes {seen!r:.60}; it must be a tuple of Observation values")
-        yield moved
+        transitions = call_user_code(
+            what, lambda: [done for _, done in layer.transitions(world, action)]
+        )
+    for transition in transitions:
+        if not isinstance(transition, Transition):
+            raise Broken(f"step must return a Transition(world), not {type(transition).__name__}")
+        observed = transition.observed
+        if not isinstance(observed, tuple) or any(
+            not isinstance(each, Observation) for each in observed
+        ):
+            raise Broken(
+                f"{what} observes {observed!r:.60}; it must be a tuple of Observation values"
+            )
+        yield transition
 
 
 def _name(row: Row[Any]) -> str:

@@ -1,6 +1,6 @@
-"""Whether a user's plugin of the scheduler keeps the contract; what does not is told with its line.
+"""Validation of user-defined scheduler plugins. Errors give the file and line.
 
-How its functions are called is looked at when it is added, what they return each time.
+Function signatures are checked when the plugin is registered, and return values on every call.
 """
 
 from __future__ import annotations
@@ -33,20 +33,20 @@ REFUSING = ("pre_enqueue", "filter", "reserve", "permit", "pre_bind", "bind")
 
 
 def checked(plugin: Any, place: str) -> Plugin:
-    """The plugin, whose answers are looked at. Raises ``BadInput`` unless it can be a row."""
+    """Return the plugin with its return values validated. Raise ``BadInput`` if it is malformed."""
     if not isinstance(plugin, Plugin):
         raise BadInput(f'{place}: add_plugin: expected Plugin("Name", filter=...), say')
     if not plugin.name or plugin.name in CURRENT.plugins:
         raise BadInput(f"{place}: a plugin needs a name of its own, not {plugin.name!r}")
     guarded: dict[str, Any] = {}
-    for point, given in CALLED_WITH.items():
+    for point, parameters in CALLED_WITH.items():
         function, what = getattr(plugin, point), f"{place}: plugin {plugin.name}: {point}"
         if function is None:
             continue
         try:
-            inspect.signature(function).bind(*given)
+            inspect.signature(function).bind(*parameters)
         except TypeError:
-            raise BadInput(f"{what} must be a function of ({', '.join(given)})") from None
+            raise BadInput(f"{what} must be a function of ({', '.join(parameters)})") from None
         guarded[point] = _guarded(plugin, point, what)
     return evolve(plugin, **guarded)
 
@@ -54,29 +54,33 @@ def checked(plugin: Any, place: str) -> Plugin:
 def _guarded(plugin: Plugin, point: str, what: str) -> Callable[..., Any]:
     function = getattr(plugin, point)
 
-    def sound(said: Any, seen: tuple[Any, ...]) -> Any:
-        expected = None if said is None else _expected(plugin, point, said, seen)
+    def sound(result: Any, arguments: tuple[Any, ...]) -> Any:
+        expected = None if result is None else _expected(plugin, point, result, arguments)
         if expected:
-            raise NoProgram(f"{what} returns {said!r:.60}; expected {expected}")
-        return said
+            raise NoProgram(f"{what} returns {result!r:.60}; expected {expected}")
+        return result
 
-    def as_program(*seen: Any) -> Generator[Any, Any, Any]:
-        said = function(*seen)
-        return sound((yield from said) if inspect.isgenerator(said) else said, seen)
+    def as_program(*arguments: Any) -> Generator[Any, Any, Any]:
+        result = function(*arguments)
+        return sound((yield from result) if inspect.isgenerator(result) else result, arguments)
 
-    return as_program if point in PROGRAMS else lambda *seen: sound(function(*seen), seen)
+    return (
+        as_program
+        if point in PROGRAMS
+        else lambda *arguments: sound(function(*arguments), arguments)
+    )
 
 
-def _expected(plugin: Plugin, point: str, said: Any, seen: tuple[Any, ...]) -> str | None:
-    """What would be right, None if this is."""
+def _expected(plugin: Plugin, point: str, result: Any, arguments: tuple[Any, ...]) -> str | None:
+    """Return a description of the expected result, or None if ``result`` is valid."""
     if point in REFUSING:
-        refuses = isinstance(said, Refusal) and isinstance(said.reasons, tuple)
-        waits = point == "permit" and isinstance(said, Wait)
-        return None if refuses or waits else 'None, or Refusal(("why",))'
+        rejects = isinstance(result, Refusal) and isinstance(result.reasons, tuple)
+        waits = point == "permit" and isinstance(result, Wait)
+        return None if rejects or waits else 'None, or Refusal(("why",))'
     if point in ("score", "normalize"):
-        if not isinstance(said, list | tuple) or len(said) != len(seen[point == "score"]):
+        if not isinstance(result, list | tuple) or len(result) != len(arguments[point == "score"]):
             return "a list with one number a node"
         is_final = point == "normalize" or plugin.normalize is None
-        if is_final and not all(0 <= each <= MAX_NODE_SCORE for each in said):
+        if is_final and not all(0 <= each <= MAX_NODE_SCORE for each in result):
             return f"scores from 0 to {MAX_NODE_SCORE}"
     return None

@@ -1,1 +1,1 @@
-"""Drivers: who chooses the next action. One model, several drivers, one trace format."""
+"""Drivers: strategies for choosing the next action. All share the models and the trace format."""

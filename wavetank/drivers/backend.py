@@ -1,10 +1,10 @@
-"""A backend for Hypothesis, ``settings(backend="wavetank")``: tests go on from rare situations.
+"""Coverage-guided Hypothesis backend, selected with ``settings(backend="wavetank")``.
 
-In any test a situation is what it tells with ``event()``: the choices up to there are kept, and
-later cases begin with those of the rarer events; so they do with a part of the case that has the
-best ``target()``. A machine of a layer begins with a whole run instead, out of a corpus or an
-earlier case, which costs none of its steps. All else is drawn as Hypothesis draws it, from its
-seed; shrinking, the database and replays are its own.
+In any test, each ``event()`` is a coverage target. The backend stores the choices that led to it,
+and starts later test cases with those of the rarer events, or with a prefix of the case that has
+the best ``target()`` score. A model's state machine instead starts with a whole run from a corpus
+or an earlier case, which does not count towards its step limit. All other values are drawn as
+Hypothesis draws them, from its seed. Shrinking, the database and replay are left to Hypothesis.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ from wavetank.drivers.random_walk import FRESH
 Choices = tuple[Any, ...]
 
 EVENTS_MOST = 1000
-"""Events that are kept; a test may tell a new one in every case."""
+"""Maximum number of distinct events stored; a test may report a new one in every case."""
 
 
 class TankProvider(PrimitiveProvider):
-    """One for a whole test. ``pools``: the runs of layers' machines, which these keep here."""
+    """The provider for one test function. State machines store their runs in ``pools``."""
 
     lifetime = "test_function"
 
@@ -56,7 +56,7 @@ class TankProvider(PrimitiveProvider):
 
     @contextmanager
     def per_test_case_context_manager(self) -> Iterator[None]:
-        """Choose how a case begins; afterwards, keep what it has come to."""
+        """Choose the prefix of a test case, and record its target scores when it ends."""
         self._new_case(current_build_context().data if currently_in_test_context() else None)
         if self._given:
             self.begin_with(self._given.popleft(), "given choices")
@@ -72,11 +72,11 @@ class TankProvider(PrimitiveProvider):
                     self._best[label] = score, tuple(self._made)
 
     def begin_with(self, choices: Choices, origin: str) -> None:
-        """These are the next choices, as far as they fit; ``origin``: where they lead, in words."""
+        """Replay ``choices`` next, for as long as they are valid. ``origin`` labels the prefix."""
         self._next, self._origin = deque(choices), origin
 
     def is_after_a_target(self) -> bool:
-        """Whether this case begins as the one with the best score did."""
+        """Return whether this case starts with a prefix of the best-scoring case."""
         return self._origin.startswith("target ")
 
     def _go_on(self) -> None:
@@ -91,7 +91,7 @@ class TankProvider(PrimitiveProvider):
         self.begin_with(min(self.random.choices(self._ways[event], k=2), key=len), event)
 
     def _note_events(self) -> None:
-        """Keep the way to each event that the test has told since its last choice."""
+        """Store the choices that led to each event reported since the last choice."""
         if self._case is None or self._case.events == self._events:
             return
         for name, payload in self._case.events.items():
@@ -113,34 +113,34 @@ class TankProvider(PrimitiveProvider):
         return choice
 
     def draw_boolean(self, p: float = 0.5) -> Any:
-        """True with the chance ``p``."""
+        """Return True with probability ``p``."""
         return self._draw(bool, "boolean", {"p": p})
 
     def draw_integer(self, min_value: Any = None, max_value: Any = None, **more: Any) -> Any:
-        """A whole number within the bounds."""
+        """Return an integer within the bounds."""
         return self._draw(int, "integer", {"min_value": min_value, "max_value": max_value, **more})
 
     def draw_float(self, **constraints: Any) -> Any:
-        """A float within the constraints."""
+        """Return a float that satisfies the constraints."""
         return self._draw(float, "float", constraints)
 
     def draw_string(self, intervals: Any, **sizes: Any) -> Any:
-        """A text of these code points."""
+        """Return a string of code points from ``intervals``."""
         return self._draw(str, "string", {"intervals": intervals, **sizes})
 
     def draw_bytes(self, min_size: int = 0, max_size: int = 10**10) -> Any:
-        """So many bytes."""
+        """Return between ``min_size`` and ``max_size`` bytes."""
         return self._draw(bytes, "bytes", {"min_size": min_size, "max_size": max_size})
 
     def replay_choices(self, choices: Choices) -> None:
-        """One of the next cases begins so."""
+        """Queue ``choices`` as the prefix of a later test case."""
         self._given.append(choices)
 
     def observe_test_case(self) -> dict[str, Any]:
-        """For Hypothesis's observations: where the case has begun."""
+        """Return the origin of this case's prefix, for Hypothesis's observability output."""
         return {"begun_at": self._origin or "the start"}
 
     def observe_information_messages(self, *, lifetime: str) -> Iterator[Any]:
-        """At the end of a test: how many cases have begun where."""
+        """Yield the number of cases per prefix origin at the end of a test."""
         if lifetime == "test_function":
             yield {"type": "info", "title": "wavetank: begun at", "content": dict(self._begun_at)}

@@ -1,10 +1,10 @@
-"""The fast path with Hypothesis: one draw of bytes, decoded a few bytes a step.
+"""Fast Hypothesis driver: draws one byte string and decodes a few bytes per step.
 
-Hypothesis then spends microseconds a step instead of a hundred and more, and still shrinks,
-replays from its database and reports. A zero byte does nothing, so that its shrinker, which
-deletes and zeroes blocks, takes steps away without changing the others; our own shrinker finishes
-the job on what it leaves. The draw has a fixed size, for Hypothesis mostly draws short ones where
-it may, and nothing happens in a few steps.
+Hypothesis then spends microseconds per step instead of a hundred or more, and still shrinks,
+replays from its database and reports. A zero byte is a no-op, so its shrinker, which deletes and
+zeroes blocks, can remove steps without changing the others. wavetank's shrinker then minimizes the
+result. The byte string has a fixed size, because Hypothesis otherwise draws mostly short ones, and
+a few steps reach nothing of interest.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from wavetank.runs.shrink import shrink
 
 
 def run_bytes(run: Run[Any], menu: Menu[Any], data: bytes) -> Run[Any]:
-    """Take the steps that ``data`` stands for, passing over what is not enabled."""
+    """Take the steps that ``data`` encodes, skipping disabled actions."""
     for chunk in chunks(data):
         chosen = menu.pick(run.world, chunk)
         if chosen is None or chosen[0].why_not(run.world, chosen[1]) is not None:
@@ -44,10 +44,10 @@ def binary_test(
     calm: bool = True,
     on_run: Callable[[Run[Any]], None] = lambda run: None,
 ) -> Callable[[], None]:
-    """An ordinary Hypothesis test of the layer, of at most ``steps`` steps a run.
+    """Return an ordinary Hypothesis test of the model, with at most ``steps`` steps per run.
 
-    A failure raises the invariant's exception with the run attached; ``run_binary`` makes it
-    one-minimal. ``on_run`` is shown each run at its end.
+    A failure raises the invariant's exception with the run attached; :func:`run_binary` makes that
+    run 1-minimal. ``on_run`` is called with each finished run.
     """
     checker = Checker.of(layer, invariants)
     start = layer.start(config)
@@ -68,7 +68,7 @@ def binary_test(
 
 
 def run_binary(test: Callable[[], None]) -> None:
-    """Run a test of ``binary_test``; what it raises has been reduced to a one-minimal run."""
+    """Run a test from :func:`binary_test`. On failure, shrink the run until it is 1-minimal."""
     try:
         test()
     except InvariantViolation as violation:

@@ -1,12 +1,14 @@
-"""A random action among those that are enabled.
+"""Weighted random choice among the enabled actions.
 
-The chance of an action is the weight of its kind over the number of actions of that kind: one
-message in flight is delivered as soon as each of five. To list all that is enabled costs more than
-a step, so a kind is first tried at one place, and listed when that has failed often enough to pay
-for it. From then on it weighs what is enabled of it, mostly nothing.
+An action's probability is proportional to the weight of its kind divided by the number of actions
+of that kind, so a message is delivered equally soon whether one or five are in flight. Enumerating
+all enabled actions costs more than a step. A kind is therefore sampled first, and enumerated only
+once the failed samples have cost as much. Its weight is then scaled to its enabled actions (often
+none).
 
-A world in which little is enabled is a dead end: budgets are used up, only clocks move. The draw
-therefore tells how many refusals a blind choice would have met, and episodes are charged for them.
+A state with few enabled actions is a dead end: the fault budgets are exhausted and only clocks
+advance. Each draw therefore also returns the expected number of rejections under plain rejection
+sampling, which counts against the episode's limit.
 """
 
 from __future__ import annotations
@@ -24,23 +26,25 @@ W = TypeVar("W")
 
 LISTED_A_TRY = 1
 CANDIDATES_A_TRY = 4
-"""How many actions of a kind can be listed for the price of trying one: of any kind, and of one
-that knows its candidates."""
+"""Number of actions that can be enumerated for the cost of one sample: for any kind, and for a kind
+that defines ``candidates``.
+"""
 
 _IN_VAIN = 6
-"""After so many draws of what is known not to be enabled the weights are added up anew."""
+"""Number of draws of known disabled actions after which the cumulative weights are recomputed."""
 
 _NONE: tuple[int, list[Action]] = 0, []
-"""What a kind weighs of which nothing is enabled, and its actions."""
+"""The weight and the action list of a kind with no enabled action."""
 
 _UNIT = 1 << 20
-"""Weights are whole numbers of such parts, so that every machine adds them up alike."""
+"""Fixed-point scale for weights, so that their sums are identical on every machine."""
 
 
 class Choice(Generic[W]):
-    """The kinds of action of a layer, by their own weights or by ``weights`` (kind -> weight).
+    """A sampler of a model's actions, using the rules' weights or ``weights`` (kind -> weight).
 
-    It belongs to one walk: what it has found out about a world serves the next draw in the same.
+    An instance belongs to one walk: it caches the enabled actions for further draws in the same
+    state.
     """
 
     def __init__(self, layer: Layer[W], weights: Mapping[str, int] | None = None) -> None:
@@ -54,7 +58,7 @@ class Choice(Generic[W]):
         self._listed: dict[int, tuple[int, list[Action]]] = {}
 
     def begin(self, world: W) -> None:
-        """A walk begins here: what is not allowed any more is not tried on it."""
+        """Start a walk at ``world``, excluding the kinds that are no longer allowed there."""
         rows = zip(self._rows, self._given, strict=True)
         self._weights = [weight if row.allowed(world) else 0 for row, weight in rows]
         self._sums, self._world = list(accumulate(self._weights)) or [0], None
@@ -62,53 +66,53 @@ class Choice(Generic[W]):
     def draw(
         self, world: W, random: Callable[[], float], most: float
     ) -> tuple[tuple[Row[W], Action] | None, float]:
-        """An enabled action with its row, and the refusals to be expected on the way to it.
+        """Return an enabled action with its rule, and the expected number of rejected samples.
 
-        None when nothing is enabled, or when these are ``most`` or more. ``random`` gives numbers
-        from 0 up to 1.
+        The first item is None if nothing is enabled or the rejections reach ``most``. ``random``
+        returns numbers in [0, 1).
         """
         if world is not self._world:
             self._world, self._listed = world, {}
         rows, sums, listed = self._rows, self._sums, self._listed
-        whole, left = self._whole, sums[-1]
+        total, remaining = self._whole, sums[-1]
         tries: dict[int, int] = {}
-        refusals, in_vain = -1.0, 0
-        while left and (refusals := refusals + whole / left) < most:
-            point = int(random() * left)
+        rejections, misses = -1.0, 0
+        while remaining and (rejections := rejections + total / remaining) < most:
+            point = int(random() * remaining)
             kind = bisect(sums, point)
             row = rows[kind]
             if kind not in listed:
-                paid = tries[kind] = tries.get(kind, 0) + 1
+                attempts = tries[kind] = tries.get(kind, 0) + 1
                 if row.fault is not None and not row.allowed(world):
                     listed[kind] = _NONE
                     continue
                 domains = row.domains(world)
                 size = prod(map(len, domains))
-                if size > paid * (LISTED_A_TRY if row.candidates is None else CANDIDATES_A_TRY):
+                if size > attempts * (LISTED_A_TRY if row.candidates is None else CANDIDATES_A_TRY):
                     action = _any_of(row, domains, random)
                     if action is not None and row.why_not(world, action) is None:
-                        return (row, action), refusals
+                        return (row, action), rejections
                     continue
-                there = list(row.enabled(world)) if size else []
-                weight = -(-self._weights[kind] * min(len(there), size) // (size or 1))
-                listed[kind] = weight, there
+                actions = list(row.enabled(world)) if size else []
+                weight = -(-self._weights[kind] * min(len(actions), size) // (size or 1))
+                listed[kind] = weight, actions
             weight, enabled = listed[kind]
             if sums[kind] - point <= weight:
-                return (row, enabled[int(random() * len(enabled))]), refusals
-            in_vain += 1
-            if not in_vain % _IN_VAIN:
+                return (row, enabled[int(random() * len(enabled))]), rejections
+            misses += 1
+            if not misses % _IN_VAIN:
                 weights = self._weights.copy()
                 for kind, (weight, _) in listed.items():
                     weights[kind] = weight
                 sums = list(accumulate(weights))
-                left = sums[-1]
+                remaining = sums[-1]
         return None, most
 
 
 def _any_of(
     row: Row[W], domains: Sequence[Sequence[Any]], random: Callable[[], float]
 ) -> Action | None:
-    """An action of this kind, enabled or not; None where no name is there to choose."""
+    """Return a random action of this kind, enabled or not; None if an open domain is empty."""
     chosen: list[Any] = []
     for values in domains:
         if type(values) is OpenDomain:

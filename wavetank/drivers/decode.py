@@ -1,10 +1,10 @@
-"""From small integers to absolute actions.
+"""Decoding of small integers into actions, independently of what is enabled.
 
-The first number chooses the kind through a table in which each kind takes as many places as its
-weight; place 0 is "do nothing". The others choose the fields' values. What a number means does
-not depend on what is enabled or in flight, so that a shrinker can delete steps without changing
-the meaning of those that follow. (But for names of an open domain, of which it chooses one that is
-there: the action then has the name.)
+The first number selects the kind of action from a table in which each kind has slots in proportion
+to its weight; slot 0 is a no-op. The other numbers select the field values. A number's meaning does
+not depend on what is enabled or in flight, so a shrinker can delete steps without changing the
+meaning of later ones. The exception is an open domain: there the number selects one of the existing
+names, and the action stores that name.
 """
 
 from __future__ import annotations
@@ -19,34 +19,34 @@ from wavetank.model.world import Action, Layer, Row
 W = TypeVar("W")
 
 STEP_BYTES = 7
-"""Bytes a step: one for the kind, six for the fields."""
+"""Bytes per step: one for the kind of action and six for its fields."""
 
 PLACES = 255
 
 
 @frozen
 class Menu(Generic[W]):
-    """Which kind of action each value 1 to 255 of a kind byte stands for."""
+    """A table that maps each value of the kind byte (1 to 255) to a rule."""
 
     places: tuple[Row[W], ...]
 
     @classmethod
     def of(cls, layer: Layer[W], weights: Mapping[str, int] | None = None) -> Menu[W]:
-        """The menu of a layer, by the rules' own weights or by ``weights`` (kind -> weight)."""
+        """Build the table for a model, using the rules' weights or ``weights`` (kind -> weight)."""
         shares = [
             (rule, rule.weight if weights is None else weights.get(rule.name, 0))
             for rule in layer.rules
         ]
         total = sum(weight for _, weight in shares)
         places: list[Row[W]] = []
-        passed = 0
+        cumulative = 0
         for rule, weight in shares:
-            passed += weight
-            places.extend([rule] * (passed * PLACES // total - len(places)))
+            cumulative += weight
+            places.extend([rule] * (cumulative * PLACES // total - len(places)))
         return cls(tuple(places))
 
     def pick(self, world: W, draws: Sequence[int]) -> tuple[Row[W], Action] | None:
-        """The action that a chunk stands for, whether enabled or not; None for "do nothing"."""
+        """Return the rule and action that ``draws`` encodes, enabled or not; None for a no-op."""
         if not draws[0]:
             return None
         rule = self.places[draws[0] - 1]
@@ -55,5 +55,5 @@ class Menu(Generic[W]):
 
 
 def chunks(data: bytes) -> list[bytes]:
-    """``data`` in whole steps of ``STEP_BYTES``; a rest that is no whole step is left out."""
+    """Split ``data`` into steps of :data:`STEP_BYTES` bytes, dropping an incomplete last one."""
     return [data[i : i + STEP_BYTES] for i in range(0, len(data) - STEP_BYTES + 1, STEP_BYTES)]

@@ -1,7 +1,7 @@
-"""Each kind of request fails in its turn, however seldom it is made.
+"""Systematic fault injection: fails each kind of request in turn, however rare it is.
 
-A fault that strikes at random meets heartbeats, and hardly ever the one read on which a deletion
-hangs. See Yuan et al., "Simple testing can prevent most critical failures", OSDI 2014.
+A randomly injected fault mostly hits heartbeats, and almost never the one read on which a deletion
+depends. See Yuan et al., "Simple testing can prevent most critical failures", OSDI 2014.
 """
 
 from __future__ import annotations
@@ -22,14 +22,16 @@ from wavetank.runs.run import Run
 W = TypeVar("W")
 
 SHARE = 0.1
-"""Actions after such failures for each of the other runs."""
+"""Number of actions spent on these runs per action of the other runs."""
 
 SETTING_UP = 4
-"""As how many actions it counts to begin such a run."""
+"""Cost of starting such a run, counted in actions."""
 
 
 class Failures(Generic[W]):
-    """Short runs in which one of ``faults``, by name, takes the place of a step with its fields."""
+    """Short runs that replace one step with a fault named in ``faults`` that has the same
+    fields.
+    """
 
     def __init__(self, faults: tuple[str, ...], random: Random) -> None:
         self._faults, self._random = faults, random
@@ -38,7 +40,7 @@ class Failures(Generic[W]):
         self._owed = 0.0
 
     def noting(self, runs: Iterator[Run[W]], pool: Pool[W]) -> Iterator[Run[W]]:
-        """The same runs; the requests among the moments that they leave in ``pool`` are noted."""
+        """Yield ``runs`` unchanged, queueing the request checkpoints that they add to ``pool``."""
         for run in runs:
             self._owed += SHARE * (len(run.actions) - run.inherited)
             for place, moment in pool.moments.news() if self._faults else ():
@@ -49,14 +51,17 @@ class Failures(Generic[W]):
             yield run
 
     def due(self) -> Iterator[Run[W]]:
-        """First at the places that have had the fewest turns in any world, of those the latest."""
+        """Yield runs while budget remains: the least tried site first, then the most recent.
+
+        Tries are counted across all configurations.
+        """
         while self._owed > 0 and self._waiting:
             place = min(reversed(self._waiting), key=self._turns.__getitem__)
             self._turns[place] += 1
             yield self._failed(self._waiting.pop(place))
 
     def _instead(self, moment: Moment[W]) -> Iterator[tuple[Any, Any]]:
-        """The faults that can take the place of the moment's step, each with its rule."""
+        """Yield each enabled fault that can replace the checkpoint's step, with its rule."""
         step: Any = moment.step
         for row in moment.run.layer.rules:
             if row.fault in self._faults and row.action.__bases__ == type(step).__bases__:
@@ -65,7 +70,7 @@ class Failures(Generic[W]):
                     yield row, fault
 
     def _failed(self, moment: Moment[W]) -> Run[W]:
-        """Who has asked goes on alone, to show what it makes of the error."""
+        """Inject a fault, then run only the request's sender to exercise its error handling."""
         work = FairWork(moment, Roles(moment.run), Pool(self._random), self._random)
         work.alone = who_of(moment.step)
         work.disturb(*self._random.choice(list(self._instead(moment))))

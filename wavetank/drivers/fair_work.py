@@ -1,9 +1,14 @@
-"""A world does its own work, in the steps of its calm, while a few of them are held back.
+"""Delay-bounded scheduler: runs the system fairly while a few steps are delayed.
 
-To hold one step back (the next event of one watch, the request of one controller, one restart) and
-let all else come to rest is what most races need: Burckhardt et al., "A randomized scheduler with
+Most races need only one delayed step (the next event of one watch, one controller's request, one
+restart) while everything else converges: Burckhardt et al., "A randomized scheduler with
 probabilistic guarantees of finding bugs", ASPLOS 2010; Emmi et al., "Delay-bounded scheduling",
-POPL 2011. What is work and what is time is read off the layer's calm, so it needs no declaration.
+POPL 2011.
+
+*Work* is the system's own activity, and a *disturbance* is any other action: a user operation, a
+fault or the passing of time. Work and clock actions are inferred from the model's calm phase, so
+they need no declaration. A *lane* is a stream of steps that is delayed as a unit, such as one
+watch.
 """
 
 from __future__ import annotations
@@ -27,39 +32,42 @@ from wavetank.runs.run import Run
 W = TypeVar("W")
 
 SMALL_STEPS_MOST = 400
-"""Small steps after which a world that has not come to rest is left as it is."""
+"""Number of small steps after which a run stops waiting for convergence."""
 
 DETOURS_MOST = 4
-"""How often work goes around what is held back: who has a stale cache may retry without end."""
+"""Limit on attempts to bypass a delayed step: a process with a stale cache may retry forever."""
 
 OUT_OF_ORDER = 0.4
-"""How often a run has an order of its own for who works when, and so has what was held back."""
+"""Probability that a run orders its work randomly, and that released steps are reordered."""
 
 REPAIR_WAITS = 0.6
-"""How often a step of a rare kind (a restart, a link that heals) is held back."""
+"""Probability that a recovery step (a restart, a link that heals) is delayed."""
 
 
 @lru_cache(maxsize=4096)
 def lane_of(action: Any) -> Action:
-    """What is held back as one: the action with the defaults of its fields (who, not which key)."""
+    """Return the action's lane: the action with its optional fields, such as the key, reset."""
     kind = type(action)
-    needed = (f for f in attrs.fields(kind) if f.default is attrs.NOTHING)
-    lane: Action = kind(**{f.alias: getattr(action, f.name) for f in needed})
+    required = (f for f in attrs.fields(kind) if f.default is attrs.NOTHING)
+    lane: Action = kind(**{f.alias: getattr(action, f.name) for f in required})
     return lane
 
 
 @lru_cache(maxsize=4096)
 def who_of(action: Any) -> tuple[Any, ...]:
-    """Whom an action is about: its first field, if it has any."""
+    """Return the action's actor: a tuple of its first field, empty if it has none."""
     return attrs.astuple(action, recurse=False)[:1]
 
 
 class Roles(Generic[W]):
-    """What the kinds of action are in the world of ``start``, as far as it was seen.
+    """A classification of the action kinds in the model of ``start``, extended as runs find more.
 
-    ``rare``: those of little weight. Of these the calm's are ``clocks`` if enabled from the
-    start, else among the ``repairs``. ``work``: what the calm does but for the clocks. ``parts``:
-    the kinds of which its schedules consist; ``workers``: whom those schedules are about.
+    - ``rare``: kinds with a low weight.
+    - ``clocks``: rare kinds that the calm phase uses and that are enabled from the start.
+    - ``repairs``: the other rare kinds.
+    - ``work``: the calm phase's kinds, except the clocks.
+    - ``parts``: the kinds of small step that its schedules expand to.
+    - ``workers``: the actors of those schedules.
     """
 
     def __init__(self, start: Run[W]) -> None:
@@ -74,12 +82,14 @@ class Roles(Generic[W]):
 
 
 class FairWork(Generic[W]):
-    """The work of one ``run``; situations on its way are kept in ``pool``.
+    """A scheduler for one ``run`` that resumes from ``moment`` and records coverage in ``pool``.
 
-    It goes on from ``moment``. ``holds``: the chance of a lane to be held back when it first has a
-    step. ``held``: those that are, each with the one step that waits, None if all do.
-    ``disturbances``: since the start. ``last``: the last small step; ``made``: how many there were.
-    ``alone``: who alone works, and so hears of nothing, not even of what it has done itself.
+    - ``holds``: the probability that a lane is delayed when it first has a step.
+    - ``held``: the delayed lanes, each with its one delayed step, or None if all its steps wait.
+    - ``disturbances``: the disturbances since the initial state.
+    - ``last``, ``made``: the last small step, and the number of small steps taken.
+    - ``alone``: if set, the only actor that runs. It receives no events, not even for its own
+      writes.
     """
 
     def __init__(
@@ -101,7 +111,7 @@ class FairWork(Generic[W]):
         self._blocked: set[Action] = set()
 
     def take(self, row: Row[W], action: Action) -> None:
-        """One action that is enabled, whatever is held back."""
+        """Take one enabled action, ignoring any delays."""
         run = self.run
         world, readings = run.world, run.readings
         self.last = action
@@ -110,7 +120,7 @@ class FairWork(Generic[W]):
             self._pool.keep_last(run, world, readings)
 
     def tick(self) -> None:
-        """The time of one round of the calm passes."""
+        """Advance the clocks by one round of the calm phase."""
         run = self.run
         for action in run.layer.calm(run.world):
             row = run.layer.rule_of(action) if type(action) in self._roles.clocks else None
@@ -118,7 +128,7 @@ class FairWork(Generic[W]):
                 self.take(row, action)
 
     def disturb(self, row: Row[W], action: Action) -> None:
-        """An action that is no work; each lane has its chance to be held back anew."""
+        """Apply a disturbance, and give every lane a new chance of being delayed."""
         self.disturbances, self._cause = (*self.disturbances, action), gist_of(action)
         self._met.clear()
         self.take(row, action)
@@ -126,10 +136,11 @@ class FairWork(Generic[W]):
     def go_on(
         self, patience: float = 1.0, most: int = SMALL_STEPS_MOST, until: Callable[[], bool] = bool
     ) -> bool:
-        """Work while no time passes; True when it has come to rest, and nothing is held back.
+        """Run work without advancing time; return whether it converged with nothing delayed.
 
-        Whenever all else rests, one lane is let go with the chance ``patience``, or it ends. It
-        also ends when something breaks, after ``most`` small steps, or one after which ``until()``.
+        Whenever all other work has converged, release one lane with probability ``patience``, or
+        else stop. Also stop on a violation, after ``most`` small steps, or once ``until()`` is true
+        after a step.
         """
         most += self.made
         self._until = lambda: self.made >= most or until()
@@ -141,13 +152,13 @@ class FairWork(Generic[W]):
             self._let_go(self._random.choice(list(self.held)))
 
     def _let_go(self, lane: Action) -> None:
-        """What has piled up behind a lane comes in its order, or in any."""
+        """Release a lane. Its queued steps run in order, or sometimes in random order."""
         del self.held[lane]
         if self._random.random() < OUT_OF_ORDER:
             self._go_around()
 
     def moment(self) -> Moment[W]:
-        """Where it stands."""
+        """Return a checkpoint of the current position."""
         return Moment(Run.resume(self.run), self.disturbances, tuple(self.held.items()))
 
     def _come_to_rest(self) -> None:
@@ -164,7 +175,7 @@ class FairWork(Generic[W]):
                 return
 
     def _round(self) -> tuple[list[Action], list[Action]]:
-        """The work of one round of the calm, each action once: of usual kinds, and of rare ones."""
+        """Return the work of one calm round: the distinct common actions, and the repairs."""
         roles, priorities = self._roles, self._priorities
         calm = {id(each): each for each in self.run.layer.calm(self.run.world)}.values()
         usual = list(dict.fromkeys([each for each in calm if type(each) not in roles.rare]))
@@ -179,7 +190,7 @@ class FairWork(Generic[W]):
         return self.made > made
 
     def _go_around(self) -> bool:
-        """What a schedule would do after a step that is held back is done step by step."""
+        """Run individually the small steps that a schedule would take after a delayed step."""
         made = self.made
         for row in list(self._roles.parts.values()):
             actions = list(row.enabled(self.run.world))
@@ -199,7 +210,7 @@ class FairWork(Generic[W]):
         return self._make(row, action)
 
     def _make(self, row: Row[W], action: Action) -> bool:
-        """Whether the whole of an enabled action was made."""
+        """Take an enabled action; return whether it ran to completion."""
         self._roles.work.add(row.action)
         if isinstance(row, Schedule):
             return action not in self._blocked and self._make_all(row, action)
@@ -213,19 +224,19 @@ class FairWork(Generic[W]):
         return True
 
     def _note(self, step: Action, world: W, readings: Readings) -> None:
-        """Perhaps keep the moment before the step that was just made."""
+        """Store a checkpoint from before the step just taken, if its site is worth one."""
         moments, observed = self._pool.moments, self.run.observed
-        said = [self._cause + repr(lane_of(step))] if self._met[lane_of(step)] == 1 else []
+        labels = [self._cause + repr(lane_of(step))] if self._met[lane_of(step)] == 1 else []
         if len(observed) > 1:
-            said.append(observed[-1].sentence())
-        for place in moments.places_for(said, len(self.disturbances) + len(self.held)):
+            labels.append(observed[-1].sentence())
+        for place in moments.places_for(labels, len(self.disturbances) + len(self.held)):
             before = attrs.evolve(self.moment(), step=step)
             before.run.actions.pop()
             before.run.world, before.run.readings = world, readings
             moments.keep(place, before)
 
     def hold(self, step: Action) -> None:
-        """Hold back the lane of this step, or the step alone, so that others overtake it."""
+        """Delay this step's whole lane, or only the step itself so that others overtake it."""
         self.held[lane_of(step)] = self._random.choice((None, step))
 
     def _is_held(self, row: Rule[W], action: Action) -> bool:
@@ -243,7 +254,7 @@ class FairWork(Generic[W]):
         return True
 
     def _make_all(self, row: Schedule[W], action: Action) -> bool:
-        """The small steps of a schedule; the run keeps the short word unless they are cut off."""
+        """Run a schedule's small steps. If they complete, record only the compound action."""
         run = self.run
         length, before = len(run.actions), (run.world, run.readings)
         self._roles.workers.add(who_of(action))
@@ -253,14 +264,14 @@ class FairWork(Generic[W]):
             try:
                 small = steps.send(world)  # type: ignore[arg-type]
                 part = run.layer.rule_of(small)
-                is_sound = row.sure or run.layer.why_not(run.world, small) is None
+                is_enabled = row.sure or run.layer.why_not(run.world, small) is None
             except StopIteration:
                 break
             except BROKEN_OFF:
-                part, is_sound = None, False
+                part, is_enabled = None, False
             finally:
                 ended()
-            if part is None or not is_sound:  # the run makes a finding of it
+            if part is None or not is_enabled:  # the run reports it as a finding
                 run.world, run.readings = before
                 self._is_over = bool(run.take(row, action))
                 break

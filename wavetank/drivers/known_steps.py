@@ -1,7 +1,7 @@
-"""Steps that were made and checked before: most cases of Hypothesis begin as an earlier one did.
+"""Cache of checked steps, since most Hypothesis test cases share a prefix with an earlier one.
 
-Worlds go by identity. A step that is looked up leads to the very same world again, so a whole
-beginning is looked up, and no world is hashed.
+States are keyed by identity. A cache hit returns the same state object as before, so a whole prefix
+is found in the cache without hashing any state.
 """
 
 from __future__ import annotations
@@ -12,17 +12,17 @@ from wavetank.model.world import Action, Row
 from wavetank.runs.run import Run
 
 KEPT = 4000
-"""Entries at most; then all are forgotten. Hypothesis changes its latest cases only."""
+"""Number of entries above which the cache is cleared. Hypothesis mutates only recent cases."""
 
 
 class KnownSteps:
-    """Those of one checker. An entry keeps alive what it is known by."""
+    """The step cache for one checker. Each entry keeps alive the objects whose ids are its key."""
 
     def __init__(self) -> None:
         self._known: dict[tuple[Any, ...], tuple[Any, ...]] = {}
 
     def enabled(self, row: Row[Any], world: Any) -> list[Action]:
-        """The actions of a row that are possible in this world."""
+        """Return the rule's enabled actions in this state."""
         key = id(world), id(row)
         if key not in self._known:
             self._known[key] = world, list(row.enabled(world))
@@ -30,7 +30,7 @@ class KnownSteps:
         return actions
 
     def take(self, run: Run[Any], row: Row[Any], action: Action) -> None:
-        """As :meth:`Run.take`. A step that breaks something is made each time."""
+        """Take a step like :meth:`Run.take`. A step that violates an invariant is never cached."""
         before = run.world, run.readings
         key = id(run.world), id(run.readings), action
         if known := self._known.get(key):
@@ -40,6 +40,6 @@ class KnownSteps:
             self._known[key] = before, run.world, run.readings, run.observed
 
     def make_room(self) -> None:
-        """Between two cases."""
+        """Clear the cache if it is over its limit. Call this between test cases."""
         if len(self._known) > KEPT:
             self._known.clear()

@@ -1,12 +1,13 @@
-"""The rule machine: a layer as a Hypothesis ``RuleBasedStateMachine``.
+"""Stateful Hypothesis driver: a model as a ``RuleBasedStateMachine``.
 
-One rule an action kind, each with a precondition. A case switches some kinds off (swarm); a step
-draws a kind by its weight and one of its actions that are enabled now, in the order of the table.
-Invariants are asked within the step; each raises its own
-exception class, which carries the run, reduced by our own shrinker. It needs a second for what
-Hypothesis's would work on for minutes, so ``TestCase`` leaves out Hypothesis's shrinking phase;
-with settings of your own, ``unshrunk(settings(...))`` does the same. The calm phase runs at
-teardown. With ``backend="wavetank"`` most cases begin where another has come to a rare situation.
+Each kind of action becomes a Hypothesis rule with a precondition. Each test case disables some
+kinds (swarm testing). A step draws a kind by weight, then one of its enabled actions, listed in
+domain order. Invariants are checked within the step, and the calm phase runs at teardown.
+
+Each invariant raises its own exception class, which carries the run as minimized by wavetank's
+shrinker. That takes a second where Hypothesis's shrinker takes minutes, so ``TestCase`` omits
+Hypothesis's shrink phase; :func:`unshrunk` does the same for your own settings. With
+``backend="wavetank"``, most cases resume where an earlier one reached a rare coverage target.
 """
 
 from __future__ import annotations
@@ -42,28 +43,28 @@ from wavetank.runs.shrink import shrink
 if TYPE_CHECKING:
     from wavetank.drivers.backend import TankProvider
 
-register()  # also where Hypothesis loads no plugins
+register()  # needed when Hypothesis's plugin loading is disabled
 
 
 def violation_of(run: Run[Any]) -> InvariantViolation:
-    """The exception of the run's first finding, with the run attached as its ``trace``."""
+    """Return the exception for the run's first finding, with the run attached as ``trace``."""
     finding = run.findings[0]
     return finding.invariant.violation(finding.evidence, run)
 
 
 def unshrunk(wanted: settings) -> settings:
-    """The settings without the phases in which Hypothesis shrinks and explains a failure."""
+    """Return the settings without Hypothesis's shrink and explain phases."""
     left_out = (Phase.shrink, Phase.explain)
     phases = tuple(phase for phase in wanted.phases if phase not in left_out)
     return settings(wanted, phases=phases)
 
 
 _last: list[tuple[Run[Any], Run[Any]]] = []
-"""The last run that was reduced, and to what: Hypothesis makes a failing run twice."""
+"""The last run that was shrunk, and the result. Hypothesis executes a failing case twice."""
 
 
 def _reduced(run: Run[Any]) -> Run[Any]:
-    """The run as short as our shrinker makes it."""
+    """Return the run minimized by wavetank's shrinker, reusing the last result if possible."""
     for before, after in _last:
         if before.checker is run.checker and before.actions == run.actions:
             return after
@@ -74,18 +75,18 @@ def _reduced(run: Run[Any]) -> Run[Any]:
 
 @once
 def _start(layer: Layer[Any], config: Any, checker: Checker[Any]) -> Run[Any]:
-    """Where every case begins."""
+    """Return the initial run that all test cases share."""
     return Run(layer, config, checker)
 
 
 @once
 def _known_steps(_test: object, _start: Run[Any]) -> KnownSteps:
-    """They last for one test: before the next, somebody may have replaced a function."""
+    """Return the step cache for one test. A function may be patched before the next test."""
     return KnownSteps()
 
 
 class LayerMachine(RuleBasedStateMachine):
-    """Base of the machines; ``machine_for`` adds a layer and its rules."""
+    """Base class of the state machines; :func:`machine_for` adds a model and its rules."""
 
     layer: Layer[Any]
     layer_config: Any
@@ -114,37 +115,37 @@ class LayerMachine(RuleBasedStateMachine):
         self._broken()
 
     def _begin(self) -> None:
-        """The way to a situation is the first choice of the case, so Hypothesis can replay it."""
+        """Draw a path to a coverage target as the first choice, so Hypothesis can replay it."""
         from wavetank.drivers.backend import TankProvider
 
         data = current_build_context().data
         if isinstance(data.provider, TankProvider):
             self._offer_a_way(data.provider)
-        way = []
-        with suppress(zlib.error, ValueError):  # what Hypothesis makes up by itself is no way
-            way = json.loads(zlib.decompress(data.draw(st.binary())))
-        self.tank.follow(actions_of(self.layer, way))
+        path = []
+        with suppress(zlib.error, ValueError):  # bytes that Hypothesis generates encode no path
+            path = json.loads(zlib.decompress(data.draw(st.binary())))
+        self.tank.follow(actions_of(self.layer, path))
         self.tank.inherited = len(self.tank.actions)
 
     def _offer_a_way(self, provider: TankProvider) -> None:
         self._pool, run, origin = provider.pools.get(type(self)), self.tank, ""
         if self._pool is None:
             self._pool = provider.pools[type(self)] = Pool(provider.random)
-            known = {} if self.corpus is None else read_corpus(self.corpus, self.layer.name)
-            for actions in ways_in(known, self.layer, self.layer_config):
+            corpus = {} if self.corpus is None else read_corpus(self.corpus, self.layer.name)
+            for actions in ways_in(corpus, self.layer, self.layer_config):
                 followed = self._pool.follow(Run.resume(self.tank), actions)
                 if followed.findings:
                     run, origin = followed, "a counterexample of the corpus"
         elif provider.is_after_a_target():
             return
         elif self._pool.runs and provider.random.random() > FRESH:
-            run, situation = self._pool.draw()
-            origin = situation.name
-        way = json.dumps(way_of(self.layer, run.actions))
-        provider.begin_with((zlib.compress(way.encode()),), origin)
+            run, coverage_target = self._pool.draw()
+            origin = coverage_target.name
+        path = json.dumps(way_of(self.layer, run.actions))
+        provider.begin_with((zlib.compress(path.encode()),), origin)
 
     def is_enabled(self, number: int) -> bool:
-        """Whether one rule has an enabled action; asked once a state."""
+        """Return whether rule ``number`` has an enabled action. Cached per state."""
         known = self._is_enabled.get(number)
         if known is None:
             known = self._is_enabled[number] = (
@@ -153,7 +154,7 @@ class LayerMachine(RuleBasedStateMachine):
         return known
 
     def act(self, row: Row[Any], action: Action) -> None:
-        """Take one step; raises the exception of the invariant that it breaks."""
+        """Take one step. If it violates an invariant, raise that invariant's exception."""
         self._is_enabled.clear()
         world, readings = self.tank.world, self.tank.readings
         self.known.take(self.tank, row, action)
@@ -167,13 +168,13 @@ class LayerMachine(RuleBasedStateMachine):
             raise violation_of(_reduced(self.tank))
 
     def teardown(self) -> None:
-        """The calm after the storm, unless the storm has already broken something."""
+        """Run the calm phase, unless an invariant is already violated."""
         if self.tank.findings:
             return
         event(f"leads to: {len(self.tank.actions) // 10 * 10}+ steps")
         reached = [each for each in self._possible if each not in self.tank.readings.unreached]
-        for situation in reached:
-            event(f"comes to: {situation.name}")
+        for coverage_target in reached:
+            event(f"comes to: {coverage_target.name}")
         if self._is_steered and not current_build_context().data.frozen:
             target(len(reached), label="situations")
         self.tank.settle()
@@ -202,9 +203,10 @@ def _can_select_rules(machine: LayerMachine, data: object) -> bool:
 
 
 class _NextStep(st.SearchStrategy[Any]):
-    """A rule with its action, by two draws: from a place on, the first kind that is enabled.
+    """A strategy for a rule and an action in two draws: the first enabled kind from a random slot.
 
-    Hypothesis's own way is to try rules until one fits, and then to ask all. Here few ever fit.
+    Hypothesis's own strategy samples rules until one is enabled, and then falls back to checking
+    all of them. That is slow here, because few rules are enabled at a time.
     """
 
     def __init__(self, machine: LayerMachine) -> None:
@@ -217,26 +219,26 @@ class _NextStep(st.SearchStrategy[Any]):
         machine = self._machine
         rows = machine.layer.rules
         if not self._on:
-            lots = data.draw_bytes(len(rows), len(rows))
+            swarm_bytes = data.draw_bytes(len(rows), len(rows))
             self._on = [
                 (number, name)
                 for number, name in machine.places
-                if lots[number]
+                if swarm_bytes[number]
                 < (128 if rows[number].fault or rows[number].weight <= RARE else 243)
             ] or list(machine.places)
-        at = data.draw_integer(0, len(self._on) - 1)
-        asked = set()
-        for number, name in chain(islice(self._on, at, None), self._on, machine.places):
-            if number in asked:
+        offset = data.draw_integer(0, len(self._on) - 1)
+        checked = set()
+        for number, name in chain(islice(self._on, offset, None), self._on, machine.places):
+            if number in checked:
                 continue
-            asked.add(number)
+            checked.add(number)
             if enabled := machine.known.enabled(rows[number], machine.tank.world):
                 return self._rules[name], {"action": data.choice(enabled)}
-        return data.draw(self._usual)  # it says that nothing is enabled
+        return data.draw(self._usual)  # raises Hypothesis's error for "no rule is enabled"
 
 
 def _name_of(row: Row[Any]) -> str:
-    """That of its method, for which Hypothesis writes source code: ``continue`` would not do."""
+    """Return a valid method name for the rule. Hypothesis prints it as code, so no ``continue``."""
     name = row.name.replace(".", "_")
     is_taken = (
         iskeyword(name) or hasattr(LayerMachine, name) or name in get_annotations(LayerMachine)
@@ -245,7 +247,7 @@ def _name_of(row: Row[Any]) -> str:
 
 
 def _method(number: int, layer_rule: Row[Any]) -> Any:
-    """The Hypothesis rule of one action kind."""
+    """Return the Hypothesis rule for one kind of action."""
 
     def is_enabled(self: LayerMachine) -> bool:
         return self.is_enabled(number)
@@ -265,10 +267,11 @@ def machine_for(
     corpus: str | Path | None = None,
     on_run: Callable[[Run[Any]], None] = lambda run: None,
 ) -> type[LayerMachine]:
-    """The machine of a layer; its ``TestCase`` is an ordinary Hypothesis test.
+    """Return the state machine class for a model; its ``TestCase`` is an ordinary Hypothesis test.
 
-    It has no rule for what the configuration does not allow. ``corpus``: the folder of
-    ``wavetank hunt --corpus``, for our backend to draw from. ``on_run`` sees each run's end.
+    Kinds of action that the configuration does not allow get no rule. ``corpus`` is a directory
+    written by ``wavetank hunt --corpus``, from which the wavetank backend draws. ``on_run`` is
+    called with each finished run.
     """
     start = layer.start(config)
     rules = {
@@ -299,5 +302,5 @@ def machine_for(
 
 
 def run_machine(machine: type[LayerMachine], wanted: settings | None = None) -> None:
-    """Run a machine as a test would, outside pytest."""
+    """Run a state machine as a test, outside pytest."""
     run_state_machine_as_test(machine, settings=wanted)

@@ -1,8 +1,9 @@
-"""The moments at which a step can be held back: situations that nobody has declared.
+"""Checkpoints at which a step can be delayed: coverage targets that are found automatically.
 
-A *place* where a race can begin is the first step of a lane after a kind of disturbance, or a step
-that has decided something: what is observed of it, without the numbers, stands for a branch of a
-controller. Each place gets its turn, however seldom runs come by.
+A *site* (``place`` in the code) is a point where a race can begin. It is either the first step of a
+lane after a given kind of disturbance, or a step that made a decision: its observation, with the
+numbers removed, identifies a branch in a controller. Every site is tried, however rarely runs reach
+it.
 """
 
 from __future__ import annotations
@@ -22,19 +23,19 @@ from wavetank.runs.run import Run
 W = TypeVar("W")
 
 PLACES_MOST = 600
-"""For so many places a moment is kept; then the half that is drawn least is forgotten."""
+"""Maximum number of sites with a checkpoint. At the limit, the lower-weight half is evicted."""
 
 TURNOVER = 0.3
-"""How often a moment replaces one of its place that took as many disturbances."""
+"""Probability that a checkpoint replaces one of equal depth at the same site."""
 
 _NUMBERS = re.compile(r"-?\d[\w*]*")
 
 
 @frozen
 class Moment(Generic[W]):
-    """Where a ``run`` stood after its ``disturbances``, about to take ``step``.
+    """A checkpoint: a ``run`` after its ``disturbances``, about to take ``step``.
 
-    ``held``: the lanes that were held back, as :class:`FairWork` has them.
+    ``held`` lists the delayed lanes, as in :class:`FairWork`.
     """
 
     run: Run[W]
@@ -44,22 +45,22 @@ class Moment(Generic[W]):
 
     @property
     def depth(self) -> int:
-        """How much had to happen for it: disturbances, and lanes that are held back."""
+        """The number of disturbances and delayed lanes that led to this checkpoint."""
         return len(self.disturbances) + len(self.held)
 
 
 @lru_cache(maxsize=4096)
-def _place(words: str) -> str:
-    return _NUMBERS.sub("", words)[:120]
+def _place(label: str) -> str:
+    return _NUMBERS.sub("", label)[:120]
 
 
 def gist_of(disturbance: Any) -> str:
-    """Its kind and how it is done, not to whom."""
+    """Return a disturbance's kind and parameters as a string, without its actor."""
     return f"{type(disturbance).__name__}{attrs.astuple(disturbance, recurse=False)[1:]}"
 
 
 class Moments(Generic[W]):
-    """For each place one moment: a recent one that took few disturbances."""
+    """One checkpoint per site, preferring recent ones with few disturbances."""
 
     def __init__(self, random: Random) -> None:
         self._random = random
@@ -72,16 +73,18 @@ class Moments(Generic[W]):
         return bool(self._kept)
 
     def places_for(self, said: Iterable[str], depth: int) -> Iterator[str]:
-        """The places at which a moment of this depth, of which this is said, is worth keeping."""
-        for words in said:
-            place = _place(words)
+        """Yield the sites for the labels ``said`` where a checkpoint of this depth should be
+        stored.
+        """
+        for label in said:
+            place = _place(label)
             known = self._kept.get(place)
-            more = -1 if known is None else depth - known.depth
-            if more < 0 or self._random.random() < TURNOVER ** (1 + 2 * more):
+            extra_depth = -1 if known is None else depth - known.depth
+            if extra_depth < 0 or self._random.random() < TURNOVER ** (1 + 2 * extra_depth):
                 yield place
 
     def keep(self, place: str, moment: Moment[W]) -> None:
-        """From now on this is the moment of its place."""
+        """Store ``moment`` as the checkpoint for its site."""
         if len(self._kept) >= PLACES_MOST:
             for each in sorted(self._kept, key=self._weights.__getitem__)[: PLACES_MOST // 2]:
                 del self._kept[each], self._weights[each]
@@ -90,19 +93,21 @@ class Moments(Generic[W]):
         self._weigh(place)
 
     def news(self) -> list[tuple[str, Moment[W]]]:
-        """The places that have got a moment since this was last asked, each with it."""
+        """Return the sites that received a checkpoint since the last call, with the checkpoints."""
         news, self._news = self._news, set()
         return [each for each in self._kept.items() if each[0] in news]
 
     def draw(self) -> Moment[W]:
-        """One that has had few turns and disturbances. There must be one."""
+        """Draw a checkpoint, favouring shallow and rarely drawn ones. The store must not be
+        empty.
+        """
         (place,) = self._random.choices(list(self._weights), list(self._weights.values()))
         self._turns[place] = self._turns.get(place, 0) + 1
         self._weigh(place)
         return self._kept[place]
 
     def some(self, count: int) -> list[Moment[W]]:
-        """So many, the shallower the more often; they have not had their turn by that."""
+        """Sample ``count`` checkpoints, favouring shallow ones, without counting them as drawn."""
         kept = list(self._kept.values())
         return self._random.choices(kept, [1 / max(1, each.depth) ** 2 for each in kept], k=count)
 

@@ -1,10 +1,15 @@
-"""Runs in which the world does its work, and is disturbed at a few points.
+"""Paced driver: lets the system do its work and disturbs it at a few points.
 
-A plain random walk spends the users' wishes and the faults within its first steps, before a pod
-runs, and little but time is left for the rest. Here they come one at a time, in runs of five
-sorts: each disturbance alone; wishes in *haste*; *episodes* of wishes, faults and time; *races*, in
-which one step of an earlier run is held back (as in Sun et al., "Automatic reliability testing for
-cluster management controllers", OSDI 2022); and *solos*, in which all but one worker are.
+A plain random walk uses up its user operations and faults in the first steps, before any pod runs,
+which leaves little but clock ticks for the rest of the run. This driver applies them one at a time,
+in five kinds of run:
+
+- *alone*: a single disturbance.
+- *haste*: user operations in quick succession.
+- *episode*: a mix of user operations, faults and time.
+- *race*: one step of an earlier run is delayed, as in Sun et al., "Automatic reliability testing
+  for cluster management controllers", OSDI 2022.
+- *solo*: all workers but one are delayed.
 """
 
 from __future__ import annotations
@@ -24,59 +29,61 @@ from wavetank.runs.run import Run
 W = TypeVar("W")
 
 KINDS = (1, 1, 2, 3)
-"""Kinds of wish in a run, one of these; and so of faults."""
+"""Choices for the number of kinds of user operation, and of fault, in one run."""
 
 FAULTS = (0, 1, 3)
 TIME = (0, 0.3, 1)
-"""Faults for each wish, and how often time passes for each: one of these a run."""
+"""Choices per run for the number of faults, and of clock advances, per user operation."""
 
 DISTURBANCES = (3, 5, 8)
 HOLDS = (0.0, 0.0, 0.05, 0.2)
-"""Of one run, one of each: how often it is disturbed, and the chance of a lane to be held back."""
+"""Choices per run for the number of disturbances, and the probability of delaying a lane."""
 
 COLD = 0.25
 FROM_A_SITUATION = 0.25
-"""How many episodes begin at the start, and in a situation; the others where the start has come to
-rest."""
+"""Fractions of episodes that start from the initial state, and from a coverage target. The rest
+start from the converged initial state.
+"""
 
 RACES = 4
-"""Moments that are raced for each episode."""
+"""Number of checkpoints that are raced per episode."""
 
 SOLOS = 4
-"""Moments that are tried for a solo, for each that is raced."""
+"""Number of checkpoints that are tried for a solo run, per raced checkpoint."""
 
 LATER = 0.2
-"""How often a lane is held back only some steps after its moment."""
+"""Probability that a lane is delayed only from some steps after its checkpoint."""
 
 MEANWHILE = (1, 1, 2, 3)
-"""Disturbances of one sort while a step is held back, one of these."""
+"""Choices for the number of disturbances of one category while a step is delayed."""
 
 PAUSES = (0, 4, 12, 32, 64, SMALL_STEPS_MOST)
-"""Small steps between two disturbances at most, one of these."""
+"""Choices for the maximum number of small steps between two disturbances."""
 
 PATIENCE = (0.0, 0.7, 1.0)
-"""The chance, in one pause, that what is held back is let go before the next disturbance."""
+"""Choices per pause for the probability of releasing a lane before the next disturbance."""
 
 ROUNDS = (1, 1, 1, 2, 2, 7)
-"""Rounds of the calm for which time passes fairly, one of these."""
+"""Choices for the number of calm rounds by which time advances fairly."""
 
 FAIR_TIME = 0.4
-"""How often time passes so, and not all at once."""
+"""Probability that time advances in fair rounds instead of in one jump."""
 
 FEW_STEPS = 16
 SOME_STEPS = 48
 SOON = (FEW_STEPS, SOME_STEPS, SOME_STEPS)
-"""Small steps in which one component answers to something, and in which most do; one of these."""
+"""Choices for a short step limit: enough for one component to react, or for most of them."""
 
 NEAR = 0.5
-"""How often a disturbance strikes who has just acted, where it can."""
+"""Probability that a fault targets the actor of the last step, if possible."""
 
 
 class PacedWalk(Generic[W]):
-    """Runs without end from ``start``, each stopped at its end or its first finding.
+    """An endless iterable of runs from ``start``, each stopped at its end or its first finding.
 
-    They share the situations of ``pool`` with other walks, and have a calm where it may tell.
-    ``rounds``: for so many rounds of the calm time passes before the start counts as at rest.
+    The runs share the coverage targets in ``pool`` with other walks, and get a calm phase where it
+    may reveal a violation. ``rounds`` is the number of calm rounds before the initial state counts
+    as converged.
     """
 
     def __init__(self, start: Run[W], pool: Pool[W], random: Random, rounds: int = 0) -> None:
@@ -101,13 +108,13 @@ class PacedWalk(Generic[W]):
         alone = self._each_alone(warm)
         while True:
             yield from islice(alone, 1)
-            where = random.random()
-            if where < FROM_A_SITUATION and pool.runs:
+            draw = random.random()
+            if draw < FROM_A_SITUATION and pool.runs:
                 run = pool.draw()[0]
                 others = tuple(a for a in run.actions if type(a) not in self._roles.work)
                 yield self._episode(Moment(run, others))
             else:
-                yield self._episode(Moment(self._start if where > 1 - COLD else warm))
+                yield self._episode(Moment(self._start if draw > 1 - COLD else warm))
             yield self._haste(self._start if random.random() < 0.5 else warm)
             for _ in range(RACES if pool.moments else 0):
                 yield from self._races(pool.moments.draw())
@@ -116,18 +123,18 @@ class PacedWalk(Generic[W]):
                         yield self._solo(moment)
 
     def _each_alone(self, warm: Run[W]) -> Iterator[Run[W]]:
-        """Each way to disturb the world at rest, alone."""
+        """Yield one run for each distinct disturbance of the converged state."""
         rows = (row for row in self._rows if row.action not in self._roles.work)
-        every = [(row, action) for row in rows for action in row.enabled(warm.world)]
-        self._random.shuffle(every)
-        for row, action in {gist_of(each[1]): each for each in every}.values():
+        disturbances = [(row, action) for row in rows for action in row.enabled(warm.world)]
+        self._random.shuffle(disturbances)
+        for row, action in {gist_of(each[1]): each for each in disturbances}.values():
             work = FairWork(Moment(warm), self._roles, self._pool, self._random)
             work.disturb(row, action)
             self._look_around(work.run)
             yield self._ended(work, SMALL_STEPS_MOST)
 
     def _haste(self, start: Run[W]) -> Run[W]:
-        """Users change their minds: a few wishes, mostly of one kind; then all comes to rest."""
+        """Apply a few user operations in quick succession, mostly of one kind, then converge."""
         random = self._random
         work = FairWork(Moment(start), self._roles, self._pool, random)
         kinds, pause = self._kinds(faults=False), random.choice(PAUSES[1:])
@@ -137,8 +144,11 @@ class PacedWalk(Generic[W]):
         return self._ended(work, SMALL_STEPS_MOST)
 
     def _races(self, moment: Moment[W]) -> Iterator[Run[W]]:
-        """One step is held back while all else goes on. Before it is let go nothing more happens,
-        or time passes, or faults strike who takes it, or anything else does."""
+        """Yield runs in which one step is delayed while everything else continues.
+
+        Before the step is released, one of these happens: nothing more, time passes, faults hit the
+        step's actor, or other disturbances occur.
+        """
         random = self._random
         work = FairWork(moment, self._roles, self._pool, random)
         assert moment.step is not None
@@ -151,19 +161,19 @@ class PacedWalk(Generic[W]):
             yield self._ended(work, random.choice(SOON))
         if waiting.run.findings:
             return
-        again = [row for row in self._rows if row.action in map(type, moment.disturbances)]
-        others = random.choice((again, self._kinds(faults=False), self._kinds(faults=True)))
+        repeated = [row for row in self._rows if row.action in map(type, moment.disturbances)]
+        others = random.choice((repeated, self._kinds(faults=False), self._kinds(faults=True)))
         faults = [row for row in self._rows if row.fault]
-        for kinds, whom in ((self._clocks, None), (faults, moment.step), (others, None)):
+        for kinds, victim in ((self._clocks, None), (faults, moment.step), (others, None)):
             work = FairWork(waiting, self._roles, self._pool, random)
             for _ in range(1 if kinds is self._clocks else random.choice(MEANWHILE)):
-                if self._disturb(work, random.sample(kinds, len(kinds)), whom):
+                if self._disturb(work, random.sample(kinds, len(kinds)), victim):
                     work.go_on(0.0, random.choice(SOON))
             if work.made:
                 yield self._ended(work, FEW_STEPS)
 
     def _solo(self, moment: Moment[W]) -> Run[W]:
-        """One worker goes on with what it knows, while time passes and faults strike it."""
+        """Run one worker on its stale view while time passes and faults hit it."""
         random = self._random
         work = FairWork(moment, self._roles, self._pool, random)
         work.alone = who_of(moment.step)
@@ -177,20 +187,20 @@ class PacedWalk(Generic[W]):
         return work.run
 
     def _ended(self, work: FairWork[W], most: int) -> Run[W]:
-        """The run after what was held back is let go, and so many small steps at most."""
+        """Release the delayed lanes, take at most ``most`` small steps, and return the run."""
         if work.go_on(most=most):
             self._doubt(work.run)
         return work.run
 
     def _look_around(self, run: Run[W]) -> bool:
-        """Note the kinds that are enabled here, so that no run waits for one that never is."""
+        """Record the kinds enabled here, so that no run waits for a kind that is never enabled."""
         for row in self._rows:
             if row.name not in self._possible and any(row.enabled(run.world)):
                 self._possible.add(row.name)
         return False
 
     def _kinds(self, *, faults: bool) -> list[Row[W]]:
-        """A few kinds of fault, or of wish: of whatever else is neither work nor time."""
+        """Sample a few kinds of fault, or of user operation (any other action but work or time)."""
         others = self._roles.work | self._roles.clocks
         rows = [
             row
@@ -203,11 +213,11 @@ class PacedWalk(Generic[W]):
     def _episode(self, moment: Moment[W]) -> Run[W]:
         random = self._random
         work = FairWork(moment, self._roles, self._pool, random, random.choice(HOLDS))
-        wishes, faults = self._kinds(faults=False), self._kinds(faults=True)
+        operations, faults = self._kinds(faults=False), self._kinds(faults=True)
         clocks = self._clocks
         shares = 1, random.choice(FAULTS) if faults else 0, random.choice(TIME)
         for kinds in random.choices(
-            (wishes, faults, clocks), shares, k=random.choice(DISTURBANCES)
+            (operations, faults, clocks), shares, k=random.choice(DISTURBANCES)
         ):
             random.shuffle(kinds)
             if kinds and self._pause(work, kinds[0]):
@@ -226,7 +236,7 @@ class PacedWalk(Generic[W]):
         return self._ended(work, random.choice((SOME_STEPS, SMALL_STEPS_MOST)))
 
     def _pause(self, work: FairWork[W], row: Row[W]) -> bool:
-        """Work until this kind is to strike, and can; True when all has come to rest before."""
+        """Run work until ``row`` is due and enabled; return True if the system converged first."""
         began, steps = work.made, self._random.randint(0, self._random.choice(PAUSES))
 
         def is_due() -> bool:
@@ -234,11 +244,11 @@ class PacedWalk(Generic[W]):
 
         if is_due() or not row.allowed(work.run.world):
             return False
-        rests = work.go_on(self._random.choice(PATIENCE), steps + SOME_STEPS, is_due)
-        return rests and work.made > began
+        converged = work.go_on(self._random.choice(PATIENCE), steps + SOME_STEPS, is_due)
+        return converged and work.made > began
 
     def _disturb(self, work: FairWork[W], kinds: list[Row[W]], whom: Action | None = None) -> bool:
-        """One action of the first kind that has any; with ``whom``, against who takes that step."""
+        """Apply an action of the first enabled kind; with ``whom``, only to that step's actor."""
         for row in () if work.run.findings else kinds:
             actions = list(row.enabled(work.run.world))
             if whom is not None:
@@ -251,9 +261,10 @@ class PacedWalk(Generic[W]):
         return False
 
     def _doubt(self, run: Run[W]) -> None:
-        """Where something is missing of a world at rest, see whether a calm brings it.
+        """Run a calm phase if an ``eventually`` invariant does not hold in a converged state.
 
-        What time has often brought is looked after less often. The run moves only if it breaks.
+        The more often the same invariants were checked this way, the less likely another check is.
+        The run changes only if the calm phase finds a violation.
         """
         if run.findings:
             return

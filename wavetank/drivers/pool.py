@@ -1,8 +1,8 @@
-"""Runs that have just come to a situation worth going on from.
+"""Pool of runs that have just reached a coverage target, for later runs to resume from.
 
-The situations are the ``sometimes`` invariants: rare, and the doorstep of rarer ones. A world is a
-value, so to go on from one costs nothing; also from one in the middle of a schedule, between two
-writes of a controller that has caught up, say.
+Coverage targets are the ``sometimes`` invariants: rare states that lead to rarer ones. States are
+immutable, so resuming is free. That includes a state in the middle of a schedule, for example
+between two writes of a controller that has caught up.
 """
 
 from __future__ import annotations
@@ -23,18 +23,20 @@ W = TypeVar("W")
 
 SIZE = 48
 TURNOVER = 0.2
-"""Runs kept for each situation, and how often a new one replaces an old one."""
+"""Runs stored per coverage target, and the probability that a new run replaces an old one."""
 
 WEAR = 0.2
-"""A situation is as common as runs from the start have come to it. To go on from it, or to come to
-it from another, counts so much."""
+"""Visit count added when a run resumes from a coverage target, or a resumed run reaches one.
+
+A run from the initial state adds 1. Targets with low counts are drawn more often.
+"""
 
 
 class Pool(Generic[W]):
-    """A bounded random sample of ``runs`` for each situation; the rarer are drawn more often.
+    """A bounded random sample of ``runs`` per coverage target. Rarer targets are drawn more often.
 
-    Novelty counts only within a situation: of two runs that stand in it, the one is taken whose
-    way through other situations was gone on from less often, else the shorter.
+    Novelty only breaks ties within a target. Of two sampled runs, the pool prefers the one whose
+    set of reached targets was resumed less often, and then the shorter one.
     """
 
     def __init__(self, random: Random) -> None:
@@ -46,9 +48,9 @@ class Pool(Generic[W]):
         self._askers: dict[Invariant, Checker[W]] = {}
 
     def follow(self, run: Run[W], actions: Iterable[Action]) -> Run[W]:
-        """The run after those of the actions that are possible; its situations are kept.
+        """Apply the enabled ``actions`` to the run and return it, recording the targets reached.
 
-        They come from a file: one with a value that no driver would draw is not possible.
+        The actions come from a file, so one with a value outside its domain is skipped.
         """
         for action in actions:
             world, readings = run.world, run.readings
@@ -61,40 +63,44 @@ class Pool(Generic[W]):
         return run
 
     def keep_last(self, run: Run[W], world: W, readings: Readings) -> None:
-        """Remember where the run's last action has come to situations that were new to it.
+        """Store the run for each coverage target that its last action newly reached.
 
-        ``world``, ``readings``: where it stood before that action.
+        ``world`` and ``readings`` are from before that action.
         """
-        counts = WEAR if run.inherited else 1
+        visits = WEAR if run.inherited else 1
         if isinstance(run.layer.rule_of(run.actions[-1]), Rule):
-            left = run.readings.unreached
-            self._keep(run, tuple(each for each in readings.unreached if each not in left), counts)
+            unreached = run.readings.unreached
+            self._keep(
+                run, tuple(each for each in readings.unreached if each not in unreached), visits
+            )
         else:
-            for halfway, situations in run.doorsteps(world, readings):
-                self._keep(halfway, situations, counts)
+            for halfway, targets in run.doorsteps(world, readings):
+                self._keep(halfway, targets, visits)
 
-    def _keep(self, run: Run[W], situations: tuple[Invariant, ...], counts: float) -> None:
-        for situation in situations:
-            kept = self.runs.setdefault(situation, [])
-            self._visits[situation] = self._visits.get(situation, 0) + counts
+    def _keep(self, run: Run[W], targets: tuple[Invariant, ...], visits: float) -> None:
+        for target in targets:
+            kept = self.runs.setdefault(target, [])
+            self._visits[target] = self._visits.get(target, 0) + visits
             if len(kept) < SIZE:
                 kept.append(Run.resume(run))
             elif self._random.random() < TURNOVER:
                 kept[self._random.randrange(SIZE)] = Run.resume(run)
 
     def draw(self) -> tuple[Run[W], Invariant]:
-        """A run to go on from, and the situation that it stands in. There must be one."""
+        """Return a run to resume and its coverage target. The pool must not be empty."""
         weights = [1 / (visits * visits) for visits in self._visits.values()]
-        (situation,) = self._random.choices(list(self._visits), weights)
-        self._visits[situation] += WEAR
-        some = self._random.choices(self.runs[situation], k=2)
-        run = min(some, key=lambda run: (self._drawn[run.readings.unreached], len(run.actions)))
+        (target,) = self._random.choices(list(self._visits), weights)
+        self._visits[target] += WEAR
+        candidates = self._random.choices(self.runs[target], k=2)
+        run = min(
+            candidates, key=lambda run: (self._drawn[run.readings.unreached], len(run.actions))
+        )
         self._drawn[run.readings.unreached] += 1
-        return Run.resume(run), situation
+        return Run.resume(run), target
 
     def is_in(self, situation: Invariant, run: Run[W]) -> bool:
-        """Whether the run stands in the situation now."""
-        asker = self._askers.get(situation)
-        if asker is None:
-            asker = self._askers[situation] = Checker.of(run.layer, (situation,))
-        return not asker.reach(evolve(run.readings, unreached=(situation,)), run.world).unreached
+        """Return whether the run's current state satisfies the coverage target."""
+        checker = self._askers.get(situation)
+        if checker is None:
+            checker = self._askers[situation] = Checker.of(run.layer, (situation,))
+        return not checker.reach(evolve(run.readings, unreached=(situation,)), run.world).unreached

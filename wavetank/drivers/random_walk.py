@@ -1,10 +1,9 @@
-"""The plain random driver: many short episodes, each with its own mix of actions (swarm).
+"""Plain random driver: many short episodes, each with its own mix of actions (swarm testing).
 
-Always choosing among everything hides bugs that need one kind of fault to be rare or absent
-(Groce et al., "Swarm testing", ISSTA 2012). Each episode therefore switches some kinds off and
-gives the others weights of their own; in some, single actions are slow (one link, one disk, one
-watch). Most go on from where an earlier one came to a rare situation.
-Everything comes from one seed.
+Always choosing among all actions hides bugs that need one kind of fault to be rare or absent (Groce
+et al., "Swarm testing", ISSTA 2012). Each episode therefore disables some kinds and reweights the
+others. In some episodes, individual actions are slow (one link, one disk, one watch). Most episodes
+resume where an earlier one reached a rare coverage target. All randomness comes from one seed.
 """
 
 from __future__ import annotations
@@ -23,33 +22,34 @@ from wavetank.runs.run import Run
 W = TypeVar("W")
 
 LENGTHS = (20, 40, 80, 160)
-"""Steps of an episode, one of these. Short ones shrink well, long ones reach far."""
+"""Choices for the number of steps in an episode. Short ones shrink well; long ones go deep."""
 
 FURTHER = (10, 20, 40, 80)
-"""The same for one that goes on from a situation, which is soon over."""
+"""Choices for the length of an episode resumed from a coverage target, which is short-lived."""
 
 SLOW = (0.0, 0.3)
 SLOWER = 0.05
-"""The share of the actions that are slow in an episode, one of these; how often such a one is taken
-when it is drawn."""
+"""Choices per episode for the fraction of slow actions, and the probability that a slow action is
+taken when drawn.
+"""
 
 RARE = 2
-"""Kinds of at most this weight are switched off as often as faults are."""
+"""Kinds with at most this weight are disabled as often as faults are."""
 
 FRESH = 0.3
-"""How many of the episodes begin at the start."""
+"""Fraction of episodes that start from the initial state."""
 
 STAYING = 0.6
-"""How many of the others stay in their situation, until they come to a further one."""
+"""Fraction of resumed episodes that stay within their coverage target until they reach another."""
 
 MISSES_MAX = 40
-"""An episode ends when a blind choice would have been refused so often, for each of its steps."""
+"""Expected rejected samples allowed per step of an episode's length, before the episode ends."""
 
 
 def swarm(layer: Layer[W], random: Random, start: W) -> dict[str, int]:
-    """Weights for one episode: kinds of normal operation stay on, most of them; faults may not.
+    """Return weights for one episode: most normal kinds stay enabled, and about half of the faults.
 
-    Kinds that are not allowed in a run from ``start`` are off.
+    Kinds that are not allowed in a run from ``start`` are disabled.
     """
     weights = {}
     rules = [rule for rule in layer.rules if rule.weight and rule.allowed(start)]
@@ -72,10 +72,10 @@ def episode(
     slow: float = 0.0,
     stays: Callable[[Run[W]], bool] | None = None,
 ) -> Run[W]:
-    """Take up to ``length`` random steps; stop at the first finding.
+    """Take up to ``length`` random steps, stopping at the first finding.
 
-    ``slow``: the share of the actions that are mostly passed over, the same ones throughout.
-    ``stays``: a step after which this is false is taken back, unless it has come to something new.
+    ``slow`` is the fraction of actions that are usually skipped; they stay the same throughout. A
+    step after which ``stays`` is false is undone, unless it reached a new coverage target.
     """
     misses_left: float = MISSES_MAX * length
     is_slow: dict[Action, bool] = {}
@@ -105,10 +105,10 @@ def episode(
 def episodes(
     layer: Layer[W], config: Any, checker: Checker[W], random: Random, pool: Pool[W] | None = None
 ) -> Iterator[Run[W]]:
-    """Runs without end, each stopped at its length or first finding.
+    """Yield runs forever, each stopped at its length or its first finding.
 
-    Some begin at the start, the others where an earlier run came to a rare situation, which is kept
-    in ``pool``; ``run.actions`` always tells the whole way from the start.
+    Some start from the initial state. The others resume from ``pool``, where an earlier run reached
+    a rare coverage target. ``run.actions`` always holds the full path from the initial state.
     """
     pool = pool or Pool(random)
     start = Run(layer, config, checker)
@@ -121,6 +121,6 @@ def episodes(
                 Run.resume(start), choice, random, random.choice(LENGTHS), pool, slow=slow
             )
         else:
-            run, situation = pool.draw()
-            stays = partial(pool.is_in, situation) if random.random() < STAYING else None
+            run, target = pool.draw()
+            stays = partial(pool.is_in, target) if random.random() < STAYING else None
             yield episode(run, choice, random, random.choice(FURTHER), pool, slow=slow, stays=stays)

@@ -1,7 +1,8 @@
-"""Random walks in worlds of several configurations, one run of each after the other.
+"""Random walks over several configurations, taking one run from each in turn.
 
-Swarm testing over worlds: a bug that needs a disruption budget is not found without one, and one
-world with everything is seldom in the state that any of them needs.
+This is swarm testing over configurations. A bug that needs a PodDisruptionBudget is not found
+without one, and a single configuration with every feature rarely reaches the state that any one bug
+needs.
 """
 
 from __future__ import annotations
@@ -25,25 +26,26 @@ from wavetank.runs.run import Run
 W = TypeVar("W")
 
 DRAWN_RUNS = 12
-"""Runs in a configuration that was drawn, before the next is."""
+"""Number of runs in a randomly drawn configuration before the next one is drawn."""
 
 BETWEEN_WAYS = 2
-"""Random runs between two ways of the corpus."""
+"""Number of random runs between two paths replayed from the corpus."""
 
 
 PACED_OBJECTS_MOST = 100
-"""A larger world is only walked plainly: to bring it to rest once would take all the time."""
+"""Maximum number of objects for paced runs. Converging a larger cluster would use up the budget."""
 
 
 @frozen
 class Pace:
-    """How a hunt divides its work in one kind of world.
+    """The division of a hunt's work between strategies, for one kind of model.
 
-    ``paced``: actions of the paced walk for each of the plain one; ``plain_first``: those of the
-    plain one before that begins, for it finds sooner what is shallow. ``calm``: actions of calm
-    phases for each step, beside those that paced runs have when in doubt. ``rounds``: fair rounds
-    until the world is at work: has a leader, say. ``failures``: the faults that each kind of
-    request meets in its turn, in a hunt through many worlds.
+    - ``paced``: actions of the paced walk per action of the plain walk.
+    - ``plain_first``: actions of the plain walk before pacing starts; it finds shallow bugs sooner.
+    - ``calm``: calm phase actions per step, in addition to the calm phases that paced runs trigger.
+    - ``rounds``: fair rounds until the system is operational, for example has a leader.
+    - ``failures``: the faults injected into each kind of request in turn, when a hunt draws random
+      configurations.
     """
 
     paced: float = 0.0
@@ -57,37 +59,41 @@ PACES = {
     "kube": Pace(2, 100, 0.04, failures=("refuse write", "lose answer")),
     "raft": Pace(0.25, 1500, 0.25, rounds=6),
 }
-"""By the first of these components that a world has. In a control plane one wish sets off hundreds
-of steps; the deep bugs of Raft need many faults in a row, which the plain walk has."""
+"""Work division by component; the first one that a model has applies.
+
+In a control plane, one user operation triggers hundreds of steps. Deep Raft bugs need many faults
+in a row, which the plain walk provides.
+"""
 
 
 def pace_of(layer: Layer[Any]) -> Pace:
-    """That of a layer; a world of a user's own is walked plainly."""
+    """Return the work division for a model. A user-defined model gets only the plain walk."""
     names = {component.name for component in layer.components}
     return next((pace for name, pace in PACES.items() if name in names), Pace())
 
 
 def walk(checker: Checker[W], config: Any, random: Random, pool: Pool[W]) -> Iterator[Run[W]]:
-    """Runs without end in one configuration, plain ones and paced ones, which share ``pool``."""
+    """Yield plain and paced runs in one configuration forever. They share ``pool``."""
     layer = checker.layer
     is_small = len(getattr(config, "objects", ())) <= PACED_OBJECTS_MOST
     pace = pace_of(layer) if is_small else Pace()
     paced: Iterator[Run[W]] | None = None
-    owed = -pace.paced * pace.plain_first
+    paced_budget = -pace.paced * pace.plain_first
     for run in episodes(layer, config, checker, random, pool):
-        owed += pace.paced * (len(run.actions) - run.inherited)
+        paced_budget += pace.paced * (len(run.actions) - run.inherited)
         yield run
-        while owed > 0:
+        while paced_budget > 0:
             paced = paced or iter(PacedWalk(Run(layer, config, checker), pool, random, pace.rounds))
-            other = next(paced)
-            owed -= 1 + len(other.actions) - other.inherited
-            yield other
+            paced_run = next(paced)
+            paced_budget -= 1 + len(paced_run.actions) - paced_run.inherited
+            yield paced_run
 
 
 class Walks(Generic[W]):
-    """Runs without end, by turns in ``configs``; as many again in those that ``swarm`` draws.
+    """An endless iterable of runs: round-robin over ``configs``, plus as many in configurations
+    drawn by ``swarm``.
 
-    The ways that ``corpus`` knows are run among the first.
+    The paths in ``corpus`` are interleaved with the first runs.
     """
 
     def __init__(
@@ -117,29 +123,29 @@ class Walks(Generic[W]):
                 yield from self._failures.due()
 
     def learned(self) -> Corpus:
-        """The ways to the situations that were come to."""
-        shelves = {
+        """Return a corpus of paths to the coverage targets that were reached."""
+        sections = {
             shelf_of(self._layer, config): {
-                situation.name: [
+                target.name: [
                     way_of(self._layer, run.actions)
                     for run in (min(runs, key=lambda run: len(run.actions)), runs[-1])
                 ]
-                for situation, runs in pool.runs.items()
+                for target, runs in pool.runs.items()
                 if runs
             }
             for config, pool in self._pools
             if pool.runs
         }
-        return merged({}, shelves)
+        return merged({}, sections)
 
     def _walk(self, config: Any, random: Random) -> Iterator[Run[W]]:
         pool: Pool[W] = Pool(random)
         self._pools.append((config, pool))
         runs = self._failures.noting(walk(self._checker, config, random, pool), pool)
         start = None
-        for way in ways_in(self._corpus, self._layer, config):
+        for path in ways_in(self._corpus, self._layer, config):
             start = start or Run(self._layer, config, self._checker)
-            run = pool.follow(Run.resume(start), way)
+            run = pool.follow(Run.resume(start), path)
             if not run.findings:
                 run.settle()
             yield run

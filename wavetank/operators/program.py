@@ -1,7 +1,7 @@
-"""An operator as a program that can be started: from a file or a module, unmodified.
+"""Loads and starts an unmodified operator from a Python file or module.
 
-Rules of this file: each start is that of a new process. Its modules are imported anew, so nothing
-that it keeps in them outlives its death.
+Each start simulates a new process. The operator's modules are imported again, so no module-level
+state survives a crash.
 """
 
 from __future__ import annotations
@@ -24,24 +24,24 @@ from wavetank.support.errors import BadInput
 
 @frozen
 class Program:
-    """The operator in ``name``, a Python file or a module as the user wrote it.
+    """An operator, given by the ``name`` of a Python file or module.
 
-    With kopf it needs nothing but its handlers; else it has ``async def main()``.
+    It defines either kopf handlers or ``async def main()``.
     """
 
     name: str
 
     @property
     def path(self) -> Path | None:
-        """Its file; None for a module."""
+        """The operator's file, or None for a module."""
         return shipped(Path(self.name)) if self.name.endswith(".py") else None
 
     def start(self) -> Coroutine[Any, Any, Any]:
-        """Its main routine, as it begins in a new process. Raises ``BadInput``."""
+        """Import the operator afresh and return its main coroutine. Raises ``BadInput``."""
         kopf: Any = None
         try:
             kopf = importlib.import_module("kopf")
-            registry = type(kopf.get_default_registry())()  # with the usual ways to log in
+            registry = type(kopf.get_default_registry())()  # has the default login handlers
             kopf.set_default_registry(registry)
         except ModuleNotFoundError:
             pass
@@ -78,17 +78,21 @@ class Program:
         except BadInput:
             raise
         except (Exception, SystemExit) as error:
-            at = place_of_error(error.__traceback__) or self.name
-            raise BadInput(f"{at}: cannot be imported: {type(error).__name__}: {error}") from None
+            location = place_of_error(error.__traceback__) or self.name
+            raise BadInput(
+                f"{location}: cannot be imported: {type(error).__name__}: {error}"
+            ) from None
 
 
 def _from_file(path: Path) -> Any:
-    """The module in a file; those beside it can be imported, and are new each time."""
+    """Import a file as a module. Its sibling modules are importable, and reloaded each time."""
     folder = str(path.parent.resolve())
     for name, module in tuple(sys.modules.items()):
         file = getattr(module, "__file__", None) or ""
-        beside = file.startswith(folder) and str(Path(file).parent) == folder  # most are elsewhere
-        if beside and not name.startswith("wavetank."):
+        is_sibling = (
+            file.startswith(folder) and str(Path(file).parent) == folder
+        )  # cheap test first
+        if is_sibling and not name.startswith("wavetank."):
             del sys.modules[name]
     name = f"wavetank_operator_{path.stem}"
     spec = importlib.util.spec_from_file_location(name, path)

@@ -1,8 +1,9 @@
-"""What pytest collects for the tank: saved traces as tests, and hunts that options ask for.
+"""pytest items: saved traces collected as tests, and hunts requested by options.
 
-A trace with a defect is two tests: with the defect it must break the invariant that it says, and
-without it must hold. A trace of a live anomaly must break on the clean model. Any other trace of
-the clean model is a counterexample that nobody has dealt with yet: it fails until it holds.
+A trace with a defect becomes two tests: it must violate its recorded invariant with the defect
+injected, and pass without it. A trace of a known anomaly must violate its invariant on the
+unmodified model. Any other trace of the unmodified model is an open counterexample, and fails until
+the invariant holds.
 """
 
 from __future__ import annotations
@@ -28,18 +29,20 @@ from wavetank.traces.trace_file import NeedsExtensions, read_trace
 
 
 class TraceDrift(pytest.PytestWarning):
-    """A trace still shows what it should, but the model's states are not the saved ones."""
+    """Warning that a trace still has the expected result, but its states differ from the saved
+    ones.
+    """
 
 
 class Surprise(Exception):
-    """A trace or a hunt did not end as it should; the message is the whole report."""
+    """An unexpected result of a trace or a hunt. The message is the full report."""
 
 
 class TraceFile(pytest.File):
-    """One saved trace."""
+    """Collector for one saved trace."""
 
     def collect(self) -> Iterator[pytest.Item]:
-        """Its tests; a file that cannot be read is one test that says why."""
+        """Yield the trace's tests. An unreadable file yields one test that reports the error."""
         try:
             load_extensions()
             trace = read_trace(self.path)
@@ -58,14 +61,14 @@ class TraceFile(pytest.File):
             name = f"{trace.invariant}_breaks_as_in_reality"
             yield TraceItem.from_parent(self, name=name, trace=trace)
         else:
-            with_it = f"{defect.id}_breaks_{trace.invariant}"
-            yield TraceItem.from_parent(self, name=with_it, trace=trace)
-            without = f"without_{defect.id}_it_holds"
-            yield TraceItem.from_parent(self, name=without, trace=trace, clean=True)
+            defect_name = f"{defect.id}_breaks_{trace.invariant}"
+            yield TraceItem.from_parent(self, name=defect_name, trace=trace)
+            clean_name = f"without_{defect.id}_it_holds"
+            yield TraceItem.from_parent(self, name=clean_name, trace=trace, clean=True)
 
 
 class TraceItem(pytest.Item):
-    """One thing that must be true of a trace."""
+    """A test that replays a trace, with or without its defect."""
 
     def __init__(
         self,
@@ -79,7 +82,7 @@ class TraceItem(pytest.Item):
         self.trace, self.clean, self.error = trace, clean, error
 
     def runtest(self) -> None:
-        """Replay and judge."""
+        """Replay the trace and check the result."""
         if self.trace is None:
             raise Surprise(str(self.error))
         trace, defect = self.trace, defect_of(self.trace)
@@ -98,13 +101,13 @@ class TraceItem(pytest.Item):
             self.warn(TraceDrift(_drifted(self.path, outcome.drifted)))
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
-        """The story, without a Python traceback."""
+        """Return the counterexample steps without a Python traceback."""
         if isinstance(excinfo.value, Surprise | BadInput):
             return str(excinfo.value)
         return super().repr_failure(excinfo, style)
 
     def reportinfo(self) -> tuple[Path, int, str]:
-        """The file, and what is tested of it."""
+        """Return the trace file and a description of the test."""
         return self.path, 0, f"{self.path.name}: {self.name.replace('_', ' ')}"
 
 
@@ -113,7 +116,7 @@ def _told(trace: Trace, why: str) -> str:
 
 
 def _changed(path: Path, trace: Trace, outcome: Replay) -> str:
-    """Why a trace no longer breaks what it should, and what to do about it."""
+    """Explain why a trace no longer violates its invariant, and how to update it."""
     with_it = f" with {trace.defect}" if trace.defect else ""
     lines = [f"{path.name}: {trace.invariant} should break{with_it}, and does not"]
     if outcome.outcome == "not_enabled":
@@ -134,7 +137,7 @@ def _drifted(path: Path, step: int) -> str:
 
 
 class HuntItem(pytest.Item):
-    """A hunt that the user asked for with ``--tank-...`` options."""
+    """A hunt requested with the ``--tank-...`` options."""
 
     def __init__(self, *, order: Order, folder: Path | None, **kwargs: Any) -> None:
         super().__init__(**kwargs)
@@ -142,7 +145,7 @@ class HuntItem(pytest.Item):
         self.result: HuntResult | None = None
 
     def runtest(self) -> None:
-        """Hunt; a counterexample fails the test. An interrupt ends the session after it."""
+        """Run the hunt and fail on a counterexample. An interrupt ends the pytest session."""
         with ended_as_interrupted():
             result = self.order.carry_out()
         saved = [path for trace in result.traces if (path := kept(self, trace, self.folder))]
@@ -156,13 +159,13 @@ class HuntItem(pytest.Item):
             pytest.skip(line)
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
-        """The stories, without a Python traceback."""
+        """Return the counterexamples without a Python traceback."""
         if isinstance(excinfo.value, Surprise | BadInput):
             return str(excinfo.value)
         return super().repr_failure(excinfo, style)
 
     def reportinfo(self) -> tuple[Path, int, str]:
-        """No file of its own; what is hunted."""
+        """Return a placeholder path, since a hunt has no file, and the hunt's name."""
         return self.config.rootpath / "tank", 0, self.name
 
 
@@ -171,16 +174,16 @@ def _headed(trace: Trace) -> list[str]:
 
 
 def kept(item: pytest.Item, trace: Trace, folder: Path | None) -> Path | None:
-    """Save a counterexample and have the summary at the end name it; None when nothing is saved.
+    """Save a counterexample, list it in the terminal summary, and return its path or None.
 
-    Where it cannot be written the summary says so; nothing that was found is lost for it.
+    If the file cannot be written, the summary says so and the counterexample is still reported.
     """
-    done = keep((trace,), folder)
-    if done.complaint:
-        item.user_properties.append(("wavetank hunt", done.complaint))
-    for path in done.saved:
+    result = keep((trace,), folder)
+    if result.complaint:
+        item.user_properties.append(("wavetank hunt", result.complaint))
+    for path in result.saved:
         shown = path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
-        told = (str(shown), replay_command(trace, path))
-        item.user_properties.append(("wavetank trace", told))
+        entry = (str(shown), replay_command(trace, path))
+        item.user_properties.append(("wavetank trace", entry))
         return path
     return None

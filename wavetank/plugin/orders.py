@@ -1,4 +1,4 @@
-"""The hunts that pytest options and settings ask for."""
+"""Builds hunt requests from pytest's command-line options and ini settings."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ from wavetank.worlds import world_names
 
 
 def setting(config: pytest.Config, name: str) -> str | None:
-    """An option of the command line, else of the configuration file, else None."""
+    """Return an option from the command line, else from the configuration file, else None."""
     chosen: str | None = config.getoption(f"tank_{name}") or config.getini(f"tank_{name}") or None
     return chosen
 
 
 def folder_of(config: pytest.Config) -> Path | None:
-    """Where counterexamples are saved; None when they are not."""
+    """Return the directory for saved counterexamples, or None if saving is disabled."""
     name = setting(config, "save") or "traces"
     return None if name == "no" else config.rootpath / name
 
 
 def orders(config: pytest.Config) -> list[Order]:
-    """The hunts that the command line asks for. Raises ``BadInput``."""
+    """Return the hunts that the command line requests. Raises ``BadInput``."""
     seed = setting(config, "seed") or "0"
     try:
         number = int(seed)

@@ -1,12 +1,12 @@
-"""The pytest plugin: saved traces are tests, options hunt, counterexamples are saved and told.
+"""pytest plugin: collects saved traces as tests, runs hunts, and saves counterexamples.
 
-``--tank-...`` options each have a twin in the configuration file (``tank_layer`` and so on); the
-command line wins. When a hunting option stands on the command line, pytest hunts instead of
-running the tests, unless paths are named as well.
+Each ``--tank-...`` option has an equivalent in the configuration file (``tank_layer`` and so on);
+the command line takes precedence. With a hunt option on the command line, pytest runs the hunt
+instead of the tests, unless paths are also given.
 
-Rules of this file: pytest loads it in every run of an environment, also of projects that have
-nothing to do with us. So it imports nothing of the tank, no Hypothesis, no z3, until an option, a
-setting, a saved trace or a broken invariant asks for it.
+pytest loads this module in every run in the environment, including unrelated projects. It therefore
+imports neither the simulator, Hypothesis nor z3 until an option, a setting, a saved trace or an
+invariant violation needs them.
 """
 
 from __future__ import annotations
@@ -36,16 +36,16 @@ OPTIONS = {
     "save": ("DIR", "where counterexamples are saved (default traces; 'no' saves none)"),
 }
 HUNTING = ("world", "layer", "defect", "invariant", "budget")
-"""Options that, on the command line, make pytest hunt."""
+"""Options that start a hunt when given on the command line."""
 
 PROFILES = ("quick", "soak")
-"""Hypothesis profiles of ours, which ``--hypothesis-profile`` can name."""
+"""wavetank's Hypothesis profiles, for ``--hypothesis-profile``."""
 
 _ORDERS = pytest.StashKey[list["Order"]]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """All options in one group, each with its twin in the configuration file."""
+    """Register the options in one group, each with an ini setting of the same name."""
     group = parser.getgroup("wavetank", "wavetank: a scale model of Kubernetes")
     for name, (metavar, text) in OPTIONS.items():
         group.addoption(f"--tank-{name}", metavar=metavar, default=None, help=text)
@@ -57,9 +57,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
-    """Load the user's own invariants before anything is collected.
+    """Load the user's extensions before collection.
 
-    And have the Hypothesis profile that is asked for before Hypothesis looks for it.
+    Also register the requested Hypothesis profile before Hypothesis looks it up.
     """
     if config.getoption("--hypothesis-profile", None) in PROFILES:
         from wavetank.plugin.profiles import register
@@ -88,7 +88,7 @@ def _only_hunts(config: pytest.Config) -> bool:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """A hunt without named paths collects nothing else."""
+    """Skip collection when a hunt is requested and no paths are given."""
     return True if _only_hunts(config) and collection_path != config.rootpath else None
 
 
@@ -108,7 +108,7 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> TraceFile 
 def pytest_collection_modifyitems(
     session: pytest.Session, config: pytest.Config, items: list[pytest.Item]
 ) -> None:
-    """Hunts come first."""
+    """Insert the requested hunts before all other tests."""
     if not config.stash[_ORDERS]:
         return
     from wavetank.plugin.items import HuntItem
@@ -129,10 +129,10 @@ def pytest_collection_modifyitems(
 
 @pytest.fixture
 def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, None]:
-    """A modelled cluster over HTTP for one test, which fails when an invariant is broken in it.
+    """Serve a simulated cluster over HTTP for one test, which fails if an invariant is violated.
 
-    Begins with the manifests that ``@pytest.mark.parametrize("tank_cluster", [["k8s/"]],
-    indirect=True)`` names, else with three empty nodes.
+    The cluster starts with three empty nodes, or with the manifests given by
+    ``@pytest.mark.parametrize("tank_cluster", [["k8s/"]], indirect=True)``.
     """
     from wavetank.plugin.orders import folder_of
     from wavetank.serve import serving
@@ -140,16 +140,16 @@ def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, Non
     with serving(*getattr(request, "param", ()), save=folder_of(request.config)) as cluster:
         yield cluster
         cluster.rest()
-        broken = [f"{each.words}\n  saved: {each.path}" for each in cluster.broken]
-    if broken:
-        pytest.fail("\n".join(broken), pytrace=False)
+        violations = [f"{each.words}\n  saved: {each.path}" for each in cluster.broken]
+    if violations:
+        pytest.fail("\n".join(violations), pytrace=False)
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, Any, Any]:
-    """Save the counterexamples of a failed test, and tell them instead of a Python traceback."""
+    """Save a failed test's counterexamples, and report them in place of the Python traceback."""
     report: Any = yield
     if call.excinfo is not None and "wavetank.invariants.invariant" in sys.modules:
         from wavetank.plugin.runs import tell_violations
@@ -159,16 +159,16 @@ def pytest_runtest_makereport(
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:
-    """What was hunted, and each saved trace with the command that replays it."""
-    told = [
+    """Print each hunt's summary, and each saved trace with the command that replays it."""
+    properties = [
         (name, value)
         for reports in terminalreporter.stats.values()
         for report in reports
         if getattr(report, "when", None) == "call"
         for name, value in report.user_properties
     ]
-    lines = [value for name, value in told if name == "wavetank hunt"]
-    for path, command in sorted({value for name, value in told if name == "wavetank trace"}):
+    lines = [value for name, value in properties if name == "wavetank hunt"]
+    for path, command in sorted({value for name, value in properties if name == "wavetank trace"}):
         lines += [f"saved {path}", f"  replay it: {command}"]
         lines.append(f"  look at it: {command.replace(' replay ', ' show ', 1)}")
     if lines:

@@ -1,8 +1,9 @@
-"""Hypothesis profiles: how long its tests run, from a quick look to a long soak.
+"""Hypothesis profiles that set how long tests run, from a quick check to a long soak.
 
-``quick`` is what a plain run of pytest uses; ``ci`` is Hypothesis's own (the same cases every
-time, no database), which it loads by itself where it sees a CI system; ``soak`` is for a night.
-Choose with ``--hypothesis-profile``. Seeds, databases and all other settings stay Hypothesis's.
+A plain pytest run uses ``quick``, and ``soak`` is for nightly runs. ``ci`` is Hypothesis's own
+profile (the same cases every time, no database), which it loads automatically on a CI system.
+Select one with ``--hypothesis-profile``. Seeds, databases and all other settings keep Hypothesis's
+defaults.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ SLOW = (HealthCheck.too_slow, HealthCheck.data_too_large, HealthCheck.filter_too
 
 
 def register() -> None:
-    """Register ``quick`` and ``soak``; deadlines are off, for a step's time is no property."""
+    """Register ``quick`` and ``soak``. Deadlines are off, since step duration is not under test."""
     settings.register_profile(
         "quick",
         max_examples=30,

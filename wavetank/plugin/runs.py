@@ -1,4 +1,4 @@
-"""From the run that a failed Hypothesis test carries to a trace that is saved and told."""
+"""Converts the run attached to a failed Hypothesis test into a saved and reported trace."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ from wavetank.worlds import layer_named
 
 
 def tell_violations(item: pytest.Item, error: BaseException, report: Any) -> None:
-    """Save the counterexamples that a failure carries; the report then has their stories."""
-    stories = [_kept(item, violation) for violation in _violations_in(error)]
+    """Save the counterexamples attached to a test failure, and add their steps to the report."""
+    counterexamples = [_kept(item, violation) for violation in _violations_in(error)]
     report.user_properties = list(item.user_properties)
-    if stories and item.config.get_verbosity() >= 2:
-        report.sections.insert(0, ("counterexample", "\n\n".join(stories)))
-    elif stories:
-        report.longrepr = "\n\n".join(stories) + "\n(-vv shows the Python traceback)"
+    if counterexamples and item.config.get_verbosity() >= 2:
+        report.sections.insert(0, ("counterexample", "\n\n".join(counterexamples)))
+    elif counterexamples:
+        report.longrepr = "\n\n".join(counterexamples) + "\n(-vv shows the Python traceback)"
 
 
 def _violations_in(error: BaseException) -> Iterator[InvariantViolation]:
-    """The broken invariants that carry what led there, through groups of exceptions."""
+    """Yield the invariant violations that carry a run or trace, including in exception groups."""
     if isinstance(error, BaseExceptionGroup):
         for inner in error.exceptions:
             yield from _violations_in(inner)
@@ -40,7 +40,7 @@ def _violations_in(error: BaseException) -> Iterator[InvariantViolation]:
 
 
 def _kept(item: pytest.Item, violation: InvariantViolation) -> str:
-    """Save what a violation carries, if it can be replayed, and tell it."""
+    """Save a violation's trace if it can be replayed, and return the formatted counterexample."""
     trace = violation.trace
     if isinstance(trace, Run):
         trace = shrunk_trace(trace)
@@ -52,27 +52,27 @@ def _kept(item: pytest.Item, violation: InvariantViolation) -> str:
 
 
 def shrunk_trace(run: Run[Any]) -> Trace | None:
-    """The run's trace, after a pass that deletes actions.
+    """Shrink the run and return its trace.
 
-    None when it cannot be replayed from a file: its layer is the test's own, or the clean model
-    does not break (the test had put a defect back, which is gone by now).
+    Return None if it could not be replayed from a file: either its model is local to the test, or
+    the unmodified model passes (the test injected a defect that has since been removed).
     """
     try:
         layer = layer_named(run.layer.name)
     except BadInput:
         return None
-    again = Run(layer, run.config, run.checker)
-    broken = {finding.invariant.name for finding in run.findings}
-    again.follow(run.actions)
-    if not again.findings and run.calm is not None:
-        again.settle()
-    if broken.isdisjoint(finding.invariant.name for finding in again.findings):
+    replayed = Run(layer, run.config, run.checker)
+    violated = {finding.invariant.name for finding in run.findings}
+    replayed.follow(run.actions)
+    if not replayed.findings and run.calm is not None:
+        replayed.settle()
+    if violated.isdisjoint(finding.invariant.name for finding in replayed.findings):
         return None
-    return trace_of(shrink(again, canonical=True).run, None, "rule machine", None)
+    return trace_of(shrink(replayed, canonical=True).run, None, "rule machine", None)
 
 
 def told_run(violation: InvariantViolation) -> list[str]:
-    """The actions of a run as a numbered story, then what broke and the evidence."""
+    """Format a run as numbered steps, followed by the violated invariant and the evidence."""
     run: Run[Any] = violation.trace
     lines = [f"{violation.name} breaks in {counted(len(run.actions), 'step')}:"]
     lines += [f"  {n:>3}. {action.sentence()}" for n, action in enumerate(run.actions, start=1)]

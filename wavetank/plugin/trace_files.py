@@ -1,4 +1,4 @@
-"""Tells wavetank's trace files from other JSON files, which the pytest plugin leaves alone."""
+"""Distinguishes wavetank's trace files from other JSON files, which the pytest plugin ignores."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""One run of a world: taking steps, judging them, shrinking and replaying them."""
+"""Single runs of a model: taking steps, checking invariants, shrinking and replaying."""

@@ -1,4 +1,4 @@
-"""What every pass of the shrinker asks: do these actions still break the invariant?"""
+"""The shrinker's oracle: tests whether a list of actions still violates the invariant."""
 
 from __future__ import annotations
 
@@ -14,24 +14,33 @@ W = TypeVar("W")
 
 
 class Enough(Exception):
-    """The time that shrinking may take is over."""
+    """Raised when the time limit for shrinking has passed."""
 
 
 def _least_checker(run: Run[W], invariant: Invariant) -> Checker[W]:
-    """That of the invariant alone, unless it goes missing only while the calm waits for others."""
+    """Return the smallest checker that reproduces the violation.
+
+    It checks only ``invariant``, unless that fails only while the calm phase waits for the other
+    ``eventually`` invariants.
+    """
     alone = Checker.of(run.layer, (invariant,))
-    awaited = [each for each in run.checker.invariants if each.kind is Kind.EVENTUALLY]
-    if invariant.kind is not Kind.EVENTUALLY or len(awaited) < 2:
+    liveness = [each for each in run.checker.invariants if each.kind is Kind.EVENTUALLY]
+    if invariant.kind is not Kind.EVENTUALLY or len(liveness) < 2:
         return alone
-    again = Run(run.layer, run.config, alone)
-    return alone if again.follow(run.actions) or again.settle() else Checker.of(run.layer, awaited)
+    replayed = Run(run.layer, run.config, alone)
+    return (
+        alone
+        if replayed.follow(run.actions) or replayed.settle()
+        else Checker.of(run.layer, liveness)
+    )
 
 
 class Attempts(Generic[W]):
-    """The ``best`` run that breaks ``invariant``, and the ``count`` of the runs that were tried.
+    """Shrinker state: the ``best`` run that violates ``invariant``, and the ``count`` of runs
+    tried.
 
-    What an attempt has in common with the beginning of the best run is not run again, and neither
-    is an attempt that has failed before. ``calm``: each ends with the calm phase.
+    A prefix shared with the best run is not executed again, and neither is a candidate that has
+    already failed. If ``calm`` is set, each attempt ends with the calm phase.
     """
 
     def __init__(
@@ -51,7 +60,7 @@ class Attempts(Generic[W]):
         self._failed: set[tuple[Action, ...]] = set()
 
     def before(self, position: int) -> Run[W]:
-        """The best run as it stood before the action at ``position``. Raises ``Enough``."""
+        """Return the best run up to the action at ``position``. Raises :class:`Enough`."""
         if self._enough():
             raise Enough
         run = Run.resume(self._start)
@@ -66,25 +75,25 @@ class Attempts(Generic[W]):
         return run
 
     def breaks(self, actions: Sequence[Action]) -> Run[W] | None:
-        """The run of those actions that are possible, if it breaks the invariant."""
-        asked = tuple(actions)
-        if asked in self._failed:
+        """Run ``actions``, skipping disabled ones; return the run if it violates the invariant."""
+        candidate = tuple(actions)
+        if candidate in self._failed:
             return None
         run = self.before(self._in_common(actions))
         if self._ends_broken(run, actions[len(run.actions) :]):
             return run
-        self._failed.add(asked)
+        self._failed.add(candidate)
         return None
 
     def breaks_in(self, config: Any, actions: Sequence[Action]) -> Run[W] | None:
-        """The same in a world of another configuration."""
+        """Run ``actions`` in another configuration; return the run if it violates the invariant."""
         if self._enough():
             raise Enough
         run = Run(self.layer, config, self._checker)
         return run if self._ends_broken(run, actions) else None
 
     def shortens(self, actions: Sequence[Action]) -> bool:
-        """Whether these actions make a shorter counterexample, which is then the best."""
+        """Return whether ``actions`` give a shorter counterexample, and if so make it the best."""
         run = self.breaks(actions)
         if run is None or len(run.actions) >= len(self.best.actions):
             return False
@@ -92,20 +101,20 @@ class Attempts(Generic[W]):
         return True
 
     def keep(self, run: Run[W]) -> None:
-        """This run is the best from now on."""
+        """Make ``run`` the best run."""
         if run.config is not self.best.config:
             self._start = Run(self.layer, run.config, self._checker)
             self._along.clear()
             self._failed.clear()
         del self._along[self._in_common(run.actions) :]
-        was, self.best = self.best, run
-        if len(run.actions) < len(was.actions):
+        previous, self.best = self.best, run
+        if len(run.actions) < len(previous.actions):
             self._on_progress(len(run.actions))
 
     def _in_common(self, actions: Sequence[Action]) -> int:
-        ours = self.best.actions
-        most = min(len(ours), len(actions))
-        return next((at for at in range(most) if ours[at] is not actions[at]), most)
+        best = self.best.actions
+        limit = min(len(best), len(actions))
+        return next((index for index in range(limit) if best[index] is not actions[index]), limit)
 
     def _ends_broken(self, run: Run[W], actions: Sequence[Action]) -> bool:
         self.count += 1

@@ -1,12 +1,16 @@
-"""The calm after the storm: faults end, a fair schedule runs, and good things must happen.
+"""The calm phase: stops faults, runs a fair schedule and checks liveness.
 
-``eventually`` invariants are asked after each round of ``layer.calm``. Three outcomes are told
-apart: *reached* (and it stays reached), *livelock* (something is missing while the layer's shape
-repeats: it will be missing for ever, or seems so where the layer cannot say for certain) and
-*not_reached* (the bound was hit first: undecided about what comes later, a violation of the stated
-bound). What was reached must stay so, for as long as the invariants ask, or until the shape
-repeats: then it stays so for ever. While a ghost that an invariant reads goes on changing, a shape
-that repeats decides nothing before the bound.
+``eventually`` invariants are checked after each round of ``layer.calm``. There are three results:
+
+- *reached*: the invariant holds, and keeps holding for its ``lasting`` rounds or until the model's
+  shape repeats, which means that it holds forever.
+- *livelock*: the shape repeats while the invariant does not hold, so it never will. This is only
+  probable if the model cannot confirm the cycle.
+- *not_reached*: the invariant's bound on rounds came first. That violates the stated bound, and
+  leaves later behaviour undecided.
+
+While a ghost variable that an invariant reads keeps changing, a repeated shape decides nothing
+before the bound.
 """
 
 from __future__ import annotations
@@ -35,13 +39,15 @@ W = TypeVar("W")
 
 @frozen
 class CalmVerdict(Generic[W]):
-    """What the calm phase showed.
+    """The result of a calm phase.
 
-    ``verdict``: ``reached``, ``livelock``, ``not_reached``, or ``violated`` when another kind of
-    invariant broke on the way. ``rounds``: rounds run. ``actions``: what was done, in order.
-    ``round_ends``: how many of the actions were done by the end of each round. ``cycle``: how many
-    rounds, the last ones, repeat for ever; 0 when none do. ``certain``: whether that is proved, or
-    only seems so.
+    - ``verdict``: ``reached``, ``livelock``, ``not_reached``, or ``violated`` if another kind of
+      invariant was violated during the phase.
+    - ``rounds``: the number of rounds run.
+    - ``actions``: the actions taken, in order.
+    - ``round_ends``: the number of actions taken by the end of each round.
+    - ``cycle``: the number of final rounds that repeat forever, or 0.
+    - ``certain``: whether the cycle is proved rather than only probable.
     """
 
     verdict: str
@@ -55,45 +61,49 @@ class CalmVerdict(Generic[W]):
 
 
 def calm_down(checker: Checker[W], readings: Readings, world: W) -> CalmVerdict[W]:
-    """Run fair rounds until every ``eventually`` invariant is reached and stays, or its bound."""
+    """Run fair rounds until every ``eventually`` invariant holds stably or exceeds its bound."""
     layer = checker.layer
-    stays = {inv.name: _Stay(inv) for inv in checker.invariants if inv.kind is Kind.EVENTUALLY}
+    streaks = {inv.name: _Stay(inv) for inv in checker.invariants if inv.kind is Kind.EVENTUALLY}
     bounds = checker.bounds(world)
     actions: list[Action] = []
     ends: list[int] = []
     shapes: dict[Hashable, tuple[int, W, Readings]] = {}
     rounds = 0
-    is_last_look = False
-    while stays:
-        missing = _look(checker, world, readings, stays)
-        if rounds and not stays and not is_last_look:
-            is_last_look = True
-            missing = _look_again(checker, world, readings, stays)
+    is_final_check = False
+    while streaks:
+        missing = _look(checker, world, readings, streaks)
+        if rounds and not streaks and not is_final_check:
+            is_final_check = True
+            missing = _look_again(checker, world, readings, streaks)
             if missing:
                 bounds = {name: rounds + bound for name, bound in checker.bounds(world).items()}
                 shapes = {}
-        late = tuple(f for f in missing if bounds[f.invariant.name] <= rounds)
+        overdue = tuple(f for f in missing if bounds[f.invariant.name] <= rounds)
         shape = layer.shape(world)
         if shape in shapes:
-            first, then, known = shapes[shape]
+            first, earlier_world, earlier_readings = shapes[shape]
             cycle = rounds - first
-            moving = _unsettled(stays, cycle)
-            waiting = [each.invariant for each in moving or stays.values()]
-            is_same = know_the_same(waiting, known, readings)
-            if is_same or late or all(bounds[inv.name] + inv.lasting < rounds for inv in waiting):
+            unstable = _unsettled(streaks, cycle)
+            waiting = [each.invariant for each in unstable or streaks.values()]
+            is_same = know_the_same(waiting, earlier_readings, readings)
+            if (
+                is_same
+                or overdue
+                or all(bounds[inv.name] + inv.lasting < rounds for inv in waiting)
+            ):
                 return CalmVerdict(
-                    "livelock" if moving else "reached",
-                    moving,
+                    "livelock" if unstable else "reached",
+                    unstable,
                     rounds,
                     tuple(actions),
                     world,
                     tuple(ends),
                     cycle,
-                    is_same and layer.alike(then, world),
+                    is_same and layer.alike(earlier_world, world),
                 )
         shapes[shape] = rounds, world, readings
-        if late:
-            return CalmVerdict("not_reached", late, rounds, tuple(actions), world, tuple(ends))
+        if overdue:
+            return CalmVerdict("not_reached", overdue, rounds, tuple(actions), world, tuple(ends))
         for action in layer.calm(world):
             if layer.why_not(world, action) is not None:
                 continue
@@ -125,17 +135,20 @@ def calm_down(checker: Checker[W], readings: Readings, world: W) -> CalmVerdict[
 
 
 def know_the_same(invariants: Iterable[Invariant], one: Readings, two: Readings) -> bool:
-    """Whether the ghosts that they read are equal: one that goes on may bring what is missing."""
+    """Return whether the invariants' ghost variables are equal in both readings.
+
+    A ghost variable that is still changing may yet satisfy an invariant.
+    """
     names = (ghost.name for inv in invariants for ghost in inv.ghosts)
     return all(one.ghosts[name] == two.ghosts[name] for name in names)
 
 
 @define
 class _Stay:
-    """For how many rounds in a row an invariant has been reached, and what was.
+    """The number of consecutive ``rounds`` for which an invariant has held with the same ``value``.
 
-    ``ended``: what was missing, or moved, when it was not reached in the same way any more;
-    ``moved``: it was the latter.
+    ``ended`` is the evidence from when the previous streak ended. ``moved`` is set if it ended
+    because the value changed.
     """
 
     invariant: Invariant
@@ -146,54 +159,59 @@ class _Stay:
 
 
 def _look(
-    checker: Checker[W], world: W, readings: Readings, stays: dict[str, _Stay]
+    checker: Checker[W], world: W, readings: Readings, streaks: dict[str, _Stay]
 ) -> tuple[Finding, ...]:
-    """What is missing of those that have not stayed for long enough; the others are let go."""
+    """Update the streaks and return findings for the pending invariants that do not hold.
+
+    An invariant that has held for long enough is removed from ``streaks``.
+    """
     missing = []
     for reached in checker.reached(world, readings):
         name = reached.invariant.name
-        if name not in stays:
+        if name not in streaks:
             continue
-        stay = stays[name]
+        streak = streaks[name]
         if reached.missing:
             missing.append(Finding(reached.invariant, reached.missing))
-            stay.rounds, stay.ended, stay.moved = 0, reached.missing, False
-        elif stay.rounds and stay.value != reached.value:
-            stay.rounds, stay.ended = 1, (_moved(stay.value, reached.value),)
-            stay.moved = True
+            streak.rounds, streak.ended, streak.moved = 0, reached.missing, False
+        elif streak.rounds and streak.value != reached.value:
+            streak.rounds, streak.ended = 1, (_moved(streak.value, reached.value),)
+            streak.moved = True
         else:
-            stay.rounds += 1
-        stay.value = reached.value
-        if stay.rounds > reached.invariant.lasting:
-            del stays[name]
+            streak.rounds += 1
+        streak.value = reached.value
+        if streak.rounds > reached.invariant.lasting:
+            del streaks[name]
     return tuple(missing)
 
 
 def _look_again(
-    checker: Checker[W], world: W, readings: Readings, stays: dict[str, _Stay]
+    checker: Checker[W], world: W, readings: Readings, streaks: dict[str, _Stay]
 ) -> tuple[Finding, ...]:
-    """What is missing again now that the last one is reached; it is waited for once more.
+    """Recheck all invariants once the last one is reached, and wait again for any that fail.
 
-    Much holds at first only because nothing has happened yet: no old version is one too many before
-    a rollout is over.
+    Many hold at first only because nothing has happened yet. For example, old revisions cannot
+    exceed their limit before a rollout has finished.
     """
-    again = [each for each in checker.reached(world, readings) if each.missing]
-    stays.update({each.invariant.name: _Stay(each.invariant, ended=each.missing) for each in again})
-    return tuple(Finding(each.invariant, each.missing) for each in again)
+    failing = [each for each in checker.reached(world, readings) if each.missing]
+    streaks.update(
+        {each.invariant.name: _Stay(each.invariant, ended=each.missing) for each in failing}
+    )
+    return tuple(Finding(each.invariant, each.missing) for each in failing)
 
 
 def _moved(before: Hashable, now: Hashable) -> str:
     return f"it was reached, then changed from {before} to {now}"
 
 
-def _unsettled(stays: dict[str, _Stay], cycle: int) -> tuple[Finding, ...]:
-    """What was not reached, and the same, all through a cycle of rounds that now begins anew.
+def _unsettled(streaks: dict[str, _Stay], cycle: int) -> tuple[Finding, ...]:
+    """Return findings for the invariants that did not hold with one value throughout the cycle.
 
-    What is reached now may have been missing where the cycle began, though the world was alike:
-    an invariant that reads ghosts may look at what has happened before.
+    An invariant that holds now may have failed in the equivalent state at the start of the cycle,
+    because its ghost variables depend on history.
     """
     return tuple(
-        Finding(stay.invariant, stay.ended)
-        for stay in stays.values()
-        if stay.rounds < cycle + stay.moved
+        Finding(streak.invariant, streak.ended)
+        for streak in streaks.values()
+        if streak.rounds < cycle + streak.moved
     )

@@ -1,8 +1,8 @@
-"""A step that throws or hangs is a counterexample: the model must be total on what it enables.
+"""Reports a step that raises or hangs as a counterexample: enabled steps must be total.
 
-Rules of this file: while a step is made, its action is noted in ``_stepping``; ``watched`` has a
-timer look at it now and then, and a step that has not ended in between is broken off. What counts
-is how long it has computed, not the time of day: on a crowded machine any step can take seconds.
+The current step's action is recorded in :data:`_stepping`. :func:`watched` starts a watchdog timer
+that polls it and interrupts a step that has not finished between two polls. The watchdog measures
+CPU time, not wall-clock time, because any step can take seconds on a loaded machine.
 """
 
 from __future__ import annotations
@@ -22,44 +22,44 @@ from wavetank.support import deadlines
 from wavetank.support.errors import BadInput
 
 HANGS_AFTER = 5.0
-"""Seconds between two looks at the step that is being made; one that computes all along hangs."""
+"""Watchdog period in seconds. A step that uses the CPU for a whole period counts as hung."""
 
 SURELY_HANGS_AFTER = 1.0
-"""The same, for a step that has hung before."""
+"""Watchdog period in seconds for a step that has hung before."""
 
 WAITS_FOR_EVER = 12
-"""A step seen at so many looks more hangs though it does not compute: it sleeps, or waits."""
+"""Number of watchdog periods after which a sleeping or blocked step counts as hung."""
 
 
 class StepHangs(BaseException):
-    """A step of the model has not ended for a long time.
+    """Raised by the watchdog in a model step that does not terminate.
 
-    Like an interrupt it comes from outside at any line, so it is no ``Exception``: neither the
-    model nor a user's own program takes it for an error of what it has just called.
+    Like ``KeyboardInterrupt``, it can occur on any line and is not an ``Exception``. Neither the
+    model nor user code can then mistake it for an error from the function just called.
     """
 
 
 class InvariantHangs(Exception):
-    """The function of an invariant has not come to its end for a long time."""
+    """Error for an invariant function that does not terminate."""
 
 
 class InvariantThrows(Exception):
-    """The function of an invariant has thrown: no finding, for it says nothing of the step.
+    """Error for an invariant function that raised. It is not a finding about the step.
 
-    ``__cause__`` is what it has thrown, or that it hangs.
+    ``__cause__`` is the original exception, or :class:`InvariantHangs`.
     """
 
 
 def blame_invariant(error: BaseException) -> NoReturn:
-    """Raise ``InvariantThrows`` for an error that came up while the invariants were asked."""
+    """Raise :class:`InvariantThrows` for an error that occurred while checking invariants."""
     if isinstance(error, StepHangs):
-        said = f"an invariant does not come to its end ({error})"
-        error = InvariantHangs(said).with_traceback(error.__traceback__)
+        message = f"an invariant does not come to its end ({error})"
+        error = InvariantHangs(message).with_traceback(error.__traceback__)
     raise InvariantThrows(f"{type(error).__name__}: {error}") from error
 
 
 def _of_every_world(name: str, doc: str) -> Invariant:
-    """An invariant that is asked by making the step."""
+    """Return an invariant that is checked implicitly, by executing the step."""
     return Invariant(
         name=name,
         component="",
@@ -75,15 +75,17 @@ EVERY_STEP_ENDS = _of_every_world(
 )
 NO_STEP_HANGS = _of_every_world("no_step_hangs", "A step that is enabled comes to its end.")
 OF_EVERY_WORLD = (EVERY_STEP_ENDS, NO_STEP_HANGS)
-"""What is asked of every world, whatever else is asked."""
+"""Invariants that are checked in every model, regardless of which others are selected."""
 
 
 class _Stepping:
-    """The action of the step that is being made, None between two steps; the step last looked at.
+    """The watchdog's state.
 
-    ``computed``: seconds that this process had computed when the step was first looked at;
-    ``looks``: how often it was looked at since. ``period``: seconds between two looks, 0 while
-    nobody looks.
+    - ``action``: the current step's action, or None between steps.
+    - ``number``, ``seen``: the step counter, and its value at the last poll.
+    - ``computed``: the process's CPU time in seconds when the step was first polled.
+    - ``looks``: the number of polls since then.
+    - ``period``: the seconds between polls, or 0 while no watchdog is active.
     """
 
     action: Action | None = None
@@ -99,24 +101,24 @@ _stepping = _Stepping()
 
 
 def began(action: Action) -> None:
-    """A step begins."""
+    """Record the start of a step."""
     _stepping.action = action
     _stepping.number += 1
 
 
 def went_on() -> None:
-    """A small step of a schedule is made: how many there may be is not a matter of time."""
+    """Record progress by one small step, so that a long schedule does not count as hung."""
     _stepping.number += 1
 
 
 def ended() -> None:
-    """The step has ended."""
+    """Record the end of a step."""
     _stepping.action = None
 
 
 @contextmanager
 def stepping(action: Action) -> Iterator[None]:
-    """Within the block the step of ``action`` is made."""
+    """Mark the block as the step for ``action``."""
     began(action)
     try:
         yield
@@ -125,48 +127,52 @@ def stepping(action: Action) -> Iterator[None]:
 
 
 PROGRAMS = program.__code__.co_filename
-"""The file that runs programs."""
+"""The source file of the program runner."""
 
 _WATCHDOG = (__file__, deadlines.__file__)
 """Files whose frames are on top of the stack when a step is interrupted."""
 
 BROKEN_OFF = (Exception, StepHangs)
-"""What ends a step that leads nowhere: it throws, or it is broken off because it hangs."""
+"""Exceptions that abort a step: it raised, or the watchdog interrupted it."""
 
 
 def failure(action: Action, error: BaseException) -> Finding:
-    """What is to be said of a step that has thrown.
+    """Return the finding for a step that raised or hung.
 
-    Raises ``BadInput`` where a user's program breaks its contract, which is no finding.
+    Raises ``BadInput`` if a user's program violated its contract, which is not a finding.
     """
     if isinstance(error, NoProgram):
         raise BadInput(str(error)) from None
     if isinstance(error, StepHangs):
-        said = f"{action.sentence()}: the step does not end ({error}){_where(error)}"
-        return Finding(NO_STEP_HANGS, (said,))
+        message = f"{action.sentence()}: the step does not end ({error}){_where(error)}"
+        return Finding(NO_STEP_HANGS, (message,))
     if isinstance(error, NeverEnds):
         return Finding(NO_STEP_HANGS, (f"{action.sentence()}: {error}",))
     if isinstance(error, ProgramError):
-        said = f"{action.sentence()}: {error}"
+        message = f"{action.sentence()}: {error}"
     else:
         frames = traceback.extract_tb(error.__traceback__)
         last = frames[-1] if frames else None
-        at = "" if last is None else f" ({Path(last.filename).name}:{last.lineno}, {last.name})"
-        said = f"{action.sentence()}: {type(error).__name__}: {error}{at}"
-    return Finding(EVERY_STEP_ENDS, (said,))
+        location = (
+            "" if last is None else f" ({Path(last.filename).name}:{last.lineno}, {last.name})"
+        )
+        message = f"{action.sentence()}: {type(error).__name__}: {error}{location}"
+    return Finding(EVERY_STEP_ENDS, (message,))
 
 
 def _where(error: StepHangs) -> str:
-    """The line at which it was broken off: of the program that was run, if there is one."""
+    """Format the location of the interrupt, preferring the running program's file."""
     frames = [f for f in traceback.extract_tb(error.__traceback__) if f.filename not in _WATCHDOG]
-    of_program = [frames[at + 1] for at, f in enumerate(frames[:-1]) if f.filename == PROGRAMS]
-    if of_program:
-        frames = [f for f in frames if f.filename == of_program[-1].filename]
+    program_frames = [
+        frames[index + 1] for index, f in enumerate(frames[:-1]) if f.filename == PROGRAMS
+    ]
+    if program_frames:
+        frames = [f for f in frames if f.filename == program_frames[-1].filename]
     return f" at {frames[-1].filename}:{frames[-1].lineno}, {frames[-1].name}" if frames else ""
 
 
 def _look() -> None:
-    """Break the step off that has computed since the last look, or waits since many."""
+    """Poll the current step; interrupt it after one period of CPU time or many of waiting."""
     if _stepping.action is None or _stepping.number != _stepping.seen:
         _stepping.seen, _stepping.looks = _stepping.number, 0
         _stepping.computed = time.process_time()
@@ -179,11 +185,11 @@ def _look() -> None:
 
 @contextmanager
 def watched(seconds: float = HANGS_AFTER) -> Iterator[None]:
-    """Within the block, a step that computes for longer than ``seconds`` (some twice that) throws.
+    """Within the block, interrupt a step that uses more than ``seconds`` of CPU time.
 
-    So does one that neither ends nor computes, after ``WAITS_FOR_EVER`` times as long.
-
-    Blocks may be nested; the innermost sets the period. Only the main thread can be watched.
+    Detection can take about twice that long. A blocked step is interrupted after
+    :data:`WAITS_FOR_EVER` times as long. Blocks may be nested; the innermost sets the period. Only
+    the main thread can be watched.
     """
 
     def check() -> None:

@@ -1,8 +1,9 @@
-"""Of the runs that tell one story, the one that is told: equal causes give equal traces.
+"""Canonicalization of counterexamples, so that the same cause gives the same trace.
 
-Members, clients and nodes are named in the order in which they act; actions whose order does not
-matter stand in that of the table; who takes no part is not in the configuration. No symmetry and no
-independence is taken on trust: each change is run, and stays only if the invariant still breaks.
+Members, clients and nodes are numbered in the order in which they act. Independent actions are
+sorted in rule order. Participants that play no part are removed from the configuration. No symmetry
+or independence is assumed: each change is executed, and kept only if the invariant is still
+violated.
 """
 
 from __future__ import annotations
@@ -27,16 +28,16 @@ from wavetank.runs.failure import InvariantThrows
 from wavetank.runs.run import Run, refusal
 
 COUNTED = {"spares": 0, "learners": 0, "members": 1, "clients": 1, "api_servers": 1}
-"""Fields of configurations that count who takes part, each with the least that it can be."""
+"""Configuration fields that count participants, each with its minimum."""
 
 LISTED = ("edits", "static_pods", "objects", "spare_nodes", "nodes")
-"""Those that list who does."""
+"""Configuration fields that list participants."""
 
 EXCHANGED = ("client", "key")
-"""Fields of actions whose values are mere names."""
+"""Action fields whose values are interchangeable names."""
 
 PLAINER_MOST = 6
-"""Actions of other kinds that are tried in the place of one."""
+"""Maximum number of actions of other kinds that are tried in place of one action."""
 
 
 def _fields(value: Any) -> dict[str, Any]:
@@ -44,13 +45,16 @@ def _fields(value: Any) -> dict[str, Any]:
 
 
 def _rank(layer: Layer[Any], actions: Sequence[Action]) -> list[tuple[int, str]]:
-    """Lists of actions are compared by this: the place in the table, then the fields."""
+    """Return the sort key for a list of actions: each action's rule index, then its fields."""
     places = {row.action: place for place, row in enumerate(layer.rules)}
     return [(places[type(action)], repr(action)) for action in actions]
 
 
 def improves(attempts: Attempts[Any], actions: Sequence[Action]) -> bool:
-    """Whether these actions come before the best ones and break it too; they are then the best."""
+    """Return whether ``actions`` sort before the best run and also violate the invariant.
+
+    If so, they become the best run.
+    """
     best = attempts.best.actions
     if _rank(attempts.layer, actions) >= _rank(attempts.layer, best):
         return False
@@ -62,49 +66,60 @@ def improves(attempts: Attempts[Any], actions: Sequence[Action]) -> bool:
 
 
 def put_in_order(attempts: Attempts[Any]) -> None:
-    """At each position stands the first action, by the table, that can be moved there."""
+    """Move to each position the first action, in rule order, that can be moved there."""
     layer, position = attempts.layer, 0
     while position < len(attempts.best.actions) - 1:
         actions, world = attempts.best.actions, attempts.before(position).world
         ranks = _rank(layer, actions)
-        for at in sorted(range(position, len(actions)), key=ranks.__getitem__):
-            moved = [*actions[:position], actions[at], *actions[position:at], *actions[at + 1 :]]
-            if at == position or (
-                refusal(layer, world, actions[at]) is None and improves(attempts, moved)
+        for index in sorted(range(position, len(actions)), key=ranks.__getitem__):
+            moved = [
+                *actions[:position],
+                actions[index],
+                *actions[position:index],
+                *actions[index + 1 :],
+            ]
+            if index == position or (
+                refusal(layer, world, actions[index]) is None and improves(attempts, moved)
             ):
                 break
         position += 1
 
 
 def use_plainer_kinds(attempts: Attempts[Any]) -> None:
-    """Who acts does something that stands earlier in the table: writes one key and not all, say."""
+    """Replace actions with earlier kinds by the same actor, such as writing one key instead of
+    all.
+    """
     layer, position = attempts.layer, 0
     while not attempts.calm and position < len(actions := attempts.best.actions):
         action, world = actions[position], attempts.before(position).world
-        who = list(_fields(action).items())[:2]
-        earlier = layer.rules[: _rank(layer, [action])[0][0]] if who else ()
-        alike = (row for row in earlier if who[0][0] in attrs.fields_dict(row.action))  # type: ignore[arg-type]
-        others = (
-            other
-            for row in alike
-            for other in row.enabled(world)
-            if list(_fields(other).items())[: len(who)] == who
+        actor_fields = list(_fields(action).items())[:2]
+        earlier = layer.rules[: _rank(layer, [action])[0][0]] if actor_fields else ()
+        similar_rules = (
+            row for row in earlier if actor_fields[0][0] in attrs.fields_dict(row.action)
+        )  # type: ignore[arg-type]
+        candidates = (
+            candidate
+            for row in similar_rules
+            for candidate in row.enabled(world)
+            if list(_fields(candidate).items())[: len(actor_fields)] == actor_fields
         )
-        for other in islice(others, PLAINER_MOST):
-            if improves(attempts, [*actions[:position], other, *actions[position + 1 :]]):
+        for candidate in islice(candidates, PLAINER_MOST):
+            if improves(attempts, [*actions[:position], candidate, *actions[position + 1 :]]):
                 break
         position += 1
 
 
 def rename(attempts: Attempts[Any]) -> None:
-    """Exchange two members, clients, keys or nodes wherever that names the lower one first; or let
-    the lower member, client or key do the part of both."""
+    """Swap pairs of members, clients, keys or nodes so that the lower one appears first.
+
+    Also try letting the lower member, client or key play both roles.
+    """
     for swap in list(_swaps(attempts.best)):
         improves(attempts, [swap(action) for action in attempts.best.actions])
 
 
 def members_in(action: Action) -> set[int]:
-    """The Raft members that an action names."""
+    """Return the Raft members that an action refers to."""
     found: set[int] = set()
 
     def note(member: int) -> int:
@@ -117,17 +132,19 @@ def members_in(action: Action) -> set[int]:
 
 def _swaps(run: Run[Any]) -> Iterator[Callable[[Any], Action]]:
     highest = max((i for action in run.actions for i in members_in(action)), default=0)
-    for one, two in combinations(range(1, highest + 1), 2):
-        yield from map(_of_members, ({one: two, two: one}, {two: one}))
+    for low, high in combinations(range(1, highest + 1), 2):
+        yield from map(_of_members, ({low: high, high: low}, {high: low}))
     for field in EXCHANGED:
         action = next((each for each in run.actions if field in _fields(each)), None)
         row = action and run.layer.rule_of(action)
         values = row.domains(run.world)[list(_fields(action)).index(field)] if row else ()
-        for one, two in combinations(values, 2):
-            yield from (_of_field(field, other) for other in ({one: two, two: one}, {two: one}))
-    said = repr(run.actions)
+        for low, high in combinations(values, 2):
+            yield from (
+                _of_field(field, mapping) for mapping in ({low: high, high: low}, {high: low})
+            )
+    text = repr(run.actions)
     names = [node.metadata.name for node in _nodes_of(run.config)]
-    named = [name for name in names if name in said]
+    named = [name for name in names if name in text]
     for first, second in combinations(dict.fromkeys((*names[: len(named)], *named)), 2):
         yield _of_names({first: second, second: first})
 
@@ -137,64 +154,69 @@ def _nodes_of(config: Any) -> tuple[Any, ...]:
     return tuple(n for n in nodes if hasattr(n, "metadata")) if isinstance(nodes, tuple) else ()
 
 
-def _of_members(other: dict[int, int]) -> Callable[[Any], Action]:
-    return lambda action: renamed(action, {MemberId: lambda i: other.get(i, i)})
+def _of_members(mapping: dict[int, int]) -> Callable[[Any], Action]:
+    return lambda action: renamed(action, {MemberId: lambda i: mapping.get(i, i)})
 
 
-def _of_field(field: str, other: dict[Any, Any]) -> Callable[[Any], Action]:
+def _of_field(field: str, mapping: dict[Any, Any]) -> Callable[[Any], Action]:
     return lambda action: (
-        attrs.evolve(action, **{field: other[getattr(action, field)]})
-        if getattr(action, field, None) in other
+        attrs.evolve(action, **{field: mapping[getattr(action, field)]})
+        if getattr(action, field, None) in mapping
         else action
     )
 
 
-def _of_names(other: dict[str, str]) -> Callable[[Any], Action]:
-    """A node's name is also a part of others: ``kubelet-n1/Pod``."""
-    word = re.compile(rf"\b({'|'.join(map(re.escape, other))})\b")
+def _of_names(mapping: dict[str, str]) -> Callable[[Any], Action]:
+    """Return a function that renames nodes, also within longer names such as ``kubelet-n1/Pod``."""
+    word = re.compile(rf"\b({'|'.join(map(re.escape, mapping))})\b")
     return lambda action: type(action)(
         *(
-            word.sub(lambda found: other[found[0]], value) if type(value) is str else value
+            word.sub(lambda found: mapping[found[0]], value) if type(value) is str else value
             for value in _fields(action).values()
         )
     )
 
 
 def drop_bystanders(attempts: Attempts[Any], *, each_needed: bool = False) -> None:
-    """Take out of the configuration whatever the same actions do not need for the same evidence.
+    """Remove from the configuration whatever the actions do not need to give the same evidence.
 
-    Nothing comes true in a world without nodes: what is not reached must be so by the actions.
-    ``each_needed``: it is asked each time whether every action is still needed, which takes longer.
+    A liveness violation must still be caused by the actions: without nodes, for example, nothing
+    ever converges. ``each_needed`` also checks for each candidate that every action is still
+    necessary, which is slower.
     """
     if attempts.calm and not attempts.best.actions:
         return
     rows = map(attempts.layer.rule_of, attempts.best.actions)
-    struck = Counter(row.fault for row in rows if row is not None and row.fault)
+    fault_counts = Counter(row.fault for row in rows if row is not None and row.fault)
     _lessen(
         attempts.best.config,
         attempts.layer.config(),
-        struck,
+        fault_counts,
         lambda c: _does(attempts, c, each_needed),
     )
 
 
 def drop_members(attempts: Attempts[Any]) -> None:
-    """A group with a member less, where the same is said of it; there may be less to do then."""
+    """Remove Raft members while the evidence stays the same. This may make some actions
+    redundant.
+    """
     best = attempts.best
     group = getattr(best.config, "raft", best.config)
     if attempts.calm or not isinstance(group, RaftConfig) or group.members == 1:
         return
-    less: Any = attrs.evolve(group, members=group.members - 1)
-    with suppress(ValueError, LookupError, InvariantThrows):  # there is no such world, or member
-        less = less if group is best.config else attrs.evolve(best.config, raft=less)
-        run = attempts.breaks_in(less, best.actions)
+    smaller: Any = attrs.evolve(group, members=group.members - 1)
+    with suppress(ValueError, LookupError, InvariantThrows):  # invalid configuration or member
+        smaller = smaller if group is best.config else attrs.evolve(best.config, raft=smaller)
+        run = attempts.breaks_in(smaller, best.actions)
         if run is not None and run.actions and _gist(run) == _gist(best):
             attempts.keep(run)
             drop_members(attempts)
 
 
 def _does(attempts: Attempts[Any], config: Any, each_needed: bool) -> bool:
-    """Whether the story is the same in this configuration, which is then that of the best run."""
+    """Return whether ``config`` gives the same counterexample, and if so adopt it for the best
+    run.
+    """
     best = attempts.best
     run = attempts.breaks_in(config, best.actions)
     if run is None or run.actions != best.actions or _gist(run) != _gist(best):
@@ -209,49 +231,53 @@ def _does(attempts: Attempts[Any], config: Any, each_needed: bool) -> bool:
 
 
 def _gist(run: Run[Any]) -> tuple[str, str]:
-    """Verdict and evidence, but for numbers: revisions and uids are others with fewer objects."""
+    """Return the verdict and the evidence without numbers, as revisions and UIDs may shift."""
     return "" if run.calm is None else run.calm.verdict, unnumbered(run.findings[0].evidence)
 
 
 def unnumbered(evidence: Sequence[str]) -> str:
-    """The first sentence without its numbers."""
+    """Return the first sentence of the evidence with its numbers removed."""
     return re.sub(r"\d+( \d+)*", "", "".join(evidence[:1]))
 
 
-def _lessen(config: Any, usual: Any, struck: Counter[str], does: Callable[[Any], bool]) -> None:
-    """Field by field, also of the configurations within; ``does`` tries one, and keeps it."""
+def _lessen(
+    config: Any, defaults: Any, fault_counts: Counter[str], accepts: Callable[[Any], bool]
+) -> None:
+    """Reduce a configuration field by field, recursively. ``accepts`` tests and adopts a
+    candidate.
+    """
 
     def takes(value: Any) -> bool:
         nonlocal config
         try:
-            less = attrs.evolve(config, **{name: value})
-            if less == config or not does(less):
+            smaller = attrs.evolve(config, **{name: value})
+            if smaller == config or not accepts(smaller):
                 return False
-        except (ValueError, LookupError, InvariantThrows):  # there is no such world, or member
+        except (ValueError, LookupError, InvariantThrows):  # invalid configuration or member
             return False
-        config = less
+        config = smaller
         return True
 
     fields = _fields(config)
     for name in dict.fromkeys(each for each in (*COUNTED, *LISTED, *fields) if each in fields):
-        value, plain = fields[name], getattr(usual, name)
+        value, default = fields[name], getattr(defaults, name)
         if name in COUNTED and type(value) is int:
             any(map(takes, range(COUNTED[name], value)))
         elif name in LISTED and type(value) is tuple:
             _fewer(value, takes)
         elif name == "faults" and isinstance(value, FrozenMap):
-            takes(FrozenMap({fault: struck[fault] for fault in value if struck[fault]}))
-        elif hasattr(value, "faults") and attrs.has(type(value)) and type(plain) is type(value):
-            _lessen(value, plain, struck, takes)
-        elif plain is None or isinstance(value, int | Enum):
-            takes(plain)
+            takes(FrozenMap({fault: fault_counts[fault] for fault in value if fault_counts[fault]}))
+        elif hasattr(value, "faults") and attrs.has(type(value)) and type(default) is type(value):
+            _lessen(value, default, fault_counts, takes)
+        elif default is None or isinstance(value, int | Enum):
+            takes(default)
 
 
-def _fewer(items: tuple[Any, ...], takes: Callable[[tuple[Any, ...]], bool]) -> None:
+def _fewer(items: tuple[Any, ...], accepts: Callable[[tuple[Any, ...]], bool]) -> None:
     size = len(items)
     while size:
         for end in range(len(items), 0, -size):
-            less = items[: max(end - size, 0)] + items[end:]
-            if takes(less):
-                items = less
+            smaller = items[: max(end - size, 0)] + items[end:]
+            if accepts(smaller):
+                items = smaller
         size //= 2

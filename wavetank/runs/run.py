@@ -1,6 +1,6 @@
-"""One run: actions applied to a world one after the other, the invariants asked after each.
+"""A run: applies actions to a state one at a time and checks the invariants after each.
 
-Every driver goes through a :class:`Run`, so that the same actions give the same verdict whoever
+Every driver uses :class:`Run`, so the same actions give the same result regardless of which driver
 chose them.
 """
 
@@ -35,11 +35,11 @@ W = TypeVar("W")
 
 @frozen
 class _Begin(Action):
-    """Nothing has happened yet: stands for an action while the first world is looked at."""
+    """Placeholder action for the hang watchdog while the initial state is checked."""
 
 
 def first_readings(checker: Checker[W], world: W) -> tuple[Readings, tuple[Finding, ...]]:
-    """What the invariants say of the first world; one that hangs or throws is told as that."""
+    """Check the initial state. Raises :class:`InvariantThrows` if an invariant raises or hangs."""
     try:
         with stepping(_Begin()):
             return checker.start(world)
@@ -48,12 +48,14 @@ def first_readings(checker: Checker[W], world: W) -> tuple[Readings, tuple[Findi
 
 
 class Run(Generic[W]):
-    """A run in progress: its world, what was done, and the first findings, if any.
+    """A run in progress.
 
-    ``world``, ``readings`` and ``actions`` are where it stands; ``findings`` what the last step
-    broke (empty while everything holds); ``calm`` the verdict of the calm phase once it was had;
-    ``inherited`` how many of the actions were taken over from the run that this one goes on from;
-    ``observed`` what its last small step has shown.
+    - ``world``, ``readings``, ``actions``: the current state, the checker's state, and the actions
+      so far.
+    - ``findings``: the violations from the last step; empty while all invariants hold.
+    - ``calm``: the result of the calm phase, once it has run.
+    - ``inherited``: the number of actions copied from the run that this one resumes.
+    - ``observed``: the observations from the last small step.
     """
 
     __slots__ = (
@@ -77,7 +79,7 @@ class Run(Generic[W]):
         try:
             self.world: W = layer.start(config)
         except Exception:
-            # What throws while a world warms up is a finding, and needs its steps to be told.
+            # An exception during warm-up is a finding, so repeat the warm-up as recorded steps.
             rounds = getattr(config, "warm_up", 0)
             if not rounds:
                 raise
@@ -96,7 +98,7 @@ class Run(Generic[W]):
 
     @classmethod
     def resume(cls, other: Run[W]) -> Run[W]:
-        """A run that goes on from where another one stands; the other stays as it is."""
+        """Return a new run that continues from ``other``, which is left unchanged."""
         run = cls.__new__(cls)
         run.layer, run.config, run.checker = other.layer, other.config, other.checker
         run.world, run.readings, run.findings = other.world, other.readings, other.findings
@@ -106,7 +108,7 @@ class Run(Generic[W]):
         return run
 
     def step(self, action: Action) -> tuple[Finding, ...]:
-        """Take one step. Raises ``NotEnabled`` and changes nothing when it is not possible."""
+        """Take one step. If it is not enabled, raise ``NotEnabled`` and change nothing."""
         why = self.layer.why_not(self.world, action)
         rule = self.layer.rule_of(action)
         if why is not None or rule is None:
@@ -114,10 +116,10 @@ class Run(Generic[W]):
         return self.take(rule, action)
 
     def take(self, row: Row[W], action: Action) -> tuple[Finding, ...]:
-        """Take a step that is known to be enabled, by its row (the fast drivers' way).
+        """Take a step that is known to be enabled, given its rule (the fast path for drivers).
 
-        The invariants are asked after each small step of a schedule, and the first that breaks
-        ends it. A step that throws is a finding too.
+        Invariants are checked after each small step of a schedule, which stops at the first
+        violation. A step that raises also produces a finding.
         """
         self.actions.append(action)
         began(action)
@@ -138,8 +140,8 @@ class Run(Generic[W]):
         return self.findings
 
     def _read(self, action: Action, transition: Transition[W]) -> tuple[Finding, ...]:
-        """Ask the invariants about one small step, and go on to its world."""
-        before, had = self.world, self.readings.ghosts
+        """Check the invariants on one small step, and advance to its state."""
+        before, previous_ghosts = self.world, self.readings.ghosts
         went_on()
         try:
             self.readings, self.findings = self.checker.read(
@@ -147,7 +149,9 @@ class Run(Generic[W]):
             )
             self.world, self.observed = transition.world, transition.observed
             if self.readings.unreached:
-                self.readings = self.checker.reach(self.readings, self.world, before, had)
+                self.readings = self.checker.reach(
+                    self.readings, self.world, before, previous_ghosts
+                )
         except BROKEN_OFF as error:
             blame_invariant(error)
         return self.findings
@@ -155,43 +159,43 @@ class Run(Generic[W]):
     def doorsteps(
         self, world: W, readings: Readings
     ) -> Iterator[tuple[Run[W], tuple[Invariant, ...]]]:
-        """Where in its last action the run has come to new situations: the run up to there, those.
+        """Yield each point at which the last action reached new coverage targets.
 
-        That may be in the middle of a schedule, and over at its end. ``world``, ``readings``: where
-        it stood before that action.
+        Each item is the run up to that point, and the targets. A target may hold only in the middle
+        of a schedule. ``world`` and ``readings`` are from before that action.
         """
-        cut = Run.resume(self)
-        action = cut.actions.pop()
-        cut.world, cut.readings = world, readings
+        prefix = Run.resume(self)
+        action = prefix.actions.pop()
+        prefix.world, prefix.readings = world, readings
         for small, transition in self.layer.transitions(world, action, is_enabled=True):
-            before = cut.readings.unreached
-            cut.actions.append(small)
-            cut._read(small, transition)
-            left = cut.readings.unreached
-            if left is not before:
-                yield cut, tuple(each for each in before if each not in left)
-            if len(left) == len(self.readings.unreached):
+            before = prefix.readings.unreached
+            prefix.actions.append(small)
+            prefix._read(small, transition)
+            unreached = prefix.readings.unreached
+            if unreached is not before:
+                yield prefix, tuple(each for each in before if each not in unreached)
+            if len(unreached) == len(self.readings.unreached):
                 return
 
     def try_step(self, action: Action) -> bool:
-        """Take the step if it is possible; say whether it was."""
+        """Take the step if it is enabled, and return whether it was."""
         if refusal(self.layer, self.world, action) is not None:
             return False
         self.step(action)
         return True
 
     def follow(self, actions: Iterable[Action]) -> tuple[Finding, ...]:
-        """Take those of the actions that are possible, until something breaks."""
+        """Take the actions in order, skipping disabled ones, until the first violation."""
         for action in actions:
             if self.try_step(action) and self.findings:
                 break
         return self.findings
 
     def settle(self, loop: tuple[Action, ...] = ()) -> tuple[Finding, ...]:
-        """End the faults, run the fair schedule, and ask what must come true eventually.
+        """Run the calm phase: stop faults, schedule fairly and check the ``eventually`` invariants.
 
-        Where another kind of invariant breaks on the way, the fair steps up to there become part
-        of the run: it is a counterexample like any other. ``loop``: a fair one that is tried first.
+        If another kind of invariant is violated, the fair steps up to that point are appended to
+        the run, which becomes an ordinary counterexample. ``loop`` is a fair loop to try first.
         """
         calm = go_round(self.checker, self.readings, self.world, loop)
         self.findings = calm.findings
@@ -204,10 +208,10 @@ class Run(Generic[W]):
 
 
 def refusal(layer: Layer[Any], world: Any, action: Action) -> str | None:
-    """Why the action is not possible; None when it is.
+    """Return the reason why the action is not enabled, or None if it is.
 
-    A file can name members and objects that were never there, and a shrunk run a node that it
-    has not added.
+    A trace file can name members and objects that never existed, and a shrunk run can name a node
+    that it no longer adds.
     """
     try:
         return layer.why_not(world, action)
@@ -229,10 +233,10 @@ def unknown_value(layer: Layer[Any], world: Any, action: Action) -> str | None:
 
 
 def after_all_of(layer: Layer[Any], world: Any, action: Action) -> Any:
-    """The world after the whole of an action, also where something breaks in the middle of it.
+    """Return the state after the complete action, even if an invariant is violated partway.
 
-    That is the world of which a trace has the digest. A step that throws leaves the world as it
-    is, and so does a schedule that yields what is not possible.
+    Traces store the digest of this state. A step that raises leaves the state unchanged, and so
+    does a schedule that yields a disabled action.
     """
     try:
         with stepping(action):
@@ -244,7 +248,7 @@ def after_all_of(layer: Layer[Any], world: Any, action: Action) -> Any:
 
 
 def digests_along(layer: Layer[Any], config: Any, actions: Iterable[Action]) -> tuple[str, ...]:
-    """The digest of the initial world, then of the world after each action."""
+    """Return the digest of the initial state, and of the state after each action."""
     world, digest = layer.start(config), digester()
     digests = [digest(world)]
     for action in actions:

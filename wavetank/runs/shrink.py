@@ -1,13 +1,13 @@
-"""Shrinks a list of actions to one from which no action can be taken away.
+"""Shrinker: reduces a counterexample until no single action can be removed (1-minimal).
 
-First big chunks go, then single actions (delta debugging, Zeller and Hildebrandt 2002), then
-fields move towards the first, simplest value of their domains. Actions that are no longer enabled
-after a deletion are passed over, so one deletion may take its consequences with it. What must
-stay is the invariant that breaks, not the way it breaks.
+It deletes large chunks and then single actions (delta debugging, Zeller and Hildebrandt 2002), and
+then moves fields towards the first, simplest value of their domains. Actions that a deletion
+disables are skipped, so one deletion can also remove its consequences. The same invariant must be
+violated, though not necessarily in the same way.
 
-A run from which no single action can go may still be a detour: an election that is repeated needs
-all its messages. For a canonical run whole members and kinds are left out too, and its actions are
-tried in other orders; ``normal_form`` does the rest.
+A 1-minimal run may still contain a detour: a repeated election needs all of its messages. For a
+canonical run, the shrinker also removes whole members and kinds of action, and tries other orders;
+``normal_form`` does the rest.
 """
 
 from __future__ import annotations
@@ -38,20 +38,21 @@ W = TypeVar("W")
 
 SHUFFLES = 60
 SHUFFLED_MOST = 24
-"""How many other orders of its own actions are tried of a run, and of how long a run."""
+"""Number of reorderings tried for a run, and the maximum length of a run that is reordered."""
 
 RETOLD_MOST = 6
-"""A run of at most so many actions is tried with others than its own."""
+"""Maximum length of a run for which entirely different actions are tried."""
 
 SIMPLER_MAX = 24
-"""How many simpler versions of one action are tried."""
+"""Maximum number of simpler versions tried for one action."""
 
 
 @frozen
 class Shrunk(Generic[W]):
-    """The shortest run found, and how many runs it took.
+    """The shortest ``run`` found, and the number of ``runs`` tried.
 
-    ``interrupted``: Ctrl-C came before it was one-minimal; ``out_of_time``: the time was up.
+    ``interrupted`` means that Ctrl-C stopped shrinking early, and ``out_of_time`` that the time
+    limit did.
     """
 
     run: Run[W]
@@ -68,26 +69,27 @@ def shrink(
     *,
     canonical: bool = False,
 ) -> Shrunk[W]:
-    """The run reduced until no single action can be left out and ``invariant`` still break.
+    """Shrink the run until removing any single action no longer violates ``invariant``.
 
-    ``invariant``: which of the findings to keep, the first by default. Only that invariant is
-    asked while shrinking. ``on_progress`` is told the length whenever it falls. An interrupt ends
-    the shrinking and keeps what it has come to; so does ``enough()`` once it is true.
-
-    ``canonical``: also in members, nodes, objects and faults, with names and order as every run
-    of that story has them; the run may then be of another configuration.
+    - ``invariant``: the name of the finding to preserve, by default the first. Only that invariant
+      is checked while shrinking.
+    - ``on_progress``: called with the new length whenever the run gets shorter.
+    - ``enough``: stops shrinking once it returns True, as does an interrupt. The best run so far is
+      returned.
+    - ``canonical``: also minimize members, nodes, objects and faults, and normalize names and
+      order. The result may then have a different configuration.
     """
     found = [finding.invariant for finding in run.findings]
-    kept = next((inv for inv in found if inv.name == invariant), found[0])
-    attempts = Attempts(run, kept, on_progress, enough)
+    preserved = next((inv for inv in found if inv.name == invariant), found[0])
+    attempts = Attempts(run, preserved, on_progress, enough)
     try:
-        again = attempts.breaks(run.actions)
-        if again is not None:
-            attempts.keep(again)
+        replayed = attempts.breaks(run.actions)
+        if replayed is not None:
+            attempts.keep(replayed)
             if not attempts.calm:
                 attempts.shortens(
                     run.actions[-1:]
-                )  # a step that fails often does so from the start
+                )  # a failing step often fails from the initial state too
             _repeat(attempts, _delete_chunks, _simplify)
             if canonical:
                 _repeat(
@@ -110,7 +112,7 @@ def shrink(
 
 
 def _repeat(attempts: Attempts[W], *passes: Callable[[Attempts[W]], None]) -> None:
-    """The passes in turn, until they come to nothing new."""
+    """Apply the passes in turn until they produce nothing new."""
     seen: list[list[Action]] = []
     while attempts.best.actions not in seen:
         seen.append(attempts.best.actions)
@@ -119,12 +121,17 @@ def _repeat(attempts: Attempts[W], *passes: Callable[[Attempts[W]], None]) -> No
 
 
 def _without_bystanders(attempts: Attempts[W]) -> None:
-    """A smaller world in which the story is shorter tells another story: that one is not taken."""
-    whole = attempts.best
+    """Minimize the configuration, rejecting one in which an action becomes unnecessary.
+
+    Such a configuration would show a different counterexample.
+    """
+    original = attempts.best
     drop_bystanders(attempts)
     actions = attempts.best.actions
-    if any(attempts.breaks(actions[:at] + actions[at + 1 :]) for at in range(len(actions))):
-        attempts.keep(whole)
+    if any(
+        attempts.breaks(actions[:index] + actions[index + 1 :]) for index in range(len(actions))
+    ):
+        attempts.keep(original)
         drop_bystanders(attempts, each_needed=True)
 
 
@@ -142,11 +149,11 @@ def _delete_chunks(attempts: Attempts[W]) -> None:
 
 
 def _cut_detours(attempts: Attempts[W]) -> None:
-    """Leave out a whole member or kind of action, and what is done twice; try other orders."""
+    """Try removing a whole member, a kind of action or repeated actions, and then other orders."""
     actions = attempts.best.actions
-    named = {action: {type(action).kind(), *map(str, members_in(action))} for action in actions}
-    for name in ("", *sorted(set[str]().union(*named.values()))):
-        rest = [action for action in attempts.best.actions if name not in named[action]]
+    labels = {action: {type(action).kind(), *map(str, members_in(action))} for action in actions}
+    for name in ("", *sorted(set[str]().union(*labels.values()))):
+        rest = [action for action in attempts.best.actions if name not in labels[action]]
         if not attempts.shortens(list(dict.fromkeys(rest))) and name:
             attempts.shortens(rest)
     if attempts.calm:
@@ -157,19 +164,21 @@ def _cut_detours(attempts: Attempts[W]) -> None:
         if len(set(actions)) == len(actions) or len(actions) > SHUFFLED_MOST:
             return
         world = attempts.best.world
-        plain = [
+        alternatives = [
             (*_of_earlier_kinds(attempts.layer, world, a)[:1], a)
             if _is_fault(attempts, a)
             else (a,)
             for a in actions
         ]
-        some = [
-            each for each in dict.fromkeys(map(random.choice, plain)) if random.random() < 0.85
+        subset = [
+            each
+            for each in dict.fromkeys(map(random.choice, alternatives))
+            if random.random() < 0.85
         ] or actions
         run = attempts.before(0)
         while len(run.actions) < len(actions) - 1 and not run.findings:
-            # What was not done yet comes first, so that nothing is repeated without need.
-            ordered = sorted(some, key=lambda a: run.actions.count(a) + 1.5 * random.random())
+            # Prefer actions that were not taken yet, to avoid needless repeats.
+            ordered = sorted(subset, key=lambda a: run.actions.count(a) + 1.5 * random.random())
             if not any(map(run.try_step, ordered)):
                 break
         if run.findings and attempts.shortens(run.actions):
@@ -177,19 +186,19 @@ def _cut_detours(attempts: Attempts[W]) -> None:
 
 
 def _retell(attempts: Attempts[W]) -> None:
-    """Say with one action what several do to whom the last is about: one watch breaks, say."""
+    """Replace several actions on the last action's actor with one, such as a watch disconnect."""
     layer, actions = attempts.layer, attempts.best.actions
-    whom = attrs.astuple(actions[-1])[:1] if actions else ()  # type: ignore[arg-type]
-    if attempts.calm or len(actions) > RETOLD_MOST or not whom or not isinstance(whom[0], str):
+    actor = attrs.astuple(actions[-1])[:1] if actions else ()  # type: ignore[arg-type]
+    if attempts.calm or len(actions) > RETOLD_MOST or not actor or not isinstance(actor[0], str):
         return
     last, *_ = *_of_earlier_kinds(layer, attempts.best.world, actions[-1]), actions[-1]
     for start in reversed(range(len(actions))):
         enabled = layer.enabled(attempts.before(start).world)
-        for other in islice((each for each in enabled if whom[0] in repr(each)), SIMPLER_MAX):
-            if start == len(actions) - 1 and improves(attempts, [*actions[:start], other]):
+        for candidate in islice((each for each in enabled if actor[0] in repr(each)), SIMPLER_MAX):
+            if start == len(actions) - 1 and improves(attempts, [*actions[:start], candidate]):
                 return
             is_longer = start < len(actions) - 2
-            if is_longer and attempts.shortens([*actions[:start], other, last]):
+            if is_longer and attempts.shortens([*actions[:start], candidate, last]):
                 return
 
 
@@ -199,38 +208,38 @@ def _is_fault(attempts: Attempts[W], action: Action) -> bool:
 
 
 def _use_schedules(attempts: Attempts[W]) -> None:
-    """Say in one word what a schedule without fields does anyway: the members replicate, say."""
+    """Replace runs of small steps with a schedule that has no fields, such as Raft replication."""
     layer = attempts.layer
     for row in layer.rules:
         if not isinstance(row, Schedule) or row.domains(attempts.best.world):
             continue
-        word, position = row.action(), 0
+        compound, position = row.action(), 0
         while position < len(actions := attempts.best.actions):
             run = attempts.before(position)
             world = run.world
-            if run.try_step(word) and not run.findings:
-                kinds = {type(small) for small, _ in layer.transitions(world, word)}
+            if run.try_step(compound) and not run.findings:
+                kinds = {type(small) for small, _ in layer.transitions(world, compound)}
                 end = position
                 while end < len(actions) and type(actions[end]) in kinds:
                     end += 1
                 if end > position + 1:
-                    attempts.shortens([*actions[:position], word, *actions[end:]])
+                    attempts.shortens([*actions[:position], compound, *actions[end:]])
             position += 1
-        _say_instead(attempts, word)
+        _say_instead(attempts, compound)
 
 
-def _say_instead(attempts: Attempts[W], word: Action) -> None:
-    """A story that has the word needs no kind for which it can stand: to stop waiting, say."""
+def _say_instead(attempts: Attempts[W], compound: Action) -> None:
+    """If the run already uses ``compound``, try it in place of each other kind of action."""
     for kind in dict.fromkeys(map(type, attempts.best.actions)):
         actions = attempts.best.actions
-        if word in actions and kind is not type(word):
-            run = attempts.breaks([word if type(each) is kind else each for each in actions])
+        if compound in actions and kind is not type(compound):
+            run = attempts.breaks([compound if type(each) is kind else each for each in actions])
             if run is not None and len(run.actions) <= len(actions):
                 attempts.keep(run)
 
 
 def _simplify(attempts: Attempts[W]) -> None:
-    """Replace actions by earlier ones of their domains, where the same invariant still breaks."""
+    """Replace actions with earlier ones from their domains if the invariant is still violated."""
     position = 0
     while position < len(actions := attempts.best.actions):
         for simpler in _simpler(attempts, position):
@@ -242,7 +251,7 @@ def _simplify(attempts: Attempts[W]) -> None:
 
 
 def _simpler(attempts: Attempts[W], position: int) -> list[Action]:
-    """Simpler versions of an action: of a kind earlier in the table, or with earlier values."""
+    """Return simpler versions of an action: of an earlier kind, or with earlier field values."""
     action = attempts.best.actions[position]
     rule = attempts.layer.rule_of(action)
     if rule is None:
@@ -258,11 +267,11 @@ def _simpler(attempts: Attempts[W], position: int) -> list[Action]:
 
 
 def _of_earlier_kinds(layer: Layer[Any], world: Any, action: Action) -> list[Action]:
-    """Actions of kinds earlier in the table whose fields this action has (``Tick``: ``TimeOut``).
+    """Return actions of earlier kinds whose fields this action has (``TimeOut`` for ``Tick``).
 
-    One name can stand for different things (a ``server`` of etcd and one of the API), so its value
-    must be among those of the other kind. A rule's own order says what is plain: the everyday
-    before the faults.
+    One field name can have different meanings (an etcd ``server`` or an API server), so the value
+    must be in the other kind's domain. The order of the rules defines simplicity: normal operation
+    comes before faults.
     """
     values: dict[str, Any] = attrs.asdict(action)  # type: ignore[arg-type]
     found: list[Action] = []

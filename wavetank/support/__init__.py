@@ -1,1 +1,1 @@
-"""Infrastructure shared by the whole harness: errors, deadlines, interrupts, bundled files."""
+"""Shared infrastructure: errors, deadlines, interrupts and bundled files."""

@@ -1,7 +1,8 @@
-"""The examples, and the traces that the pages name: beside the code in a clone, in it installed.
+"""Locates the bundled examples and traces, in a source checkout or an installed package.
 
-``examples/port`` and ``traces/raft-R1-....json`` mean these wherever nothing of that name is in
-the user's own folder, so that what the pages show can be typed anywhere.
+Paths such as ``examples/port`` and ``traces/raft-R1-....json`` resolve to the bundled files unless
+they exist in the working directory. The commands in the documentation therefore work from any
+directory.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ _PLACES["traces"] = (_HERE / "saved", _HERE.parent / "traces")
 
 
 def shipped(path: Path) -> Path:
-    """The file or folder of the user's own at ``path``, else the shipped one of that name."""
+    """Return ``path`` if it exists, else the bundled file or directory of that name, if any."""
     if path.exists() or path.is_absolute() or not path.parts:
         return path
     first, *rest = path.parts
@@ -28,13 +29,13 @@ def shipped(path: Path) -> Path:
 
 
 def is_there(name: str) -> bool:
-    """Whether a word names a file or folder, the user's own or a shipped one."""
+    """Return whether ``name`` is an existing file or directory, local or bundled."""
     try:
         return shipped(Path(name)).exists()
-    except (OSError, ValueError):  # too long, or with a null character: the name of no file
+    except (OSError, ValueError):  # too long or contains a null character: not a file name
         return False
 
 
 def is_shipped(path: Path) -> bool:
-    """Whether ``path`` means a shipped file and none of the user's own."""
+    """Return whether ``path`` resolves to a bundled file rather than a local one."""
     return shipped(path) != path

@@ -1,9 +1,9 @@
-"""Rules in CEL of custom resources, evaluated by the package common-expression-language.
+"""Evaluates CEL validation rules of custom resources with common-expression-language.
 
-The model has no CEL of its own: this is what is handed to it. Without the package (the extra
-``cel``) rules are not looked at, and whoever writes such an object is told. Rules of this file:
-what Kubernetes adds to CEL is here as far as it is short; a rule that uses more (``url``, ``ip``,
-``format``, optional fields) counts as not understood.
+The model has no CEL implementation; this evaluator is passed to it. Without the package (the
+``cel`` extra), rules are not evaluated, and a client that writes such an object is notified. Only
+the simple Kubernetes extensions to CEL are implemented. A rule that uses others (``url``, ``ip``,
+``format``, optional fields) counts as unsupported.
 """
 
 from __future__ import annotations
@@ -43,25 +43,25 @@ def _find(text: str, pattern: str) -> str:
     return "" if found is None else found.group()
 
 
-def _find_all(text: str, pattern: str, most: int = -1) -> list[str]:
+def _find_all(text: str, pattern: str, limit: int = -1) -> list[str]:
     found = [each.group() for each in re.finditer(pattern, text)]
-    return found if most < 0 else found[:most]
+    return found if limit < 0 else found[:limit]
 
 
-def _index_of(where: Any, what: Any, start: int = 0) -> int:
-    if isinstance(where, str):
-        return where.find(what, start)
-    return where.index(what) if what in where else -1
+def _index_of(container: Any, item: Any, start: int = 0) -> int:
+    if isinstance(container, str):
+        return container.find(item, start)
+    return container.index(item) if item in container else -1
 
 
-def _last_index_of(where: Any, what: Any) -> int:
-    if isinstance(where, str):
-        return where.rfind(what)
-    return len(where) - 1 - where[::-1].index(what) if what in where else -1
+def _last_index_of(container: Any, item: Any) -> int:
+    if isinstance(container, str):
+        return container.rfind(item)
+    return len(container) - 1 - container[::-1].index(item) if item in container else -1
 
 
 def _quantity(text: str) -> str:
-    """In billionths; as a text, for CEL's numbers are too short."""
+    """Return a quantity in billionths, as a string because CEL's integers are too small."""
     return str(parse_quantity(text, 10**9))
 
 
@@ -87,7 +87,9 @@ _SECONDS = {
 
 
 def _native(value: Any) -> Any:
-    """A value as the package takes it. Raises ``ValueError`` for a text against its format."""
+    """Convert a value for the CEL package. Raises ``ValueError`` if a string violates its
+    format.
+    """
     match value:
         case dict():
             return {name: _native(item) for name, item in value.items()}
@@ -127,7 +129,7 @@ _OF_KUBERNETES: Mapping[str, Callable[..., Any]] = {
 
 @lru_cache(maxsize=1)
 def _functions() -> Mapping[str, Callable[..., Any]]:
-    """All functions by name, but for those that are built in."""
+    """Return the CEL functions by name, excluding the built-in ones."""
     from cel.stdlib import EXTENSIONS
 
     found: dict[str, Callable[..., Any]] = {}
@@ -138,7 +140,7 @@ def _functions() -> Mapping[str, Callable[..., Any]]:
 
 @lru_cache(maxsize=1024)
 def _program(rule: str) -> Any:
-    """The rule, compiled; None for one that is not understood."""
+    """Return the compiled rule, or None if it is unsupported."""
     import cel
 
     known = {name.rpartition(".")[2] for name in _functions()} | _BUILT_IN
@@ -152,7 +154,7 @@ def _program(rule: str) -> Any:
 
 @frozen
 class CelRules:
-    """Evaluates rules."""
+    """An evaluator for CEL validation rules."""
 
     def understands(self, rule: str) -> bool:
         return _program(rule) is not None
@@ -167,10 +169,10 @@ class CelRules:
             return _program(rule).execute(context)
         except KeyError as error:
             return Failed(f"no such key: {error.args[0]}")
-        except Exception as error:  # the package raises what its Python functions raise
+        except Exception as error:  # the package propagates errors from Python functions
             return Failed(str(error).partition(". ")[0])
 
 
 def cel_rules() -> Rules | None:
-    """Who evaluates rules here, None where the package is not installed."""
+    """Return the CEL evaluator, or None if the package is not installed."""
     return None if find_spec("cel") is None else CelRules()

@@ -1,4 +1,4 @@
-"""By which results that were kept in a file are known to be those of this very code."""
+"""Source code digest, used to verify that cached results came from the current code."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from importlib import import_module
 from pathlib import Path
 
 OF_HUNTS = ("model", "invariants", "defects", "drivers", "runs", "variants", "hunts", "explore")
-"""The packages on which it depends what a hunt finds, and when."""
+"""The packages that determine what a hunt finds, and when."""
 
 
 def code_digest(packages: Iterable[str], own: Iterable[Path] = ()) -> str:
-    """That of the sources of these packages of ours, and of the user's ``own`` files."""
+    """Return a digest of these wavetank packages' sources and the user's ``own`` files."""
     code = blake2b(digest_size=16)
     for package in packages:
         folder = Path(import_module(f"wavetank.{package}").__path__[0])

@@ -1,4 +1,4 @@
-"""What the user gave us is wrong: one clear message, exit code 2, nothing written."""
+"""Errors for invalid user input: one clear message, exit code 2, and no files written."""
 
 from __future__ import annotations
 
@@ -7,17 +7,17 @@ from difflib import get_close_matches
 
 
 class BadInput(Exception):
-    """Bad input. The message names the file, line or field, and says what would be right."""
+    """Invalid user input. The message names the file, line or field, and says what is expected."""
 
 
 LONGEST = 100
-"""Longer words are no misspelling of anything, and slow to compare."""
+"""Maximum length of a name in suggestions and messages. Longer names are slow to compare."""
 
 
 def nearest(word: str, known: Iterable[str]) -> str:
-    """``; did you mean 'raft'?`` for the known words nearest to ``word``, or nothing.
+    """Return a suggestion such as ``; did you mean 'raft'?`` for a misspelled word, or "".
 
-    Case does not matter, and the known words are shown as they are written.
+    Matching ignores case; suggestions keep their original spelling.
     """
     written = {name.lower(): name for name in sorted(known)}
     if len(word) > LONGEST:
@@ -29,10 +29,10 @@ def nearest(word: str, known: Iterable[str]) -> str:
 
 
 def shortened(name: str) -> str:
-    """A name in a message, which must not be longer than a line or two."""
+    """Truncate a long name so that a message stays within a line or two."""
     return name if len(name) <= LONGEST else f"{name[:60]}... ({len(name)} characters)"
 
 
 def shown(value: object) -> str:
-    """What was found, as it stands in the file, in a message of a line or two."""
+    """Return the ``repr`` of a value, truncated for use in a message."""
     return shortened(repr(value))

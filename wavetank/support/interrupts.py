@@ -1,7 +1,7 @@
-"""A program that is told to end is interrupted like one whose user presses Ctrl-C.
+"""Signal handling: treats SIGTERM like Ctrl-C, and defers interrupts to a safe point.
 
-That is how a job of a CI server ends when its time is up, and a container: what was found until
-then is told and saved all the same.
+A CI job that times out or a container that is stopped receives SIGTERM. The findings up to that
+point are still reported and saved.
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ from contextlib import contextmanager
 
 @contextmanager
 def ended_as_interrupted() -> Iterator[None]:
-    """Within the block the signal to terminate is a ``KeyboardInterrupt``.
+    """Within the block, raise ``KeyboardInterrupt`` on SIGTERM.
 
-    Where somebody else listens to it, or in another thread than the main one, all stays as it is.
+    Does nothing if SIGTERM already has a handler, or outside the main thread.
     """
     is_main = threading.current_thread() is threading.main_thread()
     if not is_main or signal.getsignal(signal.SIGTERM) is not signal.SIG_DFL:
@@ -31,24 +31,24 @@ def ended_as_interrupted() -> Iterator[None]:
 
 @contextmanager
 def interrupts_noted() -> Iterator[list[int]]:
-    """Within the block the first interrupt is only put on the list; a second one is raised.
+    """Within the block, append the first interrupt to the yielded list, and raise on a second.
 
-    For work that looks at the list whenever it can stop without loss.
+    For work that checks the list whenever it can stop safely.
     """
-    noted: list[int] = []
+    received: list[int] = []
 
     def note(number: int, _frame: object) -> None:
-        if noted:
+        if received:
             raise KeyboardInterrupt
-        noted.append(number)
+        received.append(number)
 
     is_main = threading.current_thread() is threading.main_thread()
     signals = (signal.SIGINT, signal.SIGTERM) if is_main else ()
-    ours = [each for each in signals if signal.getsignal(each) is signal.default_int_handler]
-    for each in ours:
+    handled = [each for each in signals if signal.getsignal(each) is signal.default_int_handler]
+    for each in handled:
         signal.signal(each, note)
     try:
-        yield noted
+        yield received
     finally:
-        for each in ours:
+        for each in handled:
             signal.signal(each, signal.default_int_handler)

@@ -1,4 +1,4 @@
-"""Taking turns, so that a long row of things to try does not keep the others waiting."""
+"""Round-robin iteration, so that one long sequence does not starve the others."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ T = TypeVar("T")
 
 
 def by_turns(rows: Iterable[Iterator[T]]) -> Iterator[T]:
-    """The first of each row, then the second of each, and so on; none is made before its turn."""
+    """Lazily yield the first item of each iterator, then the second of each, and so on."""
     waiting = deque(rows)
     while waiting:
         row = waiting.popleft()
