@@ -1,8 +1,8 @@
-"""The history of a run of the control plane: what was written, and what API servers have told.
+"""Extracts a history of writes and API server reads from a run, for linearizability checking.
 
-Rules of this file: an object is its resourceVersion, and each kind a part of its own. A write
-stands where it took effect in etcd. Of equal reads of one process that overlap, each is taken to
-have begun with the first, which only allows more.
+An object is represented by its resourceVersion, and each kind is checked as a separate partition. A
+write is placed at the point where it took effect in etcd. When identical reads by one process
+overlap, all are treated as starting with the first, which only makes the check more permissive.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ Versions = FrozenMap[str, int]
 
 
 def history_of_trace(trace: Trace, where: str, *, watch_caches: bool = False) -> History:
-    """:func:`history_of_run` of a trace, with its defect; ``where`` names it in errors."""
+    """Return a trace's :func:`history_of_run`, with its defect. ``where`` names it in errors."""
     with put_back(defect_of(trace)):
         layer = layer_named(trace.layer)
         try:
@@ -42,11 +42,12 @@ def history_of_trace(trace: Trace, where: str, *, watch_caches: bool = False) ->
 def history_of_run(
     layer: Layer[Any], config: Any, actions: Iterable[Action], *, watch_caches: bool = False
 ) -> History:
-    """All writes of a run, its gets, and its lists without a resourceVersion.
+    """Return the history of a run's writes, gets, and lists without a resourceVersion.
 
-    ``watch_caches``: after each step, what it has written is also read from the cache of every
-    API server, as by a get with ``resourceVersion=0``.
-    Raises ``BadInput`` for a layer without API servers, and for a step that is not possible.
+    With ``watch_caches``, the objects that each step wrote are also read from every API server's
+    watch cache, like a get with ``resourceVersion=0``.
+
+    Raises ``BadInput`` if the model has no API server or a step is not enabled.
     """
     plane_of = next((each.of for each in layer.components if each.name == "kube"), None)
     if plane_of is None:
@@ -55,20 +56,24 @@ def history_of_run(
     start = FrozenMap({key: kv.mod_revision for key, kv in plane_of(world).store.keys.items()})
     operations: list[Operation] = []
     for number, action in enumerate(actions, 1):
-        why = layer.why_not(world, action)
-        if why is not None:
-            raise BadInput(f"step {number} is not possible: {why}; try `wavetank replay --rebase`")
-        moved = layer.step(world, action)
-        world = moved.world
-        operations.extend(each for seen in moved.observed for each in recorder.see(seen))
+        reason = layer.why_not(world, action)
+        if reason is not None:
+            raise BadInput(
+                f"step {number} is not possible: {reason}; try `wavetank replay --rebase`"
+            )
+        transition = layer.step(world, action)
+        world = transition.world
+        operations.extend(
+            each for observation in transition.observed for each in recorder.see(observation)
+        )
         if watch_caches:
-            operations.extend(recorder.ask_caches(plane_of(world), moved.observed))
+            operations.extend(recorder.ask_caches(plane_of(world), transition.observed))
     in_order = tuple(sorted(operations, key=lambda each: each.called))
     return History(in_order, Specification(start, _apply, lambda request: request[0] == "write"))
 
 
 def _apply(state: Versions, request: Any) -> tuple[Versions, Any]:
-    """One object is written (None: deleted), one is read, or all with a prefix."""
+    """Sequential specification: write one object (None deletes it), get one, or list a prefix."""
     match request:
         case ("write", key, version):
             return (state.set(key, version) if version else state.discard(key)), True
@@ -90,10 +95,10 @@ class _Recorder:
             case Asked(process, _, Get() | List(resource_version=None) as request):
                 self.open.setdefault((process, request), []).append(next(self.clock))
             case Answered(process, Get() | List(resource_version=None) as request, response):
-                calls = self.open.get((process, request)) or [1]  # asked before the run began
+                calls = self.open.get((process, request)) or [1]  # sent before the run began
                 if response.ok or (response.code == 404 and isinstance(request, Get)):
-                    read, told = _read(request, response)
-                    yield Operation(process, calls[0], next(self.clock), read, told, request.kind)
+                    read, result = _read(request, response)
+                    yield Operation(process, calls[0], next(self.clock), read, result, request.kind)
                 calls.pop()
 
     def ask_caches(self, plane: ControlPlane, observed: Iterable[object]) -> Iterator[Operation]:
@@ -103,12 +108,12 @@ class _Recorder:
                 continue
             for kind, key in written:
                 cached = (server.cache.objects.get(kind) or FrozenMap()).get(key)
-                read, told = ("get", store_key(kind, key)), cached and cached.resource_version
-                yield Operation(name, next(self.clock), next(self.clock), read, told, kind)
+                read, result = ("get", store_key(kind, key)), cached and cached.resource_version
+                yield Operation(name, next(self.clock), next(self.clock), read, result, kind)
 
 
 def _read(request: Get | List, response: Response) -> tuple[Any, Any]:
-    """(request, result) of a read that was answered."""
+    """Return (request, result) for a completed read."""
     if isinstance(request, Get):
         version = response.resource_version if response.ok else None
         return ("get", store_key(request.kind, request.key)), version

@@ -1,6 +1,7 @@
-"""A page about recorded histories: a lane a process, the window that nothing explains in red.
+"""HTML timeline of recorded histories: one lane per process, with conflicts shown in red.
 
-Rules of this file: one file without scripts. Time is drawn by the order of calls and answers.
+The page is a single file without scripts. The time axis shows only the order of calls and
+responses.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from wavetank.invariants.histories.recorded import Operation
 from wavetank.report.target import MARK
 
 SHOWN_MOST = 200
-"""Operations that are drawn beside those that contradict each other."""
+"""Maximum number of operations drawn in addition to the conflicting ones."""
 
 _STYLE = """
 body { font: 14px system-ui, sans-serif; margin: 2em; color: #222; background: #fff }
@@ -28,10 +29,10 @@ body { font: 14px system-ui, sans-serif; margin: 2em; color: #222; background: #
 
 
 def window(operations: Sequence[Operation], against: Sequence[Operation]) -> str:
-    """The answers that contradict each other, and what else went on with their key meanwhile."""
+    """Render the conflicting operations ``against``, with concurrent operations on the same key."""
     first = min(each.called for each in against)
     last = max(each.returned or 0 for each in against)
-    beside = [
+    concurrent = [
         each
         for each in operations
         if each.key == against[0].key
@@ -40,16 +41,18 @@ def window(operations: Sequence[Operation], against: Sequence[Operation]) -> str
         and each not in against
     ]
     marked = dict.fromkeys(against, "against")
-    words = f"Lines {first} to {last}: the red answers cannot all be right. Dashed: no answer came."
-    return f"<p>{words}</p>" + _lanes([*against, *beside[-SHOWN_MOST:]], marked, {})
+    caption = (
+        f"Lines {first} to {last}: the red answers cannot all be right. Dashed: no answer came."
+    )
+    return f"<p>{caption}</p>" + _lanes([*against, *concurrent[-SHOWN_MOST:]], marked, {})
 
 
 def witness(order: Sequence[Operation]) -> str:
-    """The first operations of an order that explains every answer, numbered."""
+    """Render the first operations of a valid linearization, numbered."""
     shown = order[:SHOWN_MOST]
     numbers = {each: f"{number}. " for number, each in enumerate(shown, 1)}
-    words = f"An order that explains every answer, key by key: {len(shown)} of {len(order)}."
-    return f"<p>{words}</p>" + _lanes(shown, {}, numbers)
+    caption = f"An order that explains every answer, key by key: {len(shown)} of {len(order)}."
+    return f"<p>{caption}</p>" + _lanes(shown, {}, numbers)
 
 
 def _lanes(
@@ -76,7 +79,7 @@ def _lanes(
 
 
 def page(sections: Iterable[tuple[str, str]]) -> str:
-    """The page with these headings, each above its drawing."""
+    """Render the page from (heading, HTML) sections."""
     body = "\n".join(f"<h2>{escape(heading)}</h2>{drawing}" for heading, drawing in sections)
     return (
         f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{MARK}'

@@ -1,7 +1,7 @@
-"""Writes the page: the template with its style, its script and the trace's data put in.
+"""Builds a trace's HTML page from the template, stylesheet, scripts and trace data.
 
-Rules of this file: the data is embedded as JSON that cannot end its ``script`` element, and text
-reaches the page as text only, so nothing in a trace file can run.
+The data is embedded as JSON that cannot close its ``script`` element, and strings are inserted only
+as text, so nothing in a trace file can execute.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from wavetank.traces.trace import Trace
 
 
 def page(trace: Trace) -> str:
-    """The whole HTML page of a trace."""
+    """Return the complete HTML page for a trace."""
     data = story_data(trace)
     defect = f" with {trace.defect}" if trace.defect else ""
     return Template(_part("page.html")).substitute(
@@ -31,19 +31,19 @@ def page(trace: Trace) -> str:
 
 
 def write_page(trace: Trace, path: Path) -> None:
-    """Write the page of ``trace`` to ``path``: whole or not at all.
+    """Write the page for ``trace`` to ``path`` atomically.
 
-    Raises ``BadInput`` when it cannot be written there.
+    Raises ``BadInput`` if the path cannot be written.
     """
     write_to(path, page(trace))
 
 
 SCRIPTS = ("page.js", "chart.js", "steps.js")
-"""Read in this order: what is known of the trace, how it is drawn, what a reader does."""
+"""The scripts in load order: trace data, chart drawing, user interaction."""
 
 
 def _script() -> str:
-    """All scripts, in a scope of their own."""
+    """Concatenate the scripts inside one function scope."""
     parts = "\n".join(_part(name).removeprefix('"use strict";\n') for name in SCRIPTS)
     return f'(() => {{\n"use strict";\n{parts}}})();'
 
@@ -53,6 +53,8 @@ def _part(name: str) -> str:
 
 
 def _embedded(data: dict[str, Any]) -> str:
-    """JSON inside a ``script`` element: no ``<`` and no line separators that end it early."""
+    """Encode JSON for a ``script`` element, escaping ``<`` and line separators that could end
+    it.
+    """
     text = json.dumps(data, ensure_ascii=True, separators=(",", ":"))
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")

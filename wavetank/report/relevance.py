@@ -1,8 +1,8 @@
-"""Which lanes a counterexample is about: those its evidence names, and whoever acted last.
+"""Ranks lanes by relevance to a counterexample: named in the evidence, then last to act.
 
-A world can have more lanes than a window; the ones that matter are drawn first. Evidence is a
-sentence of an invariant, so lanes and objects are *searched* in it by their names; nothing hangs
-on it but the order of columns.
+A model can have more lanes than fit on screen, so the relevant ones are drawn first. Evidence is
+free text from an invariant, so lanes and objects are found by searching it for their names. The
+result affects only the layout.
 """
 
 from __future__ import annotations
@@ -13,18 +13,17 @@ from collections.abc import Iterable, Sequence
 from wavetank.views.scene import Fact, Lane
 
 MANY = 6
-"""A world with no more lanes than this is drawn whole and in its own order; in a wider one lanes
-to which nothing ever happens are left out."""
+"""Up to this many lanes are all drawn, in their own order. With more, idle lanes are omitted."""
 
 LISTED_MAX = 6
-"""A list of more names than this would push what comes after it out of sight."""
+"""Maximum length of a list shown in full. A longer one would push later lines out of view."""
 
 LISTED_SOME = 3
-"""So many names of a longer list are told."""
+"""The number of names shown from a longer list."""
 
 
 class Relevance:
-    """What is named in the evidence."""
+    """Matches lanes and facts against the names that appear in the evidence."""
 
     def __init__(self, evidence: Iterable[str]) -> None:
         self._evidence = "\n".join(evidence)
@@ -34,7 +33,7 @@ class Relevance:
         return bool(name) and re.search(bounded, self._evidence) is not None
 
     def of_fact(self, fact: Fact) -> bool:
-        """Whether the evidence names the object that the line is about."""
+        """Return whether the evidence names the object that the fact describes."""
         return self._names_object(fact.about)
 
     def _names_object(self, key: str) -> bool:
@@ -42,22 +41,24 @@ class Relevance:
         return self._names(key) or (bool(namespace) and self._names(name))
 
     def text_of(self, fact: Fact) -> str:
-        """The text of a line; of a long list how many there are, and those first that are named."""
+        """Return the fact's text. A long list becomes a count and a sample, relevant names
+        first.
+        """
         if len(fact.listed) <= LISTED_MAX:
             return fact.text
         first = sorted(fact.listed, key=lambda name: not self._names_object(name))[:LISTED_SOME]
         return f"{len(fact.listed):,}, among them {', '.join(first)}"
 
     def of_lane(self, lane: Lane) -> bool:
-        """Whether the evidence names the lane."""
+        """Return whether the evidence names the lane."""
         return any(self._names(name) for name in (lane.title, *lane.names))
 
 
 def drawn_first(lanes: Sequence[Lane], named: Iterable[str], acted: Sequence[str]) -> list[int]:
-    """Positions of the lanes in the order in which they are drawn.
+    """Return the indexes of the lanes in drawing order.
 
-    ``named``: identities of those that the evidence is about. ``acted``: identities of those
-    that acted or were acted upon, the last step's at the end.
+    - ``named``: IDs of the lanes that the evidence names.
+    - ``acted``: IDs of the lanes involved in each step, in step order.
     """
     own_order = list(range(len(lanes)))
     if len(lanes) <= MANY:

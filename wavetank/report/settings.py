@@ -1,4 +1,4 @@
-"""How a run was set up, in a person's words: the page's answer to "with which configuration?"."""
+"""Describes a run's configuration in readable form for the HTML page."""
 
 from __future__ import annotations
 
@@ -35,25 +35,25 @@ PLAINER = {
     "transfers": "transfers of the leadership in a run, at most",
     "snapshots": "snapshots in a run, at most",
 }
-"""Fields whose names say too little to somebody who does not know the model."""
+"""Display labels for fields whose names are unclear to a reader who does not know the model."""
 
 LISTED_MAX = 40
-"""So many objects are named one by one."""
+"""Maximum number of objects listed by name."""
 
 
 def settings(config: Any) -> Iterator[tuple[str, str]]:
-    """(what, value) of everything in a configuration, what differs from the default first."""
-    plain: list[tuple[str, str]] = []
+    """Yield (label, value) for every setting in a configuration, non-default values first."""
+    defaults: list[tuple[str, str]] = []
     for f in attrs.fields(type(config)):
         value = getattr(config, f.name)
         name = PLAINER.get(f.name, f.name.replace("_", " "))
         if attrs.has(type(value)):
-            plain.extend((f"{name}: {what}", words) for what, words in settings(value))
+            defaults.extend((f"{name}: {label}", text) for label, text in settings(value))
         elif _is_default(f, value):
-            plain.append((name, f"{_words(value)} (the default)"))
+            defaults.append((name, f"{_words(value)} (the default)"))
         else:
             yield name, _words(value)
-    yield from plain
+    yield from defaults
 
 
 def _is_default(f: attrs.Attribute[Any], value: Any) -> bool:
@@ -70,33 +70,33 @@ def _words(value: Any) -> str:
     if isinstance(value, Enum):
         return str(value.value)
     if isinstance(value, FrozenMap | Mapping):
-        said = [f"{key} {each}" for key, each in value.items() if each]
-        return ", ".join(said) or "none"
+        parts = [f"{key} {each}" for key, each in value.items() if each]
+        return ", ".join(parts) or "none"
     if isinstance(value, tuple):
         return _listed(value)
     return f"{value:,}" if isinstance(value, int) else str(value)
 
 
 def _listed(values: tuple[Any, ...]) -> str:
-    said = [_one(each) for each in values[:LISTED_MAX]]
+    parts = [_one(each) for each in values[:LISTED_MAX]]
     if len(values) > LISTED_MAX:
-        said.append(f"and {counted(len(values) - LISTED_MAX, 'other')}")
-    return "; ".join(said) or "none"
+        parts.append(f"and {counted(len(values) - LISTED_MAX, 'other')}")
+    return "; ".join(parts) or "none"
 
 
 def _one(value: Any) -> str:
     if not hasattr(value, "metadata"):
         return _words(value)
-    said = ", ".join(word for word in _asked(value) if word)
-    return brief_name(value) + (f" ({said})" if said else "")
+    summary = ", ".join(word for word in _asked(value) if word)
+    return brief_name(value) + (f" ({summary})" if summary else "")
 
 
 def _asked(obj: Any) -> Iterator[str]:
-    """What is asked for by an object, not what has become of it."""
+    """Yield the main points of an object's desired state, as opposed to its observed state."""
     match obj:
         case Node():
-            room = obj.status.allocatable
-            yield from (f"{name} {format_amount(name, n)}" for name, n in room.items())
+            allocatable = obj.status.allocatable
+            yield from (f"{name} {format_amount(name, n)}" for name, n in allocatable.items())
             yield from (f"taint {taint.key}:{taint.effect}" for taint in obj.spec.taints)
         case Deployment() | ReplicaSet():
             yield counted(obj.spec.replicas, "replica")
@@ -104,5 +104,9 @@ def _asked(obj: Any) -> Iterator[str]:
         case Pod():
             yield ", ".join(each.image for each in obj.spec.containers)
         case PodDisruptionBudget():
-            least, most = obj.spec.min_available, obj.spec.max_unavailable
-            yield f"minAvailable {least}" if least is not None else f"maxUnavailable {most}"
+            min_available, max_unavailable = obj.spec.min_available, obj.spec.max_unavailable
+            yield (
+                f"minAvailable {min_available}"
+                if min_available is not None
+                else f"maxUnavailable {max_unavailable}"
+            )

@@ -1,7 +1,7 @@
-"""What the page shows of a trace, as plain JSON data: lanes, steps, messages, the violation.
+"""Builds the JSON data for a trace's HTML page: lanes, steps, messages and the violation.
 
-The page recomputes nothing. Lines of text are told once each, in ``facts``; a step has the
-numbers of the lines of those lanes that it changed.
+The page recomputes nothing. Each distinct line of text is stored once, in ``facts``. A step holds
+the line numbers for the lanes that it changed.
 """
 
 from __future__ import annotations
@@ -35,16 +35,16 @@ VERDICTS = {
     "not_reached": "is not reached within its bound",
     "held": "held all the time",
 }
-"""The verdicts of a trace in words."""
+"""Display text for each trace verdict."""
 
 
 def story_data(trace: Trace) -> dict[str, Any]:
-    """Everything that the page of ``trace`` shows. Runs the trace, with its defect put back."""
+    """Replay ``trace`` with its defect injected and return all the data for its page."""
     defect = defect_of(trace)
     with put_back(defect):
-        telling = _Telling(trace)
+        builder = _Telling(trace)
         for moment in story(trace):
-            telling.add(moment)
+            builder.add(moment)
     known = {inv.name: inv for inv in invariants_for(layer_named(trace.layer), None)}
     invariant = known.get(trace.invariant)
     return {
@@ -53,15 +53,15 @@ def story_data(trace: Trace) -> dict[str, Any]:
         "says": "" if invariant is None else invariant.doc,
         "source": "" if invariant is None else invariant.source,
         "verdict": VERDICTS[trace.verdict],
-        "length": telling.length(),
+        "length": builder.length(),
         "evidence": list(trace.evidence),
         "defect": None
         if defect is None
         else {"id": defect.id, "name": defect.name, "title": defect.title, "source": defect.source},
         "settings": [list(pair) for pair in settings(trace.config)],
         "about": _about(trace),
-        "warning": _warning(trace, telling),
-        **telling.data(),
+        "warning": _warning(trace, builder),
+        **builder.data(),
     }
 
 
@@ -81,7 +81,7 @@ REBASED = "rebase of "
 
 
 def found_by(driver: str) -> str:
-    """``random walk, rebased twice`` for a rebase of a rebase of it."""
+    """Describe the driver that produced a trace, such as ``random walk, rebased twice``."""
     rebases = 0
     while driver.startswith(REBASED):
         driver, rebases = driver.removeprefix(REBASED), rebases + 1
@@ -89,10 +89,10 @@ def found_by(driver: str) -> str:
     return driver + times
 
 
-def _warning(trace: Trace, telling: _Telling) -> str:
-    """What a reader must know when the model is not the one that the trace was saved with."""
-    if telling.is_broken:
-        drifted = _drifted(trace, telling.worlds)
+def _warning(trace: Trace, builder: _Telling) -> str:
+    """Return a warning if the current model no longer reproduces the saved trace, else ""."""
+    if builder.is_broken:
+        drifted = _drifted(trace, builder.worlds)
         if drifted is None:
             return ""
         return f"The model has changed: from step {drifted} on the states differ from the saved."
@@ -105,26 +105,26 @@ def _warning(trace: Trace, telling: _Telling) -> str:
     return f"With the model of today the trace ends otherwise: {outcome.why}."
 
 
-def _drifted(trace: Trace, worlds: Sequence[Any]) -> int | None:
-    """A step from which on the worlds are not those that were saved; None: the last one is.
+def _drifted(trace: Trace, states: Sequence[Any]) -> int | None:
+    """Return a step from which the states differ from the saved ones; None if the last matches.
 
-    To take a digest of every world would cost more than all the rest, so only the last one is
-    held against the saved one, and where it differs the place is found by halving.
+    Hashing every state would cost more than the rest of the page, so only the last state is
+    compared. If it differs, the step is found by bisection.
     """
-    if not trace.digests or digest(worlds[-1]) == trace.digests[len(worlds) - 1]:
+    if not trace.digests or digest(states[-1]) == trace.digests[len(states) - 1]:
         return None
-    alike, differs = -1, len(worlds) - 1
-    while differs - alike > 1:
-        middle = (alike + differs) // 2
-        if digest(worlds[middle]) == trace.digests[middle]:
-            alike = middle
+    same, differs = -1, len(states) - 1
+    while differs - same > 1:
+        middle = (same + differs) // 2
+        if digest(states[middle]) == trace.digests[middle]:
+            same = middle
         else:
             differs = middle
     return differs
 
 
 class _Facts:
-    """Lines of text, each told once and known by its number."""
+    """A table of distinct text lines, each referenced by its index."""
 
     def __init__(self, relevance: Relevance) -> None:
         self._relevance = relevance
@@ -132,7 +132,7 @@ class _Facts:
         self.rows: list[list[Any]] = []
 
     def number(self, fact: Fact) -> int:
-        """The number of the line; a new one for a line not met before."""
+        """Return the fact's index, adding the fact if it is new."""
         number = self._numbers.get(fact)
         if number is None:
             number = self._numbers[fact] = len(self.rows)
@@ -145,17 +145,18 @@ class _Facts:
 
 
 LAST_ROUNDS = 3
-"""So many rounds before a bound was hit are told step by step."""
+"""The number of rounds shown step by step before a liveness bound was reached."""
 
 SMALL_MAX = 40
-"""So many small steps of one action are told one by one."""
+"""Maximum number of substeps of one compound action that are listed individually."""
 
 
 @frozen
 class _Phase:
-    """Steps of one piece of the story: the trace's own, or some fair rounds after it.
+    """The part of a counterexample that a step is in: the trace, or the fair rounds after it.
 
-    ``name``: ``trace``, ``calm`` or ``cycle``. ``where``: in words, for a step of it.
+    - ``name``: ``trace``, ``calm`` or ``cycle``.
+    - ``where``: the step's position, as display text.
     """
 
     name: str
@@ -163,7 +164,7 @@ class _Phase:
 
 
 class _Telling:
-    """Collects the steps of one story, lane by lane."""
+    """Collects the steps of one counterexample and their effect on each lane."""
 
     def __init__(self, trace: Trace) -> None:
         self.layer = layer_named(trace.layer)
@@ -185,18 +186,18 @@ class _Telling:
         self.calm: CalmVerdict[Any] | None = None
 
     def length(self) -> str:
-        """How long the story is, in words."""
-        said = counted(self.own_steps, "step")
+        """Describe the length of the counterexample in steps and fair rounds."""
+        text = counted(self.own_steps, "step")
         if self.calm is None:
-            return said
+            return text
         rounds = counted(self.calm.rounds, "fair round")
-        said += f", then {rounds} without faults ({counted(len(self.calm.actions), 'step')})"
+        text += f", then {rounds} without faults ({counted(len(self.calm.actions), 'step')})"
         if self.calm.cycle:
-            said += f"; {these_repeat(self.calm)}"
-        return said
+            text += f"; {these_repeat(self.calm)}"
+        return text
 
     def add(self, moment: Moment | CalmVerdict[Any]) -> None:
-        """The next step, or the calm phase at the end."""
+        """Add the next step, or the final calm phase."""
         self.is_broken = self.is_broken or bool(moment.findings)
         if isinstance(moment, Moment):
             self.worlds.append(
@@ -211,7 +212,9 @@ class _Telling:
             self._calm(moment)
 
     def _calm(self, verdict: CalmVerdict[Any]) -> None:
-        """The fair rounds: in one row, up to those that repeat for ever or the last one."""
+        """Add the fair rounds: the repeating or final ones step by step, earlier ones as one
+        row.
+        """
         self.calm = verdict
         shown = verdict.cycle or LAST_ROUNDS
         first = max(verdict.rounds - shown, 0) if verdict.findings else verdict.rounds
@@ -221,9 +224,9 @@ class _Telling:
             world = self.world
             for action in verdict.actions[:before]:
                 world = self.layer.step(world, action).world
-            say = f"the faults end: {counted(first, 'fair round')}, {counted(before, 'step')}"
+            summary = f"the faults end: {counted(first, 'fair round')}, {counted(before, 'step')}"
             where = "fair round 1" if first == 1 else f"fair rounds 1 to {first}"
-            self._row(_Phase("calm", where), say, "calm", world)
+            self._row(_Phase("calm", where), summary, "calm", world)
             self.flights.follow(len(self.steps), world, None)
         for number in range(first, len(ends) - 1):
             name = "cycle" if verdict.cycle else "calm"
@@ -242,7 +245,7 @@ class _Telling:
         *,
         broken: bool,
     ) -> None:
-        """One action, with the small steps that it stands for."""
+        """Add one action and the substeps that it expands to."""
         is_plain = len(small) == 1 and small[0][0] == action
         moved = self.scene.arrow(self.world, action) if is_plain else None
         number = len(self.steps) + 1
@@ -254,8 +257,8 @@ class _Telling:
         for each, transition in small:
             if is_short:
                 seen.append(["small", self.scene.told(world, each)])
-            said = filter(None, map(self.scene.said, transition.observed))
-            seen.extend(["seen", words] for words in said)
+            sentences = filter(None, map(self.scene.said, transition.observed))
+            seen.extend(["seen", sentence] for sentence in sentences)
             self.flights.follow(number, transition.world, self.scene.arrow(world, each))
             world = transition.world
         if not is_plain:
@@ -290,28 +293,28 @@ class _Telling:
         )
 
     def _changed(self, cards: tuple[Card, ...]) -> dict[str, Any]:
-        """What the lanes that changed show now, by the number of the lane."""
-        now: dict[str, Any] = {}
-        left = dict(self.shown)
+        """Return the new content of each lane that changed, keyed by lane index."""
+        changed: dict[str, Any] = {}
+        removed = dict(self.shown)
         for card in cards:
             number = self.lanes.setdefault(card.lane, len(self.lanes))
             if not card.drawn:
                 self.hidden.add(card.lane)
-            before = left.pop(card.lane, None)
+            before = removed.pop(card.lane, None)
             if before is not None and _worth_drawing(before) != _worth_drawing(card):
                 self.busy.add(card.lane)
             if before != card:
                 facts = [self.facts.number(fact) for fact in card.facts]
-                now[str(number)] = [card.standing.value, facts]
+                changed[str(number)] = [card.standing.value, facts]
                 self.shown[card.lane] = card
-        for lane in left:
+        for lane in removed:
             self.busy.add(lane)
-            now[str(self.lanes[lane])] = ["", []]
+            changed[str(self.lanes[lane])] = ["", []]
             del self.shown[lane]
-        return now
+        return changed
 
     def data(self) -> dict[str, Any]:
-        """Lanes, lines, steps and messages."""
+        """Return the lanes, facts, steps and messages."""
         lanes = list(self.lanes)
         links = {end for each in self.flights for end in (each.arrow.source, each.arrow.target)}
         named = {lane.identity for lane in lanes if self._is_named(lane)}
@@ -342,7 +345,7 @@ class _Telling:
         return self.relevance.of_lane(lane) or any(map(self.relevance.of_fact, facts))
 
     def _flights(self) -> Iterator[list[Any]]:
-        """[from, to, message, word, sent, ended, fate] of each; lanes by number."""
+        """Yield [from, to, message, word, sent, ended, fate] per message, with lanes as indexes."""
         numbers = {lane.identity: number for lane, number in self.lanes.items()}
         for flight in self.flights:
             if {flight.arrow.source, flight.arrow.target} <= numbers.keys():
@@ -350,14 +353,14 @@ class _Telling:
 
 
 def _together(seen: Sequence[list[str]]) -> Iterator[list[str]]:
-    """Equal lines that follow each other as one: of many objects there are many events."""
-    for (kind, words), alike in groupby(seen):
-        times = len(list(alike))
-        yield [kind, words if times == 1 else f"{words} ({times} times)"]
+    """Collapse consecutive identical lines into one with a count."""
+    for (kind, text), run in groupby(seen):
+        times = len(list(run))
+        yield [kind, text if times == 1 else f"{text} ({times} times)"]
 
 
 def _worth_drawing(card: Card) -> tuple[Any, ...]:
-    """What the chart shows of a card."""
+    """Return the parts of a card that the chart shows."""
     return card.standing, tuple(fact for fact in card.facts if not fact.minor)
 
 

@@ -1,4 +1,4 @@
-"""A counterexample and a hunt in words, for the terminal and for pytest."""
+"""Formats counterexamples and hunt results as text, for the terminal and for pytest."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ VERDICTS = {
 
 
 LINE_MAX = 160
-"""Characters of a line of a story; the page has the whole text."""
+"""Maximum length of a step's line, in characters. The HTML page has the full text."""
 
 
 def tell(trace: Trace, *, with_loop: bool = False) -> list[str]:
-    """A counterexample as a numbered story: one line a step, then what broke and the evidence.
+    """Format a counterexample as numbered steps, followed by the violation and its evidence.
 
-    ``with_loop``: of a livelock, also the steps of the layer's rounds that repeat.
+    With ``with_loop``, a livelock also lists the steps of the fair rounds that repeat.
     """
     lines = []
     width = len(str(len(trace.actions)))
@@ -42,10 +42,12 @@ def tell(trace: Trace, *, with_loop: bool = False) -> list[str]:
     with put_back(defect_of(trace)):
         for moment in story(trace):
             if isinstance(moment, Moment):
-                words = scene.told(moment.before, moment.action)
-                lines.append(shortened(f"  {moment.number:>{width}}. {words}"))
-                said = filter(None, map(scene.said, moment.transition.observed))
-                lines.extend(shortened(f"  {'':>{width}}  > {each}") for each in told_once(said))
+                description = scene.told(moment.before, moment.action)
+                lines.append(shortened(f"  {moment.number:>{width}}. {description}"))
+                observations = filter(None, map(scene.said, moment.transition.observed))
+                lines.extend(
+                    shortened(f"  {'':>{width}}  > {each}") for each in told_once(observations)
+                )
             else:
                 lines.append(f"  then the faults end: {calm_words(moment)}")
                 lines.extend(loop_lines(moment) if with_loop or trace.loop else ())
@@ -55,54 +57,56 @@ def tell(trace: Trace, *, with_loop: bool = False) -> list[str]:
 
 
 def told_once(lines: Iterable[str]) -> Iterator[str]:
-    """Equal lines that follow each other as one: of many objects there are many events."""
-    for line, alike in groupby(lines):
-        times = len(list(alike))
+    """Collapse consecutive identical lines into one with a count."""
+    for line, run in groupby(lines):
+        times = len(list(run))
         yield line if times == 1 else f"{line} ({times:,} times)"
 
 
 def calm_words(verdict: CalmVerdict[Any]) -> str:
-    """``32 fair rounds (213 steps), the last 2 repeat for ever``."""
+    """Describe the calm phase: ``32 fair rounds (213 steps), the last 2 repeat for ever``."""
     rounds = counted(verdict.rounds, "fair round")
-    said = f"{rounds} ({counted(len(verdict.actions), 'step')})"
-    return f"{said}, {these_repeat(verdict)}" if verdict.findings and verdict.cycle else said
+    text = f"{rounds} ({counted(len(verdict.actions), 'step')})"
+    return f"{text}, {these_repeat(verdict)}" if verdict.findings and verdict.cycle else text
 
 
 def loop_lines(verdict: CalmVerdict[Any]) -> list[str]:
-    """The steps that repeat for ever, if any do."""
+    """Return lines for the steps that repeat forever, if there are any."""
     loop = verdict.actions[(0, *verdict.round_ends)[-verdict.cycle - 1] :]
     return [f"    again and again: {each}" for each in told_once(a.sentence() for a in loop)]
 
 
 def these_repeat(verdict: CalmVerdict[Any]) -> str:
-    """``the last one repeats for ever``, or ``seems to`` where that is not proved."""
-    one = verdict.cycle == 1
-    last = "the last one" if one else f"the last {verdict.cycle}"
+    """Describe the cycle: ``the last one repeats for ever``, or ``seems to`` if it is not
+    proven.
+    """
+    is_single = verdict.cycle == 1
+    last = "the last one" if is_single else f"the last {verdict.cycle}"
     if verdict.certain:
-        return f"{last} {'repeats' if one else 'repeat'} for ever"
-    return f"{last} {'seems' if one else 'seem'} to repeat for ever"
+        return f"{last} {'repeats' if is_single else 'repeat'} for ever"
+    return f"{last} {'seems' if is_single else 'seem'} to repeat for ever"
 
 
 def shortened(line: str) -> str:
-    """The line, cut where it is longer than a terminal shows on two of its own."""
+    """Truncate a line to ``LINE_MAX`` characters, about two terminal rows."""
     return line if len(line) <= LINE_MAX else f"{line[: LINE_MAX - 1].rstrip()}…"
 
 
 def replay_command(trace: Trace, path: Path) -> str:
-    """What to type to replay a saved trace, from any folder, with the user's own files it needs.
+    """Return the shell command that replays a saved trace from any directory.
 
-    Those files are named by the places from which they have been loaded.
+    It includes the extension files that the trace needs, by the paths from which they were loaded.
     """
     loaded = {extension.given: extension for extension in loaded_extensions()}
-    words = ["wavetank", "replay", str(path.resolve())]
+    argv = ["wavetank", "replay", str(path.resolve())]
     for name, _ in needed_extensions(trace.made_by):
         file = loaded[name].path if name in loaded else None
-        words += ["--with", name if file is None else str(file)]
-    return shlex.join(words)
+        argv += ["--with", name if file is None else str(file)]
+    return shlex.join(argv)
 
 
 def unreached_line(result: HuntResult) -> list[str]:
-    """The situations that no run came to: no failure, but what they hide was not tried."""
+    """Report the coverage targets that no run reached. They are gaps in coverage, not failures."""
     if not result.unreached:
         return []
     names = ", ".join(result.unreached)
@@ -110,7 +114,7 @@ def unreached_line(result: HuntResult) -> list[str]:
 
 
 def unchanged_line(result: HuntResult, most: int = 20) -> list[str]:
-    """The fields of custom resources that no user has changed, ``most`` of them by name."""
+    """Report the custom resource fields that no run edited, naming at most ``most`` of them."""
     if not result.unchanged:
         return []
     more = len(result.unchanged) - most
@@ -119,7 +123,7 @@ def unchanged_line(result: HuntResult, most: int = 20) -> list[str]:
 
 
 def undone_line(result: HuntResult) -> list[str]:
-    """The kinds of action of the user's own that no run has had: they may never be possible."""
+    """Report the user-defined action types that no run took; they may never be enabled."""
     added = added_rules(result.layer).items()
     undone = [f"{name} ({place})" for name, place in added if not result.kinds.get(name)]
     if not undone:
@@ -128,7 +132,7 @@ def undone_line(result: HuntResult) -> list[str]:
 
 
 def shortening_lines(result: HuntResult) -> list[str]:
-    """Which counterexamples are not as short as they could be, and what to do about it."""
+    """Report the counterexamples that were not fully shrunk, and how to continue shrinking."""
     why = "interrupted" if result.interrupted else "the time was up"
     return [
         f"{name}: not as short as it can be, {why} while shrinking; "
@@ -138,15 +142,15 @@ def shortening_lines(result: HuntResult) -> list[str]:
 
 
 def summary_line(result: HuntResult, saved: Sequence[Any]) -> str:
-    """One line with the figures of a hunt."""
-    of = f" of {', '.join(result.manifests)}" if result.manifests else ""
-    what = f"{result.layer}{of}" + (f" with {result.defect}" if result.defect else ", clean")
+    """Return a one-line summary of a hunt with its statistics."""
+    source = f" of {', '.join(result.manifests)}" if result.manifests else ""
+    subject = f"{result.layer}{source}" + (f" with {result.defect}" if result.defect else ", clean")
     found = counted(len(result.traces), "counterexample") if result.traces else "no violation found"
     if result.is_missed:
         found = f"{result.defect} was not found"
-    cut = ", interrupted" if result.interrupted else ""
+    suffix = ", interrupted" if result.interrupted else ""
     return (
-        f"{what}: {found} in {counted(result.episodes, 'run')}, {counted(result.steps, 'step')}, "
+        f"{subject}: {found} in {counted(result.episodes, 'run')}, {counted(result.steps, 'step')}, "
         f"{result.seconds:.1f} s ({result.steps_a_second:,.0f} steps/s), seed {result.seed}, "
-        f"{len(saved)} saved{cut}"
+        f"{len(saved)} saved{suffix}"
     )

@@ -1,7 +1,7 @@
-"""A recorded session once more, with its clients: the same goes wrong, and they are compared.
+"""Loads a recorded session to rerun it with the same faults, and compares the clients' requests.
 
-Rules of this file: a trace has what went wrong among what it was made by, as JSON. The actions
-alone decide the states, as in any trace; that list is for clients.
+The injected faults are stored as JSON in the trace's ``made_by``. As in any trace, the actions
+alone determine the states; the fault list is needed only to rerun clients.
 """
 
 from __future__ import annotations
@@ -22,15 +22,16 @@ from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import read_trace
 
 WORLDS = {"served": "kube", "served-full": "full"}
-"""The worlds of ``serving``, by the layers of their sessions."""
+"""The ``world`` argument of ``serving``, by the model name in a session's trace."""
 
 
 @frozen
 class Before:
-    """A session as it was recorded.
+    """A recorded session.
 
-    ``config`` and ``world``: its cluster, as for ``serving``. ``oddities``: what went wrong.
-    ``requests``: what its clients have sent.
+    - ``config``, ``world``: its cluster, as arguments for ``serving``.
+    - ``oddities``: the faults that were injected.
+    - ``requests``: the requests that its clients sent.
     """
 
     config: KubeConfig
@@ -40,43 +41,43 @@ class Before:
 
 
 def read_session(path: Path) -> Before:
-    """A recorded session. Raises ``BadInput`` for a trace that is none."""
+    """Read a recorded session. Raises ``BadInput`` if the trace is not one."""
     trace = read_trace(path)
     world = WORLDS.get(trace.layer)
     if world is None:
         raise BadInput(f"{path}: a trace of the layer {trace.layer}; expected a recorded session")
     config = trace.config.kube if world == "full" else trace.config
     try:
-        told: Any = json_value(trace.made_by.get("faults", "[]"))
-        oddities = tuple(Oddity(**each) for each in told)
+        faults: Any = json_value(trace.made_by.get("faults", "[]"))
+        oddities = tuple(Oddity(**each) for each in faults)
     except (TypeError, ValueError):
         raise BadInput(f"{path}: made_by.faults: expected a list of what went wrong") from None
     return Before(config, world, oddities, requests_of(trace.actions))
 
 
 def requests_of(actions: Iterable[Action]) -> tuple[Call, ...]:
-    """What clients have sent."""
+    """Return the client requests among ``actions``."""
     return tuple(each for each in actions if isinstance(each, Call))
 
 
 def parting(before: Sequence[Call], now: Sequence[Call]) -> str:
-    """The first request of a client's that is not the same, "" if there is none."""
-    for number, (one, two) in enumerate(zip_longest(before, now), start=1):
-        if _sent(one) != _sent(two):
-            said = [f"{each.method} {each.path}" if each else "nothing" for each in (one, two)]
-            if said[0] == said[1]:
-                return f"at request {number}, {said[0]}, it sends another body"
-            return f"at request {number} it sends {said[1]}, there it was {said[0]}"
+    """Describe the first request of one client that differs between two runs, or return ""."""
+    for number, (old, new) in enumerate(zip_longest(before, now), start=1):
+        if _sent(old) != _sent(new):
+            labels = [f"{each.method} {each.path}" if each else "nothing" for each in (old, new)]
+            if labels[0] == labels[1]:
+                return f"at request {number}, {labels[0]}, it sends another body"
+            return f"at request {number} it sends {labels[1]}, there it was {labels[0]}"
     return ""
 
 
 def partings(before: Sequence[Call], now: Sequence[Call]) -> Iterator[str]:
-    """The same for each of the clients, whose requests may come before or after each other's."""
+    """Yield the first divergence of each client, ignoring how different clients interleave."""
     for client in dict.fromkeys(each.client for each in (*before, *now)):
         sides = ([each for each in calls if each.client == client] for calls in (before, now))
-        found = parting(*sides)
-        if found:
-            yield f"{client} is not deterministic: {found}"
+        divergence = parting(*sides)
+        if divergence:
+            yield f"{client} is not deterministic: {divergence}"
 
 
 def _sent(call: Call | None) -> tuple[str, ...]:

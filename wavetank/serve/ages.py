@@ -1,4 +1,4 @@
-"""How long ago something was, in the few characters that kubectl prints.
+"""Formats ages and durations as kubectl prints them.
 
 Models ``duration.HumanDuration`` (apimachinery/pkg/util/duration/duration.go).
 """
@@ -13,14 +13,14 @@ _MINUTE, _HOUR, _DAY, _YEAR = 60, 3600, 86400, 365 * 86400
 
 
 def _two(seconds: int, large: tuple[int, str], small: tuple[int, str]) -> str:
-    """``2d3h``; ``2d`` when nothing is left."""
+    """Format a duration in two units (``2d3h``), omitting the smaller if it is zero (``2d``)."""
     count, rest = divmod(seconds, large[0])
     more = rest // small[0]
     return f"{count}{large[1]}" + (f"{more}{small[1]}" if more else "")
 
 
 def duration(seconds: int) -> str:
-    """``5s``, ``3m20s``, ``47m``, ``5h10m``, ``2d3h``, ``30d``."""
+    """Format a duration: ``5s``, ``3m20s``, ``47m``, ``5h10m``, ``2d3h``, ``30d``."""
     if seconds < -1:
         return "<invalid>"
     if seconds < 2 * _MINUTE:
@@ -43,6 +43,8 @@ def duration(seconds: int) -> str:
 
 
 def age(said: Any, now: int) -> str:
-    """How long ago a time of the API is (``2026-11-28T13:00:00Z``), ``<unknown>`` for none."""
+    """Format the age of an API timestamp (``2026-11-28T13:00:00Z``), or ``<unknown>`` if
+    missing.
+    """
     then = parse_time(said) if isinstance(said, str) else None
     return "<unknown>" if then is None else duration(now - then)

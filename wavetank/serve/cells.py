@@ -1,7 +1,7 @@
-"""The cells of ``kubectl get``: how each thing is told in a few characters.
+"""Cell formatters for the tables that ``kubectl get`` prints.
 
-Models the ``print...`` functions of pkg/printers/internalversion/printers.go. Rules of this file: a
-cell is a function of the object's JSON data and of the server's clock, in seconds.
+Models the ``print...`` functions of pkg/printers/internalversion/printers.go. A cell is a function
+of the object's JSON data and the server's clock, in seconds.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ NONE, UNSET = "<none>", "<unset>"
 
 @frozen
 class Column:
-    """A column: its ``name``, how a ``cell`` is told, and whether it is ``wide`` (``-o wide``)."""
+    """A table column: its ``name``, its ``cell`` formatter, and whether it needs ``-o wide``."""
 
     name: str
     cell: Cell
@@ -32,7 +32,9 @@ class Column:
 
 
 def at(data: Any, path: str, otherwise: Any = None) -> Any:
-    """What stands at ``spec.replicas``; ``otherwise`` when nothing does."""
+    """Return the value at a dotted path such as ``spec.replicas``, or ``otherwise`` if it is
+    unset.
+    """
     for key in path.split("."):
         data = data.get(key) if isinstance(data, Mapping) else None
     return otherwise if data is None else data
@@ -51,7 +53,7 @@ AGE = Column("Age", lambda data, now: age(at(data, "metadata.creationTimestamp")
 
 
 def selector(said: Any) -> str:
-    """A selector as one would write it: ``app=web,tier in (a,b)``."""
+    """Format a label selector: ``app=web,tier in (a,b)``."""
     if not said:
         return NONE
     if "matchLabels" not in said and "matchExpressions" not in said:
@@ -71,7 +73,7 @@ def selector(said: Any) -> str:
 
 
 def containers(path: str, *, selected_by: str = "") -> tuple[Column, ...]:
-    """Containers, images, and by what the pods are selected, as ``-o wide`` shows them."""
+    """Return the Containers, Images and (with ``selected_by``) Selector columns of ``-o wide``."""
 
     def each(field: str) -> Cell:
         return lambda data, now: ",".join(
@@ -148,12 +150,12 @@ def job_duration(data: Data, now: int) -> str:
 
 
 def length(path: str) -> Cell:
-    """How many things stand at the paths, which are separated by a blank."""
+    """Return a cell that counts the items at one or more space-separated paths."""
     return lambda data, now: sum(len(at(data, each, ())) for each in path.split())
 
 
 def joined(path: str, inner: str = "") -> Cell:
-    """What stands in a list, with commas in between; ``inner``: of each item."""
+    """Return a cell that joins a list with commas. ``inner`` selects a field of each item."""
 
     def cell(data: Data, now: int) -> str:
         found = [at(each, inner, "") if inner else each for each in at(data, path, ())]
@@ -198,7 +200,9 @@ def claim(data: Data, now: int) -> str:
 
 
 def quota(of: str) -> Cell:
-    """``cpu: 1/2``: used and hard, of limits or of all else."""
+    """Return a cell with used/hard amounts (``cpu: 1/2``), for limits or for all other
+    resources.
+    """
 
     def cell(data: Data, now: int) -> str:
         used = at(data, "status.used", {})
@@ -223,22 +227,26 @@ def involved(data: Data, now: int) -> str:
 
 
 def targets(data: Data, now: int) -> str:
-    """What an autoscaler has read, and what it aims at: ``cpu: 43%/80%``."""
-    words = []
-    read = at(data, "status.currentMetrics", ())
-    for place, metric in enumerate(at(data, "spec.metrics", ())):
+    """Format an autoscaler's current and target metrics: ``cpu: 43%/80%``."""
+    parts = []
+    current_metrics = at(data, "status.currentMetrics", ())
+    for index, metric in enumerate(at(data, "spec.metrics", ())):
         kind = metric["type"][:1].lower() + metric["type"][1:]
         source = metric.get(kind) or {}
-        current = at(read[place], f"{kind}.current", {}) if place < len(read) else {}
+        current = (
+            at(current_metrics[index], f"{kind}.current", {})
+            if index < len(current_metrics)
+            else {}
+        )
         goal, unit = source.get("target") or {}, ""
         for key in ("averageUtilization", "averageValue", "value"):
             if goal.get(key) is not None:
                 unit = "%" if key == "averageUtilization" else ""
                 seen = "<unknown>" if current.get(key) is None else f"{current[key]}{unit}"
                 name = f"{source['name']}: " if "name" in source else ""
-                words.append(f"{name}{seen}/{goal[key]}{unit}")
+                parts.append(f"{name}{seen}/{goal[key]}{unit}")
                 break
-    return ", ".join(words) or NONE
+    return ", ".join(parts) or NONE
 
 
 def subjects(kind: str) -> Column:

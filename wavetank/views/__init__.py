@@ -1,4 +1,4 @@
-"""How worlds look: the scene of each world, from which terminal and page are written."""
+"""View definitions: each model's :class:`Scene`, used for terminal and HTML reports."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from wavetank.worlds import world_named
 
 
 def scene_of(name: str) -> Scene:
-    """The scene of the world of this name; a plain one for a world that brings none."""
+    """Return the scene of the named model, or the default scene if it defines none."""
     scene = world_named(name).scene
     if isinstance(scene, Scene):
         return scene
@@ -23,7 +23,7 @@ def scene_of(name: str) -> Scene:
 
 
 def plain_cards(world: Any) -> tuple[Card, ...]:
-    """One lane with the fields of the world."""
+    """Return a single card that lists the fields of the state."""
     lane = Lane("world", "world")
     if not attrs.has(type(world)):
         return (Card(lane, (Fact("state", str(world)),)),)
@@ -35,4 +35,4 @@ def plain_cards(world: Any) -> tuple[Card, ...]:
 
 
 PLAIN = Scene(plain_cards)
-"""The scene of a world that brings none."""
+"""The default scene, for a model that defines none."""

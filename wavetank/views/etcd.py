@@ -1,4 +1,4 @@
-"""How the ``etcd`` layer looks: a lane for each member with its store, one for each client."""
+"""View of the ``etcd`` model: one lane per member, with its store, and one per client."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ from wavetank.views.raft import raft_said as etcd_said
 from wavetank.views.scene import Arrow, Card, Fact, Lane, Scene
 
 KEYS_MAX = 60
-"""Characters of keys and values that the chart has room for."""
+"""Maximum number of characters of keys and values that fit in the chart."""
 
 
 def client_lane(name: str) -> Lane:
-    """The lane of a client."""
+    """Return the lane for a client."""
     return Lane(f"client/{name}", name)
 
 
 def etcd_cards(world: EtcdWorld) -> tuple[Card, ...]:
-    """The clients, then the group's lanes with each server's store."""
+    """Return the client cards, then the Raft cards extended with each member's store."""
     clients = tuple(_client(world, name) for name in world.clients)
     servers = {member_lane(number): number for number in world.group.members}
     return (
@@ -95,7 +95,7 @@ def _response(response: Progress | Cancelled | tuple[Event, ...]) -> str:
 
 
 def etcd_arrow(world: EtcdWorld, action: Action) -> Arrow | None:
-    """The request, watch response or Raft message that the action moves."""
+    """Return the arrow for the request, watch response or Raft message that the action carries."""
     if isinstance(action, Ask | OpenWatch):
         words = action.kind().replace("_", " ")
         if isinstance(action, AskKey):
@@ -110,12 +110,12 @@ def etcd_arrow(world: EtcdWorld, action: Action) -> Arrow | None:
 
 
 def etcd_in_flight(world: EtcdWorld) -> Iterable[Arrow]:
-    """Every Raft message on its way."""
+    """Return an arrow for each Raft message in flight."""
     return raft_in_flight(world.group)
 
 
 def etcd_actors(action: Action) -> tuple[str, ...]:
-    """The client that asks, the member that is asked or acts."""
+    """Return the lane IDs of the client and the member involved in the action."""
     client = getattr(action, "client", None)
     asking = (client_lane(client).identity,) if isinstance(client, str) else ()
     return (*asking, *raft_actors(action))

@@ -1,4 +1,4 @@
-"""How the ``full`` layer looks: the control plane's lanes, then those of etcd below it."""
+"""View of the ``full`` model: the control plane's lanes, followed by etcd's."""
 
 from __future__ import annotations
 
@@ -26,29 +26,29 @@ from wavetank.views.scene import Arrow, Card, Scene
 
 
 def full_cards(world: FullWorld) -> tuple[Card, ...]:
-    """The control plane above, the members of etcd below; etcd's clients are processes above."""
+    """Return the control plane's cards, then etcd's. etcd's clients appear only in the former."""
     clients = {client_lane(name) for name in world.etcd.clients}
     below = (card for card in etcd_cards(world.etcd) if card.lane not in clients)
     return (*kube_cards(world.plane), *below)
 
 
 def full_arrow(world: FullWorld, action: Action) -> Arrow | None:
-    """What the action moves, in the layer that it belongs to."""
+    """Return the action's arrow from the control plane view or the etcd view."""
     return kube_arrow(world.plane, action) or etcd_arrow(world.etcd, action)
 
 
 def full_in_flight(world: FullWorld) -> Iterable[Arrow]:
-    """The messages between the members."""
+    """Return an arrow for each Raft message in flight between etcd members."""
     return raft_in_flight(world.etcd.group)
 
 
 def full_actors(action: Action) -> tuple[str, ...]:
-    """Whoever acts, above or below."""
+    """Return the IDs of the control plane or etcd lanes involved in the action."""
     return kube_actors(action) or etcd_actors(action)
 
 
 def full_said(observation: Observation) -> str:
-    """What is seen above; of etcd what is asked of it and what it answers."""
+    """Describe a control plane observation, or an etcd request or response. Hide etcd internals."""
     if isinstance(observation, Promised | Committed | Applied | Executed):
         return ""
     if isinstance(observation, Invoked):
@@ -60,7 +60,7 @@ def full_said(observation: Observation) -> str:
 
 
 def asked(request: Request) -> str:
-    """``writes Pod default/web-1 (create)``."""
+    """Describe an etcd request: ``writes Pod default/web-1 (create)``."""
     if not isinstance(request, Txn):
         return _operation(request, ())
     absent = {c.key for c in request.compares if c.target.endswith("_revision") and not c.value}

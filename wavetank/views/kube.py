@@ -1,4 +1,4 @@
-"""How the ``kube`` layer looks: lanes for the API server, each process, each node, the users."""
+"""View of the ``kube`` model: lanes for users, stored objects, API servers, processes and nodes."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from wavetank.views.objects import object_fact
 from wavetank.views.scene import Arrow, Card, Fact, Fate, Lane, Scene, Standing
 
 OBJECTS = Lane("objects", "API objects")
-"""What is stored, whichever API server one asks."""
+"""The lane for the stored objects, independent of any API server's cache."""
 
 USERS = Lane("users", "users", ("user", KUBECTL))
 
 
 def kube_cards(plane: ControlPlane) -> tuple[Card, ...]:
-    """Users first, then what is stored, the API servers, the controllers, the nodes."""
+    """Return cards for the users, stored objects, API servers, controllers and nodes, in order."""
     processes = [plane.processes[name] for name in plane.names if not _is_kubelet(name)]
     users = [_process_card(plane, each) for each in processes if each.name == KUBECTL]
     others = [_process_card(plane, each) for each in processes if each.name != KUBECTL]
@@ -36,14 +36,16 @@ def kube_cards(plane: ControlPlane) -> tuple[Card, ...]:
 
 
 def server_lane(name: str) -> Lane:
-    """The lane of an API server."""
+    """Return the lane for an API server."""
     return Lane(f"apiserver/{name}", f"API server {name}", (name,))
 
 
 def _server_card(plane: ControlPlane, name: str) -> Card:
-    """How far an API server has followed what is stored, and who is connected to it."""
+    """Return an API server's card: its watch cache revision and its connected clients."""
     lane, cache = server_lane(name), plane.servers[name].cache
-    clients = Fact.listing("serves", (who for who, by in plane.connections.items() if by == name))
+    clients = Fact.listing(
+        "serves", (client for client, server in plane.connections.items() if server == name)
+    )
     if cache is None:
         return Card(lane, (Fact("process", "down"), clients), Standing.DOWN)
     behind = f", etcd is at {plane.store.revision}" if plane.is_behind(name) else ""
@@ -52,7 +54,7 @@ def _server_card(plane: ControlPlane, name: str) -> Card:
 
 
 def process_lane(process: ProcessName) -> Lane:
-    """The lane of a process; a kubelet's is its node's."""
+    """Return the lane for a process. A kubelet uses its node's lane."""
     if process == KUBECTL:
         return USERS
     if _is_kubelet(process):
@@ -61,7 +63,7 @@ def process_lane(process: ProcessName) -> Lane:
 
 
 def node_lane(name: str) -> Lane:
-    """The lane of a node with its kubelet."""
+    """Return the lane for a node and its kubelet."""
     return Lane(f"node/{name}", f"node {name}", (name, KUBELET + name))
 
 
@@ -73,7 +75,7 @@ def _is_kubelet(name: str) -> bool:
 
 
 def kube_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
-    """Events travel from the API server to processes, writes the other way."""
+    """Return the arrow for a watch event, request or response that the action carries."""
     if isinstance(action, Receive | Relist | BreakWatch):
         name, stream = process_and_stream(action.informer)
         return _event(plane, action, name, stream)
@@ -93,7 +95,7 @@ def kube_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
 
 
 def _asked(plane: ControlPlane, process: ProcessName) -> str:
-    """The lane of the API server that a process is connected to."""
+    """Return the lane ID of the API server that a process is connected to."""
     return server_lane(plane.connections[process]).identity
 
 
@@ -182,7 +184,7 @@ def _node_card(plane: ControlPlane, name: str) -> Card:
 
 
 def kube_actors(action: Action) -> tuple[str, ...]:
-    """The process that acts, the node to which something happens, or the users."""
+    """Return the lane ID of the process, API server or node involved in the action."""
     process = getattr(action, "process", None)
     if isinstance(process, str):
         return (process_lane(ProcessName(process)).identity,)
@@ -197,7 +199,7 @@ def kube_actors(action: Action) -> tuple[str, ...]:
 
 
 def kube_said(observation: Observation) -> str:
-    """What is looked at, asked for and refused; that all went well is seen by what came of it."""
+    """Describe an observation. Hide successful responses, notifications and routine reconciles."""
     match observation:
         case OfElection(seen):
             return kube_said(seen)

@@ -1,4 +1,4 @@
-"""How the ``network`` layer looks: as ``kube``, with clients, and where nodes send requests."""
+"""View of the ``network`` model: the ``kube`` view plus external clients and kube-proxy rules."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ OUTSIDE = Lane("clients", "clients outside", ("client",))
 
 
 def network_cards(plane: ControlPlane) -> tuple[Card, ...]:
-    """The cards of ``kube``; where a node sends requests stands on its own."""
+    """Return the ``kube`` cards, with each node's forwarding rules added to its card."""
     cards = []
     nodes = {node_lane(name).identity: name for name in plane.nodes}
     for card in KUBE.cards(plane):
@@ -52,7 +52,9 @@ def _ends(chain: Chain) -> str:
 
 
 def network_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
-    """Requests travel from clients to the node, or the controller, that sends them on."""
+    """Return the arrow from an external client to a node or the ingress controller, or
+    ``kube``'s.
+    """
     if isinstance(action, AskFromOutside):
         return Arrow(OUTSIDE.identity, node_lane(action.node).identity, action.to, "request")
     if isinstance(action, Browse):
@@ -62,7 +64,7 @@ def network_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
 
 
 def network_actors(action: Action) -> tuple[str, ...]:
-    """The clients outside, the node whose client asks, or who acts in ``kube``."""
+    """Return the lane ID of the external clients or a kube-proxy's node, else as in ``kube``."""
     if isinstance(action, AskFromOutside | Browse):
         return (OUTSIDE.identity,)
     process = getattr(action, "process", "") or getattr(action, "informer", "")
@@ -72,7 +74,9 @@ def network_actors(action: Action) -> tuple[str, ...]:
 
 
 def network_said(observation: Observation) -> str:
-    """As in ``kube``; what a name stands for is seen by where the request goes."""
+    """Describe an observation as ``kube`` does, hiding DNS lookups: the request shows the
+    result.
+    """
     return "" if isinstance(observation, Resolved) else KUBE.said(observation)
 
 

@@ -1,4 +1,4 @@
-"""API objects in one line each: what matters of them, in a person's words."""
+"""One-line summaries of API objects."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from wavetank.views.scene import Fact
 
 
 def object_name(obj: Any) -> str:
-    """``Pod default/web-1``."""
+    """Return the object's kind and key: ``Pod default/web-1``."""
     return f"{obj.kind} {key_of(obj)}"
 
 
 def brief_name(obj: Any) -> str:
-    """``Pod web-1``; with its namespace only where that is not ``default``."""
+    """Return the object's kind and key without the ``default`` namespace: ``Pod web-1``."""
     return object_name(obj).replace(" default/", " ", 1)
 
 
 def object_fact(obj: Any) -> Fact:
-    """The object as one line of a card."""
+    """Return the object's summary as one line of a card."""
     words = [word for word in _words(obj) if word]
     if obj.metadata.deletion_timestamp is not None:
         words.append(f"deleting at {obj.metadata.deletion_timestamp} s")

@@ -1,4 +1,4 @@
-"""How the ``raft`` layer looks: a lane for each member, and the network."""
+"""View of the ``raft`` model: one lane per member, and one for the network."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ NETWORK = Lane("network", "network")
 
 
 def member_lane(number: int) -> Lane:
-    """The lane of a member."""
+    """Return the lane for a member."""
     return Lane(f"member/{number}", f"member {number}")
 
 
 def raft_cards(group: RaftGroup) -> tuple[Card, ...]:
-    """What each member knows and has on disk, and what is in flight."""
+    """Return a card for each member, and one for the messages in flight."""
     members = tuple(member_card(number, member) for number, member in group.members.items())
     flying = tuple(
         Fact(f"{source} to {target}", " | ".join(message.sentence() for message in queue))
@@ -35,7 +35,7 @@ def raft_cards(group: RaftGroup) -> tuple[Card, ...]:
 
 
 def member_card(number: int, member: Member) -> Card:
-    """What one member has in memory and on disk."""
+    """Return a member's card, showing its volatile and persistent state."""
     lane = member_lane(number)
     written, synced = member.disk.written, member.disk.synced
     log = Fact("log", entries=tuple(_log(written.log)))
@@ -69,7 +69,9 @@ def _role(node: Node) -> str:
 
 
 def _log(log: Log) -> Iterator[str]:
-    """``..3``, compacted up to 3, then term and data, or change, of each entry."""
+    """Yield ``..3`` for a log compacted to index 3, then each entry's term and data or conf
+    change.
+    """
     if log.compacted:
         yield f"..{log.compacted}"
     for entry in log.entries:
@@ -87,7 +89,7 @@ def _unsynced(written: Stable, synced: Stable) -> list[str]:
 
 
 def raft_arrow(group: RaftGroup, action: Action) -> Arrow | None:
-    """The message that the action moves, loses or doubles."""
+    """Return the arrow for the message that the action delivers, drops or duplicates."""
     if not isinstance(action, Deliver | Reorder | Drop | Duplicate):
         return None
     queue = group.network.waiting(action.source, action.target)
@@ -99,7 +101,7 @@ def raft_arrow(group: RaftGroup, action: Action) -> Arrow | None:
 
 
 def raft_in_flight(group: RaftGroup) -> Iterator[Arrow]:
-    """Every message on its way, the oldest of a link first."""
+    """Yield an arrow for each message in flight, oldest first on each link."""
     for (source, target), _, message in group.network.in_flight():
         yield _arrow(source, target, message, Fate.FLYING)
 
@@ -116,17 +118,17 @@ def _arrow(source: int, target: int, message: Message, fate: Fate) -> Arrow:
 
 
 def raft_actors(action: Action) -> tuple[str, ...]:
-    """The member that acts, or both ends of a link."""
+    """Return the lane IDs of the acting member, or of both ends of a link."""
     numbers = (getattr(action, name, None) for name in ("member", "server", "source", "target"))
     return tuple(member_lane(n).identity for n in numbers if isinstance(n, int))
 
 
 def raft_said(observation: Observation) -> str:
-    """All that is seen of a step but inputs and promises, which only invariants read."""
+    """Describe an observation. Hide ``Promised`` and ``Handled``, which only invariants use."""
     return "" if isinstance(observation, Promised | Handled) else observation.sentence()
 
 
 LEGEND = "entries: 2/5 x has term 2, index 5, data x; 2/5 - is an empty one"
-"""How entries are written, in messages and in evidence."""
+"""Explains the notation for log entries in messages and evidence."""
 
 SCENE = Scene(raft_cards, raft_arrow, raft_in_flight, raft_actors, raft_said, LEGEND)

@@ -1,10 +1,10 @@
-"""What a world looks like, as values: lanes, facts, cards, arrows.
+"""Value types for displaying a model's state: lanes, facts, cards and arrows.
 
-A *lane* is whatever has a life of its own in a world (a member, a client, a process, a node); a
-*card* is what a lane shows at one moment, line by line; an *arrow* is something that moves from
-lane to lane. Terminal and page are written from these; nobody reads a text back.
+A *lane* is an independent participant, such as a member, client, process or node. A *card* is a
+lane's state at one moment, as a list of *facts*. An *arrow* is a message between two lanes.
+Terminal and HTML reports are generated from these values; their text is never parsed.
 
-Rules of this file: it knows no layer. Each world brings its :class:`Scene`.
+This module is independent of any model. Each model supplies its own :class:`Scene`.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from wavetank.model.world import Action, Observation
 
 
 class Standing(Enum):
-    """How a lane is drawn: as it is, thick because it leads, or dotted because it is down."""
+    """A lane's drawing style: normal, thick for a leader, or dotted when it is down."""
 
     PLAIN = ""
     LEADS = "leads"
@@ -27,7 +27,7 @@ class Standing(Enum):
 
 
 class Fate(Enum):
-    """What has become of a message."""
+    """The delivery status of a message."""
 
     FLYING = "in flight"
     DELIVERED = "delivered"
@@ -37,10 +37,11 @@ class Fate(Enum):
 
 @frozen
 class Lane:
-    """Something with a life of its own.
+    """An independent participant in a model, drawn as one column.
 
-    ``identity``: unique in a world and the same in all its states (``member/1``). ``title``: what
-    a person calls it. ``names``: further words that sentences use for it.
+    - ``identity``: an ID that is unique in the model and stable across states (``member/1``).
+    - ``title``: the display name.
+    - ``names``: other names that messages and evidence use for it.
     """
 
     identity: str
@@ -52,11 +53,14 @@ class Lane:
 class Fact:
     """One line of a card.
 
-    ``label``: unique in its card. ``text``: the whole text. ``entries``: what is drawn as a row of
-    boxes before the text, such as the entries of a log. ``about``: the object that the line is
-    about, as sentences name it. ``brief_label`` and ``brief``: the same where there is little
-    room; empty: label and text. ``minor``: book-keeping, of which the chart shows nothing.
-    ``listed``: the names of which the text is a list, if it is one: the page cuts a long one short.
+    - ``label``: the line's label, unique within its card.
+    - ``text``: the full text.
+    - ``entries``: items drawn as a row of boxes before the text, such as log entries.
+    - ``about``: the object that the line describes, named as in messages and evidence.
+    - ``brief_label``, ``brief``: short forms for narrow spaces. If empty, ``label`` and ``text``
+      are used.
+    - ``minor``: whether the line is bookkeeping that the chart omits.
+    - ``listed``: if the text is a list, its items, so that the page can shorten a long one.
     """
 
     label: str
@@ -70,13 +74,13 @@ class Fact:
 
     @classmethod
     def listing(cls, label: str, names: Iterable[str]) -> Fact:
-        """A line that lists names, however many there are."""
+        """Return a fact that lists any number of names."""
         listed = tuple(names)
         return cls(label, ", ".join(listed), listed=listed)
 
     @property
     def words(self) -> str:
-        """All of it in one line of text."""
+        """The entries and the text, as one line."""
         if self.entries is None:
             return self.text
         return " ".join(word for word in (f"[{' '.join(self.entries)}]", self.text) if word)
@@ -84,9 +88,10 @@ class Fact:
 
 @frozen
 class Card:
-    """What a lane shows at one moment.
+    """A lane's state at one moment.
 
-    ``drawn``: False for what the chart shows otherwise, such as a network as its arrows.
+    ``drawn`` is False for a lane that the chart shows another way, such as a network drawn as
+    arrows.
     """
 
     lane: Lane
@@ -97,11 +102,13 @@ class Card:
 
 @frozen
 class Arrow:
-    """Something that moves from one lane to another.
+    """A message from one lane to another.
 
-    ``source`` and ``target``: identities of lanes. ``message``: what moves, whole; ``word``: its
-    kind, which stands at the arrow. ``is_news``: whether a sentence about the step leaves out
-    what the message says.
+    - ``source``, ``target``: lane IDs.
+    - ``message``: the full text of the message.
+    - ``word``: the message type, used as the arrow's label.
+    - ``fate``: the delivery status.
+    - ``is_news``: whether the step's description omits the message's content.
     """
 
     source: str
@@ -114,7 +121,9 @@ class Arrow:
 
 @frozen
 class Change:
-    """A line of a lane that is not what it was; None: there was, or is, no such line."""
+    """A changed line of a lane. ``was`` is None for an added line, and ``now`` for a removed
+    one.
+    """
 
     lane: Lane
     label: str
@@ -122,41 +131,41 @@ class Change:
     now: Fact | None
 
     def sentence(self) -> str:
-        """``member 1 term: 1 -> 2``; ``-`` for a line that is not there."""
+        """Describe the change as ``member 1 term: 1 -> 2``, with ``-`` for a missing line."""
         was, now = ("-" if fact is None else fact.words for fact in (self.was, self.now))
         return f"{self.lane.title} {self.label}: {was} -> {now}"
 
 
 def no_arrow(_world: Any, _action: Action) -> Arrow | None:
-    """For worlds in which nothing moves between lanes."""
+    """Return None. The default for models without messages between lanes."""
     return None
 
 
 def none_in_flight(_world: Any) -> Iterable[Arrow]:
-    """For worlds in which whatever is sent has arrived."""
+    """Return no arrows. The default for models in which messages arrive immediately."""
     return ()
 
 
 def nobody(_action: Action) -> tuple[str, ...]:
-    """For worlds whose actions belong to no lane."""
+    """Return no lanes. The default for models whose actions belong to no lane."""
     return ()
 
 
 def as_it_says(observation: Observation) -> str:
-    """The observation's own sentence."""
+    """Return the observation's own description."""
     return observation.sentence()
 
 
 @frozen
 class Scene:
-    """How the worlds of one layer look.
+    """The definition of how a model's states and actions are displayed.
 
-    ``cards``: of a world, in the order they are drawn; a lane that comes and goes may be left
-    out of some worlds. ``arrow``: what an action moves in a world. ``in_flight``: the arrows of
-    all that is on its way, the oldest of a link first. ``actors``: identities of the lanes that
-    an action is done by, or done to. ``said``: an observation as a sentence of a story, empty
-    when a story is better off without it. ``legend``: how to read the texts, for those who see
-    them for the first time.
+    - ``cards``: returns a state's cards in drawing order. A lane may be absent from some states.
+    - ``arrow``: returns the message that an action carries in a state, if any.
+    - ``in_flight``: returns arrows for all messages in flight, oldest first on each link.
+    - ``actors``: returns the IDs of the lanes that perform an action or are affected by it.
+    - ``said``: describes an observation in a counterexample, or returns "" to omit it.
+    - ``legend``: explains the notation to new readers.
     """
 
     cards: Callable[[Any], tuple[Card, ...]]
@@ -167,14 +176,14 @@ class Scene:
     legend: str = ""
 
     def told(self, world: Any, action: Action) -> str:
-        """The action's sentence, with the message that it moves in the given world."""
+        """Describe an action, including the message that it carries in the given state."""
         moved = self.arrow(world, action)
         told = action.sentence()
         return told if moved is None or not moved.is_news else f"{told}: {moved.message}"
 
 
 def changes(before: Iterable[Card], after: Iterable[Card]) -> Iterator[Change]:
-    """Every line that differs, in the order of the cards after; then what is gone."""
+    """Yield each line that differs, in the order of ``after``, then the removed lines."""
     was = {(card.lane, fact.label): fact for card in before for fact in card.facts}
     for card in after:
         for fact in card.facts:

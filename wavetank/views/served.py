@@ -1,4 +1,4 @@
-"""How the ``served`` layer looks: as ``kube``, with a lane for the clients from outside."""
+"""View of the ``served`` model: the ``kube`` view plus a lane for external clients."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ OUTSIDE = process_lane(CLIENTS).identity
 
 
 OF_CLIENTS = (Bookmark, Call, Deliver, HangUp)
-"""What clients from outside do, and what happens to them."""
+"""The action types that involve external clients."""
 
 
 def served_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
-    """Requests travel to the API server, the events of watches from it."""
+    """Return the arrow for a client's request or a watch delivery, else as in ``kube``."""
     connected_to = plane.connections[CLIENTS]
     if isinstance(action, Call):
         server = server_lane(action.server or connected_to).identity
@@ -33,7 +33,7 @@ def served_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
 
 
 def served_actors(action: Action) -> tuple[str, ...]:
-    """The clients, or who acts in ``kube``."""
+    """Return the external clients' lane ID for a client action, else as in ``kube``."""
     return (OUTSIDE,) if isinstance(action, OF_CLIENTS) else KUBE.actors(action)
 
 

@@ -1,4 +1,4 @@
-"""How the ``served-full`` layer looks: as ``full``, with a lane for the clients from outside."""
+"""View of the ``served-full`` model: the ``full`` view plus a lane for external clients."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from wavetank.views.served import OF_CLIENTS, served_actors, served_arrow
 
 
 def served_full_arrow(world: FullWorld, action: Action) -> Arrow | None:
-    """What clients send and receive, or what moves in ``full``."""
+    """Return the arrow for a client's request or a watch delivery, else as in ``full``."""
     of_clients = isinstance(action, OF_CLIENTS)
     return served_arrow(world.plane, action) if of_clients else FULL.arrow(world, action)
 
 
 def served_full_actors(action: Action) -> tuple[str, ...]:
-    """The clients, or who acts in ``full``."""
+    """Return the external clients' lane ID for a client action, else as in ``full``."""
     return served_actors(action) if isinstance(action, OF_CLIENTS) else FULL.actors(action)
 
 
