@@ -1,5 +1,5 @@
 "use strict";
-// The chart: a row for each step, a column for each lane. Only what is near the window is drawn.
+// Sequence chart: one row per step, one column per lane. Only rows near the viewport are drawn.
 
 const ROW = 64, HEAD = 46, AROUND = 24;
 const chart = byId("chart");
@@ -9,7 +9,7 @@ const rows = new Map();  // step -> its element
 let columns = [], canvas = make("svg"), drawnFrom = -1, drawnTo = -1;
 chart.append(grid);
 
-// A lane with much to say is wider; together they fill the window, or it scrolls.
+// Lanes with more text are wider. The lanes fill the viewport, or scroll if they do not fit.
 const weights = lanes.map(({ number, busy }) => {
   const sizes = busy.slice(0, 200).flatMap((step) => changesOf(step, number)).filter(({ fact }) => !fact[MINOR])
     .map(({ fact }) => Math.min(38, fact[BRIEF_LABEL].length + fact[BRIEF].length));
@@ -52,7 +52,7 @@ function clear() {
   drawnFrom = drawnTo = -1;
 }
 
-// Rows near the window, and the arrows between them.
+// Draw the rows near the viewport and the arrows between them.
 function draw(everything) {
   const first = Math.max(0, Math.floor(chart.scrollTop / ROW) - AROUND);
   const end = Math.min(shown.steps.length, Math.ceil((chart.scrollTop + chart.clientHeight) / ROW) + AROUND);
@@ -86,7 +86,7 @@ function rowOf(step) {
   return row;
 }
 
-// What a step changed in a lane: what the evidence is about first, book-keeping not at all.
+// Show a step's changes to a lane: facts named in the evidence first, minor facts omitted.
 function pill(step, lane) {
   const changes = changesOf(step, lane).filter(({ fact }) => !fact[MINOR]).sort((a, b) => b.fact[NAMED] - a.fact[NAMED]);
   if (!changes.length) return null;
@@ -128,7 +128,7 @@ function drawArrows(from, to) {
   mark();
 }
 
-// How far a lane's box at a step reaches from its line.
+// Return how far a lane's box at a step extends from the lane's line.
 function reach(step, number) {
   const row = rows.get(step);
   const box = row && row.children[1 + number].firstElementChild;
@@ -157,14 +157,14 @@ function arrow(flight, from, to, y) {
   return shape;
 }
 
-// The arrows of the step that is shown stand out.
+// Highlight the arrows of the current step.
 function mark() {
   for (const line of canvas.querySelectorAll(".flight")) {
     line.classList.toggle("now", current > 0 && (Number(line.dataset.sent) === current || Number(line.dataset.ended) === current));
   }
 }
 
-// Says how many lanes are out of sight on either side.
+// Show how many lanes are scrolled out of view on each side.
 function sideways() {
   const say = head.firstElementChild.offsetWidth;
   const seen = [chart.scrollLeft, chart.scrollLeft + chart.clientWidth - say];

@@ -1,6 +1,6 @@
 "use strict";
-// The trace as the page knows it: what each lane shows at each step, and what changed.
-// Everything shown is text from the data; nothing is parsed as HTML.
+// Trace data for the page: each lane's state at each step, and the changes between steps.
+// All data is inserted as text and never parsed as HTML.
 
 const data = JSON.parse(document.getElementById("data").textContent);
 const byId = (id) => document.getElementById(id);
@@ -22,7 +22,7 @@ const [LABEL, TEXT, ENTRIES, BRIEF_LABEL, BRIEF, MINOR, NAMED] = [0, 1, 2, 3, 4,
 const NOTHING = ["", []];
 const lanes = data.lanes.map(([title, named], number) => ({ title, named, number, busy: [] }));
 
-// states[step][lane] = [standing, [numbers of facts]]; a lane that did not change is shared.
+// states[step][lane] = [standing, [fact indexes]]. Unchanged lanes are shared between steps.
 const states = [lanes.map((lane) => data.start[lane.number] || NOTHING)];
 for (const { now } of data.steps) {
   const next = states[states.length - 1].slice();
@@ -33,7 +33,8 @@ data.steps.forEach((step, at) => { for (const lane of Object.keys(step.now)) lan
 
 const whole = (fact) => (fact[ENTRIES] ? `[${fact[ENTRIES].join(" ")}] ${fact[TEXT]}`.trim() : fact[TEXT]);
 
-// [{label, was, now, fact}] of every line of a lane that the step changed; was, now: facts or undefined.
+// Return {label, was, now, fact} for each line of a lane that the step changed.
+// was and now are facts, or undefined.
 function changesOf(step, lane) {
   if (!step || !(lane in data.steps[step - 1].now)) return [];
   const was = new Map(states[step - 1][lane][1].map((id) => [data.facts[id][LABEL], id]));
@@ -47,7 +48,7 @@ function changesOf(step, lane) {
   return found;
 }
 
-// Which steps and lanes are shown: all, or those that were asked for.
+// The visible steps and lanes: all of them, or those that match the filters.
 const shown = {
   lanes: new Set(data.drawn), lane: null, words: "", steps: [], place: [],
   order() { return data.order.filter((lane) => this.lanes.has(lane)); },
@@ -57,7 +58,7 @@ const shown = {
     if (this.lane !== null && !(this.lane in told.now) && !flightsOf(step).some((f) => f.source === this.lane || f.target === this.lane)) return false;
     return !this.words || `${step} ${told.say} ${told.moved || ""} ${told.seen.map(([, words]) => words).join(" ")}`.toLowerCase().includes(this.words);
   },
-  // place[step]: its row, or that of the last step before it that is shown.
+  // place[step] is the step's row or, if it is hidden, the row of the previous visible step.
   refresh() {
     this.steps = [];
     this.place = [];

@@ -1,5 +1,5 @@
 "use strict";
-// Going from step to step, searching, and the panel that shows the state.
+// Step navigation, search and the state panel.
 
 let current = last;
 
@@ -28,7 +28,7 @@ function go(wanted, quiet) {
   if (!quiet) history.replaceState(null, "", `#step=${step}`);
 }
 
-// Scrolls sideways when none of the lanes that changed is in sight.
+// Scroll horizontally if none of the changed lanes is visible.
 function follow(row) {
   const say = row.firstElementChild.offsetWidth;
   const changed = [...row.querySelectorAll(".pill")].map((pill) => pill.parentElement);
@@ -39,7 +39,7 @@ function follow(row) {
   chart.scrollLeft = left < chart.scrollLeft ? left : right - chart.clientWidth;
 }
 
-// What is asked for has changed: other steps, or other lanes.
+// Redraw after a step or lane filter has changed.
 function ask() {
   shown.refresh();
   layOut();
@@ -118,7 +118,7 @@ function line(fact, change) {
     make("th", { title: fact[LABEL] }, fact[LABEL]), make("td", {}, was, ...now));
 }
 
-// Entries as a row of boxes, new ones marked.
+// Render entries as a row of boxes, highlighting new ones.
 function boxes(fact, was) {
   if (!fact[ENTRIES]) return [];
   if (!fact[ENTRIES].length) return ["empty "];

@@ -132,7 +132,7 @@ def undone_line(result: HuntResult) -> list[str]:
 
 
 def shortening_lines(result: HuntResult) -> list[str]:
-    """Report the counterexamples that were not fully shrunk, and how to continue shrinking."""
+    """Report the counterexamples that were not fully shrunk, and how to continue."""
     why = "interrupted" if result.interrupted else "the time was up"
     return [
         f"{name}: not as short as it can be, {why} while shrinking; "

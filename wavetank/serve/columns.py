@@ -1,8 +1,7 @@
-"""The columns of ``kubectl get``, by kind.
+"""The columns that ``kubectl get`` prints for each kind.
 
-Models ``AddHandlers`` (pkg/printers/internalversion/printers.go). Rules of this file: a table.
-Kinds that are not in it have a name and an age; a custom kind has the columns that its definition
-says.
+Models ``AddHandlers`` (pkg/printers/internalversion/printers.go). A kind that is not in the table
+gets Name and Age. A custom kind gets the printer columns from its CRD.
 """
 
 from __future__ import annotations
@@ -54,7 +53,7 @@ _REPLICAS = Column(
 
 
 _ROLE = Column("Role", lambda data, now: f"{at(data, 'roleRef.kind')}/{at(data, 'roleRef.name')}")
-"""The role that a binding gives."""
+"""The role that a binding grants."""
 
 
 _SUBJECTS = tuple(map(subjects, ("User", "Group", "ServiceAccount")))
@@ -311,21 +310,21 @@ OTHERWISE = (NAME, AGE)
 
 
 def columns_of(kind: str, defined: Iterable[Data] = ()) -> tuple[Column, ...]:
-    """The columns of a kind; ``defined``: what the definition of a custom one asks for."""
+    """Return a kind's columns. ``defined`` is a CRD's ``additionalPrinterColumns``."""
     own = tuple(_defined(each) for each in defined)
     return (NAME, *own) if own else COLUMNS.get(kind, OTHERWISE)
 
 
-def _defined(said: Data) -> Column:
-    """A column of ``additionalPrinterColumns``."""
-    path, kind = str(said.get("jsonPath", "")), str(said.get("type", "string"))
+def _defined(entry: Data) -> Column:
+    """Build a column from one ``additionalPrinterColumns`` entry."""
+    path, kind = str(entry.get("jsonPath", "")), str(entry.get("type", "string"))
 
     def cell(data: Data, now: int) -> Any:
-        found = first_at(data, path)
+        value = first_at(data, path)
         if kind == "date":
-            return age(found, now)
-        return found if kind != "string" or found is None else str(found)
+            return age(value, now)
+        return value if kind != "string" or value is None else str(value)
 
     return Column(
-        str(said.get("name", "")), cell, bool(said.get("priority")), kind, said.get("format", "")
+        str(entry.get("name", "")), cell, bool(entry.get("priority")), kind, entry.get("format", "")
     )

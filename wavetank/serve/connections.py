@@ -1,8 +1,8 @@
-"""One client's connection: requests come in, each is answered before the next is looked at.
+"""One HTTP client connection. Each request is answered before the next is processed.
 
-Rules of this file: it moves bytes and bounds them, and decides nothing about the API. Whoever reads
-slowly is told nothing more until that is read; whoever sends nonsense, too much or too slowly gets
-a Status, and the connection ends.
+This module transfers bytes and enforces limits; it has no API logic. A slow reader is sent nothing
+more until it catches up. A client whose request is malformed, too large or too slow gets a Status,
+and the connection is closed.
 """
 
 from __future__ import annotations
@@ -16,40 +16,40 @@ from wavetank.serve.handler import Answer, Incoming, Stream, refuse
 from wavetank.serve.wire import Refused, Requests, begun, chunk, written
 
 SLOW_S = 20.0
-"""Seconds in which a request that has begun has to be there."""
+"""Seconds within which a request must be complete once it has started."""
 IDLE_S = 300.0
-"""Seconds that a connection may wait for its next request, or for its client to read."""
+"""Seconds that a connection may wait for the next request, or for the client to read."""
 FINISH_S = 1.0
-"""Seconds that somebody who was refused has to stop sending."""
+"""Seconds that a rejected client has to stop sending."""
 
 
 class Server(Protocol):
-    """Who answers."""
+    """The callbacks through which a connection reaches the server."""
 
     def joined(self, connection: Connection) -> Answer | None:
-        """Somebody has connected; the refusal, if there are too many."""
+        """Register a new connection. Return an error response if there are too many."""
 
     def answer(self, request: Incoming) -> Answer | Stream:
-        """What comes of a request."""
+        """Handle a request and return a response or a watch stream."""
 
     def follow_up(self, request: Incoming) -> None:
-        """The client has its answer; what follows from the request comes now."""
+        """Run the work that follows from a request, after the response."""
 
     def watches(self, connection: Connection, stream: Stream) -> None:
-        """A watch is open on this connection."""
+        """Register a watch that was opened on this connection."""
 
     def reads_again(self) -> None:
-        """Somebody who watches can be told more."""
+        """Resume event delivery after a slow watch client has caught up."""
 
     def left(self, connection: Connection) -> None:
-        """The connection has ended."""
+        """Unregister a closed connection."""
 
 
 class Connection(asyncio.Protocol):
-    """The server's end of it.
+    """The server's end of a client connection.
 
-    ``stream``: the watch that it has become, None while there are requests. ``is_held``: its client
-    has not read yet what it was sent.
+    - ``stream``: the watch that the connection carries, or None while it serves ordinary requests.
+    - ``is_held``: whether writing is paused because the client has not read earlier data.
     """
 
     def __init__(self, server: Server) -> None:
@@ -63,7 +63,7 @@ class Connection(asyncio.Protocol):
     # -- Called by the event loop -----------------------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Somebody has connected."""
+        """Register with the server, and reject the client if the server is full."""
         assert isinstance(transport, asyncio.Transport)
         self._transport = transport
         refusal = self._server.joined(self)
@@ -71,7 +71,7 @@ class Connection(asyncio.Protocol):
             self.refuse(refusal)
 
     def data_received(self, data: bytes) -> None:
-        """Bytes of the client's; one that watches, or was refused, has nothing more to say."""
+        """Process bytes from the client. Ignore them during a watch or after a rejection."""
         if self.stream is not None or self._is_refused:
             return
         if not self._requests.is_begun:
@@ -80,7 +80,7 @@ class Connection(asyncio.Protocol):
         self._go_on()
 
     def eof_received(self) -> bool:
-        """The client sends nothing more; it may wait for an answer, but no watch is left open."""
+        """Handle a half-close: pending requests are still answered, but a watch is closed."""
         self._has_ended = True
         if self.stream is not None or self._is_refused:
             return False
@@ -89,13 +89,13 @@ class Connection(asyncio.Protocol):
         return True
 
     def pause_writing(self) -> None:
-        """The client does not read."""
+        """Apply backpressure: the client is not reading."""
         self.is_held, self._since = True, monotonic()
         if not self._has_ended:
             self._transport.pause_reading()
 
     def resume_writing(self) -> None:
-        """It has read."""
+        """Continue with requests or watch events now that the client has caught up."""
         self.is_held, self._since = False, monotonic()
         if not self._has_ended:
             self._transport.resume_reading()
@@ -105,14 +105,14 @@ class Connection(asyncio.Protocol):
             self._server.reads_again()
 
     def connection_lost(self, error: Exception | None) -> None:
-        """It is over."""
+        """Unregister from the server."""
         self._is_refused = True
         self._server.left(self)
 
     # -- Requests ---------------------------------------------------------------------------------
 
     def _go_on(self) -> None:
-        """Answer the next request, if it is there; others have their turn before the one after."""
+        """Answer the next request if it is complete. Other connections run before the one after."""
         if self.is_held or self._waits or self._is_refused or self._transport.is_closing():
             return
         try:
@@ -145,7 +145,7 @@ class Connection(asyncio.Protocol):
         self._server.follow_up(request)
 
     def _say(self, request: Incoming, answer: Answer, keeps: bool) -> None:
-        """The client hears the answer; then it is the next request's turn."""
+        """Write a response, then schedule the next request or close the connection."""
         self._waits = False
         if self._transport.is_closing():
             return
@@ -157,7 +157,7 @@ class Connection(asyncio.Protocol):
             asyncio.get_running_loop().call_soon(self._go_on)
 
     def refuse(self, answer: Answer) -> None:
-        """The last answer; the client has a while to stop sending, for until then it hears none."""
+        """Send a final error. Linger, since a client that is still sending cannot read it yet."""
         self._transport.write(written(answer, keeps=False))
         self._is_refused, self._since = True, monotonic()
         if self._has_ended:
@@ -168,33 +168,33 @@ class Connection(asyncio.Protocol):
     # -- Watches ----------------------------------------------------------------------------------
 
     def tell(self, content: bytes) -> None:
-        """Events of the watch."""
+        """Write encoded watch events."""
         self._transport.write(chunk(content, is_chunked=self._requests.is_chunked))
 
     def finish(self) -> None:
-        """The watch is over."""
+        """End the watch response and close the connection."""
         if not self._transport.is_closing():
             self.tell(b"")
             self._transport.close()
 
     def close(self) -> None:
-        """The server has ended."""
+        """Close the connection at server shutdown."""
         self._transport.close()
 
     # -- Time -------------------------------------------------------------------------------------
 
     def look(self, now: float) -> None:
-        """End what takes too long."""
-        passed = now - self._since
+        """Close the connection if one of its timeouts has expired."""
+        elapsed = now - self._since
         if self._is_refused:
-            self._end_after(FINISH_S, passed, self._transport.abort)
+            self._end_after(FINISH_S, elapsed, self._transport.abort)
         elif self.is_held:
-            self._end_after(IDLE_S, passed, self._transport.abort)
+            self._end_after(IDLE_S, elapsed, self._transport.abort)
         elif self.stream is None and self._requests.is_begun:
             slow = refuse(408, "the request came too slowly", "Timeout")
-            self._end_after(SLOW_S, passed, lambda: self.refuse(slow))
+            self._end_after(SLOW_S, elapsed, lambda: self.refuse(slow))
         elif self.stream is None:
-            self._end_after(IDLE_S, passed, self._transport.close)
+            self._end_after(IDLE_S, elapsed, self._transport.close)
 
     def _end_after(self, seconds: float, passed: float, end: Callable[[], None]) -> None:
         if passed > seconds:

@@ -1,9 +1,8 @@
-"""What the server says of the kinds that it has: ``/api``, ``/apis`` and what is below them.
+"""API discovery: the documents at ``/api``, ``/apis`` and the paths below them.
 
-Models ``apiserver/pkg/endpoints/discovery``, one document a group and version, and aggregated.
-Rules of this file: all comes from the rows of the kinds; a custom kind is there as soon as its
-definition is. What is asked about oneself (may I do this? who am I?) is answered without the store:
-everybody may do everything.
+Models ``apiserver/pkg/endpoints/discovery``, both per group version and aggregated. Everything is
+derived from the table of kinds; a custom kind appears as soon as its CRD exists. Access and
+identity reviews are answered without storage, and every request is allowed.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from wavetank.model.api.kinds import defined_kinds
 from wavetank.model.api.rows import ROWS, Kind
 
 BINDINGS = "bindings"
-"""Where older schedulers post which node a pod has; it is no kind of object."""
+"""The resource to which older schedulers post pod bindings. It is not a stored kind."""
 
 VERBS = ("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch")
 IN_ALL = (
@@ -33,7 +32,7 @@ IN_ALL = (
     "cronjobs",
     "horizontalpodautoscalers",
 )
-"""What ``kubectl get all`` shows."""
+"""The resources that ``kubectl get all`` lists."""
 
 _SUBRESOURCES: Mapping[str, tuple[str, str, str, tuple[str, ...]]] = {
     "scale": ("autoscaling", "v1", "Scale", ("get", "patch", "update")),
@@ -41,14 +40,15 @@ _SUBRESOURCES: Mapping[str, tuple[str, str, str, tuple[str, ...]]] = {
     "eviction": ("policy", "v1", "Eviction", ("create",)),
     "finalize": ("", "v1", "Namespace", ("update",)),
 }
-"""Group, version and kind of what is written there, and the verbs; a status is its object's."""
+"""Group, version, kind and verbs of each subresource. ``status`` uses its parent's kind."""
 
 
 @frozen
 class Asked:
-    """A question about oneself, which is no object: it is posted and answered.
+    """A review resource such as SelfSubjectAccessReview: posted and answered, but never stored.
 
-    ``group``, ``version``, ``plural``, ``kind``; ``status``: what the answer adds.
+    ``group``, ``version``, ``plural`` and ``kind`` identify it. ``status`` is the fixed status that
+    the response carries.
     """
 
     group: str
@@ -59,7 +59,7 @@ class Asked:
 
     @property
     def api_version(self) -> str:
-        """``authorization.k8s.io/v1``."""
+        """The group and version, such as ``authorization.k8s.io/v1``."""
         return f"{self.group}/{self.version}"
 
 
@@ -86,7 +86,7 @@ QUESTIONS = (
 
 
 def rows_with(definitions: Iterable[CustomResourceDefinition]) -> tuple[Kind, ...]:
-    """The built-in kinds and those that are defined there, each in every version that is served."""
+    """Return the built-in kinds and those that ``definitions`` add, in every served version."""
     custom = (row for each in definitions for _, row in defined_kinds(each))
     others = (row.in_version(version) for row in ROWS for version in row.served)
     return (*ROWS, *others, *custom)
@@ -97,7 +97,7 @@ def _resource(group: str, version: str, kind: str) -> dict[str, str]:
 
 
 def _verbs(row: Kind) -> list[str]:
-    """What can be done with its objects; namespaces are deleted one by one."""
+    """Return a kind's verbs. Namespaces do not support deletecollection."""
     return [verb for verb in VERBS if row.kind != "Namespace" or verb != "deletecollection"]
 
 
@@ -110,71 +110,77 @@ def _short(row: Kind) -> dict[str, list[str]]:
 
 
 def _below(row: Kind) -> Iterator[tuple[str, str, str, str, tuple[str, ...]]]:
-    """Name, group, version, kind and verbs of each subresource."""
+    """Yield the name, group, version, kind and verbs of each subresource."""
     for name in row.subresources:
         own = (row.group, row.version, row.kind, ("get", "patch", "update"))
         yield (name, *_SUBRESOURCES.get(name, own))
 
 
 def resources(rows: Iterable[Kind], api_version: str) -> dict[str, Any] | None:
-    """The document of one group and version (``/apis/apps/v1``), None when nothing is there."""
-    found: list[dict[str, Any]] = []
+    """Return the APIResourceList for a group version (``/apis/apps/v1``), or None if it is
+    empty.
+    """
+    entries: list[dict[str, Any]] = []
     for row in rows:
         if row.api_version != api_version:
             continue
         scope = {"namespaced": row.namespaced}
-        found.append(
+        entries.append(
             {"name": row.plural, "singularName": row.singular, **scope, "kind": row.kind}
             | {"verbs": _verbs(row), **_short(row), **_categories(row)}
         )
         for name, group, version, kind, verbs in _below(row):
-            said = {"name": f"{row.plural}/{name}", "singularName": "", **scope, "kind": kind}
+            entry = {"name": f"{row.plural}/{name}", "singularName": "", **scope, "kind": kind}
             if (group, version) != (row.group, row.version):
-                said |= {"group": group, "version": version}
-            found.append(said | {"verbs": list(verbs)})
-    for asked in QUESTIONS:
-        if asked.api_version == api_version:
-            said = {"name": asked.plural, "singularName": asked.kind.lower(), "namespaced": False}
-            found.append(said | {"kind": asked.kind, "verbs": ["create"]})
+                entry |= {"group": group, "version": version}
+            entries.append(entry | {"verbs": list(verbs)})
+    for review in QUESTIONS:
+        if review.api_version == api_version:
+            entry = {
+                "name": review.plural,
+                "singularName": review.kind.lower(),
+                "namespaced": False,
+            }
+            entries.append(entry | {"kind": review.kind, "verbs": ["create"]})
     if api_version == "v1":
-        found.append(
+        entries.append(
             {"name": BINDINGS, "singularName": "binding", "namespaced": True, "kind": "Binding"}
             | {"verbs": ["create"]}
         )
-    if not found:
+    if not entries:
         return None
     head = {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": api_version}
-    return head | {"resources": found}
+    return head | {"resources": entries}
 
 
 def _groups(rows: Iterable[Kind]) -> dict[str, list[str]]:
-    """The versions of each group but the core one, in order of the rows."""
-    found: dict[str, list[str]] = {}
+    """Return the versions of each group except the core group, in the order of ``rows``."""
+    versions: dict[str, list[str]] = {}
     served = [(row.group, row.version) for row in rows]
-    for group, version in (*served, *((asked.group, asked.version) for asked in QUESTIONS)):
-        if group and version not in found.setdefault(group, []):
-            found[group].append(version)
-    return found
+    for group, version in (*served, *((review.group, review.version) for review in QUESTIONS)):
+        if group and version not in versions.setdefault(group, []):
+            versions[group].append(version)
+    return versions
 
 
 def _group(name: str, versions: list[str]) -> dict[str, Any]:
-    said = [{"groupVersion": f"{name}/{each}", "version": each} for each in versions]
-    return {"name": name, "versions": said, "preferredVersion": said[0]}
+    entries = [{"groupVersion": f"{name}/{each}", "version": each} for each in versions]
+    return {"name": name, "versions": entries, "preferredVersion": entries[0]}
 
 
 def core_versions() -> dict[str, Any]:
-    """``/api``."""
+    """Return the APIVersions document for ``/api``."""
     return {"kind": "APIVersions", "versions": ["v1"], "serverAddressByClientCIDRs": []}
 
 
 def groups(rows: Iterable[Kind]) -> dict[str, Any]:
-    """``/apis``."""
+    """Return the APIGroupList document for ``/apis``."""
     found = [_group(name, versions) for name, versions in _groups(rows).items()]
     return {"kind": "APIGroupList", "apiVersion": "v1", "groups": found}
 
 
 def group(rows: Iterable[Kind], name: str) -> dict[str, Any] | None:
-    """``/apis/apps``, None when there is no such group."""
+    """Return the APIGroup document (``/apis/apps``), or None if the group does not exist."""
     versions = _groups(rows).get(name)
     if versions is None:
         return None
@@ -182,7 +188,7 @@ def group(rows: Iterable[Kind], name: str) -> dict[str, Any] | None:
 
 
 def aggregated(rows: tuple[Kind, ...], version: str, *, core: bool) -> dict[str, Any]:
-    """All groups in one document; ``core``: the core group alone, else all but that."""
+    """Return aggregated discovery for the core group if ``core`` is set, else for all others."""
     named = {"": ["v1"]} if core else _groups(rows)
     items = [
         {
@@ -199,15 +205,19 @@ def aggregated(rows: tuple[Kind, ...], version: str, *, core: bool) -> dict[str,
 
 
 def _described(rows: Iterable[Kind], group: str, version: str) -> list[dict[str, Any]]:
-    found = []
+    entries = []
     for row in rows:
         if (row.group, row.version) != (group, version):
             continue
-        below = [
-            {"subresource": name, "responseKind": _resource(of, since, kind), "verbs": list(verbs)}
-            for name, of, since, kind, verbs in _below(row)
+        subresources = [
+            {
+                "subresource": name,
+                "responseKind": _resource(sub_group, sub_version, kind),
+                "verbs": list(verbs),
+            }
+            for name, sub_group, sub_version, kind, verbs in _below(row)
         ]
-        found.append(
+        entries.append(
             {
                 "resource": row.plural,
                 "responseKind": _resource(group, version, row.kind),
@@ -216,11 +226,11 @@ def _described(rows: Iterable[Kind], group: str, version: str) -> list[dict[str,
                 "verbs": _verbs(row),
                 **_short(row),
                 **_categories(row),
-                **({"subresources": below} if below else {}),
+                **({"subresources": subresources} if subresources else {}),
             }
         )
     if (group, version) == ("", "v1"):
-        found.append(
+        entries.append(
             {
                 "resource": BINDINGS,
                 "responseKind": _resource(group, version, "Binding"),
@@ -229,15 +239,15 @@ def _described(rows: Iterable[Kind], group: str, version: str) -> list[dict[str,
                 "verbs": ["create"],
             }
         )
-    for asked in QUESTIONS:
-        if (asked.group, asked.version) == (group, version):
-            found.append(
+    for review in QUESTIONS:
+        if (review.group, review.version) == (group, version):
+            entries.append(
                 {
-                    "resource": asked.plural,
-                    "responseKind": _resource(group, version, asked.kind),
+                    "resource": review.plural,
+                    "responseKind": _resource(group, version, review.kind),
                     "scope": "Cluster",
-                    "singularResource": asked.kind.lower(),
+                    "singularResource": review.kind.lower(),
                     "verbs": ["create"],
                 }
             )
-    return found
+    return entries

@@ -1,7 +1,7 @@
-"""The server: takes connections on 127.0.0.1 for a session, and moves it on at its pace.
+"""HTTP server: accepts connections on 127.0.0.1 for a session and advances its clock.
 
-Rules of this file: one request is handled at a time, whole; after it the cluster works, and every
-open watch gets what is there for it, in the order in which they were opened.
+Requests are handled one at a time, to completion. After each, the controllers run and every open
+watch receives its pending events, in the order in which the watches were opened.
 """
 
 from __future__ import annotations
@@ -24,13 +24,14 @@ from wavetank.serve.session import Session
 HOST = "127.0.0.1"
 CONNECTIONS_MOST = 512
 LOOK_S = 1.0
-"""Seconds between two looks at connections that may have to be ended."""
+"""Seconds between checks for connections that have timed out."""
 
 
 class _Open:
-    """A watch with its ``connection``.
+    """An open watch and its ``connection``.
 
-    ``first``: nothing was told yet; ``marked``: when the client was last told how far it is.
+    - ``first``: whether no event has been sent yet.
+    - ``marked``: the simulated time at which the last event or bookmark was sent.
     """
 
     def __init__(self, connection: Connection, stream: Stream) -> None:
@@ -40,7 +41,7 @@ class _Open:
 
 
 class Door:
-    """The server of a session: time is in modelled seconds there, in real ones here."""
+    """The HTTP server for a session. The session uses simulated seconds, the server real ones."""
 
     def __init__(self, session: Session, pace: Pace, fate: Fate | None = None) -> None:
         self.session, self.pace = session, pace
@@ -57,7 +58,7 @@ class Door:
         self._server: asyncio.Server | None = None
 
     async def start(self, port: int = 0) -> int:
-        """Listen, and say on which port. Raises ``OSError`` when it is taken."""
+        """Start listening and return the port. Raises ``OSError`` if the port is in use."""
         loop = asyncio.get_running_loop()
         self._server = await loop.create_server(partial(Connection, self), HOST, port)
         self._tasks = [loop.create_task(self._keep_time()), loop.create_task(self._look_round())]
@@ -65,7 +66,7 @@ class Door:
         return number
 
     async def stop(self) -> None:
-        """Close everything."""
+        """Close the listener and all connections, and cancel the background tasks."""
         if self._server is not None:
             self._server.close()
         for task in self._tasks:
@@ -77,7 +78,7 @@ class Door:
     # -- Time -------------------------------------------------------------------------------------
 
     def move(self, step: Callable[[], None]) -> None:
-        """Let the cluster make a step, and tell those who watch."""
+        """Run ``step`` on the cluster, then deliver the resulting watch events."""
         before = self.session.plane.store.revision
         if self.faults is not None:
             self.faults.mend()
@@ -95,18 +96,18 @@ class Door:
             await self._at_rate()
         while self.pace.is_quiet:
             await self._asked.wait()
-            while (left := self._last + QUIET_S - monotonic()) > 0:
-                await asyncio.sleep(left)
+            while (remaining := self._last + QUIET_S - monotonic()) > 0:
+                await asyncio.sleep(remaining)
             waits = self.session.waits or (self.faults is not None and self.faults.waits)
-            most = PATIENT_S if waits else STILL_S
-            if self._is_awaited:  # somebody looks whether something has happened
-                self._still, self._is_awaited = min(self._still, most - 1), False
-            if self._still >= most:
+            idle_limit = PATIENT_S if waits else STILL_S
+            if self._is_awaited:  # a client is polling for a change
+                self._still, self._is_awaited = min(self._still, idle_limit - 1), False
+            if self._still >= idle_limit:
                 self._asked.clear()
                 continue
-            then = self.session.now
+            before = self.session.now
             self.move(self.session.until_due)
-            self._still += self.session.now - then
+            self._still += self.session.now - before
             await asyncio.sleep(0)
 
     async def _at_rate(self) -> None:
@@ -121,34 +122,34 @@ class Door:
     # -- Watches ----------------------------------------------------------------------------------
 
     def watches(self, connection: Connection, stream: Stream) -> None:
-        """Hold a watch open until its client has left, its time is up, or it has ended."""
+        """Keep a watch open until the client disconnects, it times out or the model ends it."""
         each = self._open[stream.watch] = _Open(connection, stream)
         if stream.seconds:
             asyncio.get_running_loop().call_later(stream.seconds, self._time_is_up, each)
         self._deliver()
 
     def reads_again(self) -> None:
-        """Somebody who watches can be told more."""
+        """Resume event delivery after a slow watch client has caught up."""
         self._deliver()
 
     def _deliver(self) -> None:
-        """Every open watch gets what is there for it; one whose client does not read waits."""
-        for name, each in tuple(self._open.items()):
-            if each.connection.is_held:
+        """Send pending events to every open watch, skipping clients that are not reading."""
+        for name, watch in tuple(self._open.items()):
+            if watch.connection.is_held:
                 continue
-            how = self._how_told(each)
-            if how is None:
+            fault_type = self._how_told(watch)
+            if fault_type is None:
                 continue
-            events = self.session.deliver(name, twice=how == "doubled")
-            if not events and self.session.now >= each.marked + BOOKMARK_S:
+            events = self.session.deliver(name, twice=fault_type == "doubled")
+            if not events and self.session.now >= watch.marked + BOOKMARK_S:
                 events = self.session.bookmark(name)
             if events:
-                self._tell(each, events)
-            if how == "dropped" or self.session.is_over(name):
-                self._end(each)
+                self._tell(watch, events)
+            if fault_type == "dropped" or self.session.is_over(name):
+                self._end(watch)
 
     def _how_told(self, each: _Open) -> str | None:
-        """What goes wrong with events that are there, "" for nothing; None: they are late."""
+        """Return the fault for a watch's pending events: "" for none, None if they are delayed."""
         name = each.stream.watch
         if self.faults is None or not self.session.has_events(name):
             return ""
@@ -159,7 +160,7 @@ class Door:
         each.first, each.marked = False, self.session.now
 
     def _time_is_up(self, each: _Open) -> None:
-        """The client is told how far it is, if it takes bookmarks, and the watch ends."""
+        """End a watch that has timed out, with a final bookmark if the client accepts them."""
         if self._open.get(each.stream.watch) is each:
             last = self.session.bookmark(each.stream.watch)
             if last:
@@ -167,7 +168,7 @@ class Door:
             self._end(each)
 
     def _end(self, each: _Open) -> None:
-        """The watch is over, and its name is free for another."""
+        """End a watch and release its name."""
         name = each.stream.watch
         if self._open.get(name) is each:
             del self._open[name]
@@ -175,28 +176,28 @@ class Door:
         each.connection.finish()
 
     def end_watches(self) -> None:
-        """Every watch ends, with what it has received."""
+        """End every watch without sending further events."""
         for each in tuple(self._open.values()):
             self._end(each)
 
     # -- Connections ------------------------------------------------------------------------------
 
     def joined(self, connection: Connection) -> Answer | None:
-        """Somebody has connected; the refusal, if there are too many."""
+        """Register a new connection. Return a 429 response if there are too many."""
         self._connections.add(connection)
         if len(self._connections) <= CONNECTIONS_MOST:
             return None
         return refuse(429, "too many connections", "TooManyRequests")
 
     def left(self, connection: Connection) -> None:
-        """A connection has ended, and a watch with it."""
+        """Unregister a closed connection and end its watch."""
         self._connections.discard(connection)
         each = connection.stream and self._open.get(connection.stream.watch)
         if each and each.connection is connection:
             self._end(each)
 
     async def _look_round(self) -> None:
-        """End connections on which nothing comes, or not fast enough."""
+        """Periodically close connections that are idle or too slow."""
         while True:
             await asyncio.sleep(LOOK_S)
             now = monotonic()
@@ -204,18 +205,18 @@ class Door:
                 connection.look(now)
 
     def answer(self, request: Incoming) -> Answer | Stream:
-        """What comes of a request."""
+        """Handle a request. An exception in the model becomes a 500 response."""
         try:
             answer = handle(self.session, request)
         except Exception as error:
-            what = f"the model has failed on this request: {type(error).__name__}: {error}"
-            return refuse(500, what[:500], "InternalError")
+            message = f"the model has failed on this request: {type(error).__name__}: {error}"
+            return refuse(500, message[:500], "InternalError")
         if self.faults is not None and self.faults.late and isinstance(answer, Answer):
             return evolve(answer, late=self.faults.late)
         return answer
 
     def follow_up(self, request: Incoming) -> None:
-        """What follows from a request: controllers work, watchers are told, time may go on."""
+        """After a request, run the controllers, deliver watch events and wake the clock."""
         self._last = monotonic()
         if request.method in ("GET", "HEAD"):
             self._is_awaited = True

@@ -1,10 +1,9 @@
-"""What is out of the ordinary in a run: faults, and things that come late.
+"""Fault schedule: decides which requests, watch events and controller runs fail or are delayed.
 
-Rules of this file: whether something happens to a request, a delivery or a turn follows from the
-seed, from what it is, and from how often that was there before; never from the clock. So a client
-that does the same again meets the same. What has happened is written down, and a run can be given
-such a list instead of a seed: it is shrunk by shortening its list, whatever its clients then do
-otherwise.
+The decision depends on the seed, the identity of the event and how often that event has occurred
+before. It never depends on the clock, so a client that repeats its behaviour meets the same faults.
+Injected faults are recorded, and a run can take such a list instead of a seed. A run is shrunk by
+shortening the list, even if its clients then behave differently.
 """
 
 from __future__ import annotations
@@ -25,10 +24,12 @@ USER = "user"
 
 @frozen
 class Way:
-    """One way in which things go otherwise.
+    """A type of fault.
 
-    ``what``: its name. ``seconds``: values that it can take, the plainest first. ``words``: how a
-    story tells it, with ``{seconds}``. ``is_drawn``: it happens without being asked for by name.
+    - ``what``: its name.
+    - ``words``: its description in reports, with a ``{seconds}`` placeholder.
+    - ``seconds``: its possible durations, simplest first.
+    - ``is_drawn``: whether it is chosen at random, or only when requested by name.
     """
 
     what: str
@@ -38,7 +39,7 @@ class Way:
 
 
 LEADER = Way("leader", "is not answered: etcd loses its leader meanwhile")
-"""Where etcd has one."""
+"""Loss of the etcd leader. Applies only when etcd is replicated."""
 
 _REFUSED = (
     Way("unavailable", "is refused: the API server is unavailable"),
@@ -88,22 +89,24 @@ WAYS: Mapping[str, tuple[Way, ...]] = {
         Way("soon", "does so after {seconds:g} s", (5, 1, 0.05)),
     ),
 }
-"""What can happen to a request, to the events of a watch, to the controllers' turns, to a user."""
+"""The fault types for reads, writes, watch events, controller runs and user operations."""
 
 ONE_IN: Mapping[str, int] = {READS: 16, WRITES: 8, WATCH: 8, CONTROLLERS: 16, USER: 3}
-"""So many things of a sort to one that goes otherwise, on average."""
+"""Fault rate per category: on average, one event in this many gets a fault."""
 
 MOST = 6
-"""Things that go otherwise in one run, at most."""
+"""Maximum number of faults in one run."""
 
 
 @frozen
 class Oddity:
-    """Something went otherwise.
+    """One injected fault.
 
-    ``sort``: a key of :data:`WAYS`. ``where``: what it happened to (``PATCH /apis/...``), ``*`` in
-    it stands for any text; ``number``: the how-manieth of those. ``what``: the name of its way;
-    ``seconds``: how long.
+    - ``sort``: its category, a key of :data:`WAYS`.
+    - ``where``: the event that it hits (``PATCH /apis/...``). ``*`` matches any text.
+    - ``number``: the occurrence of that event, counted from 1.
+    - ``what``: the name of the fault type.
+    - ``seconds``: its duration.
     """
 
     sort: str
@@ -114,12 +117,12 @@ class Oddity:
 
     @property
     def said(self) -> str:
-        """What happened, without saying to what."""
+        """A description of the fault without its target."""
         words = next(way.words for way in WAYS[self.sort] if way.what == self.what)
         return words.format(seconds=self.seconds)
 
     def sentence(self) -> str:
-        """What happened, as one clause."""
+        """Describe the fault and its target in one clause."""
         said = self.said
         which = "" if self.number == 1 else f" (number {self.number})"
         match self.sort:
@@ -145,11 +148,11 @@ FIRST = (
     (WRITES, "conflict"),
     (CONTROLLERS, "late"),
 )
-"""What is tried on its own before anything is drawn, the most telling first."""
+"""Fault types that are tried one at a time before any random run, most revealing first."""
 
 
 def one_by_one(counts: Mapping[tuple[str, str], int]) -> Iterator[Oddity]:
-    """Each thing of a run gone otherwise, alone. ``counts``: how often each was there."""
+    """Yield every single fault that a run could have. ``counts`` holds its event counts."""
     for sort, what in FIRST:
         way = next(way for way in WAYS[sort] if way.what == what)
         for (kind, where), times in counts.items():
@@ -160,12 +163,15 @@ def one_by_one(counts: Mapping[tuple[str, str], int]) -> Iterator[Oddity]:
 
 @define
 class Fate:
-    """What a run has in store.
+    """The fault schedule of one run.
 
-    ``seed``: from which it is drawn; or ``given``: exactly these things and no others. ``struck``:
-    what has happened so far. ``is_over``: from now on all goes well. ``without``: names of ways
-    that are never drawn. ``one_in``: so many things of a sort to one that goes otherwise, on
-    average; ``most``: so many in a run.
+    - ``seed``: the seed from which faults are drawn.
+    - ``given``: if not None, inject exactly these faults instead.
+    - ``struck``: the faults injected so far.
+    - ``is_over``: whether injection has stopped.
+    - ``without``: the names of fault types that are never drawn.
+    - ``one_in``: per category, one event in this many gets a fault, on average.
+    - ``most``: the maximum number of faults drawn in the run.
     """
 
     seed: int = 0
@@ -179,37 +185,47 @@ class Fate:
     _met: Counter[Oddity] = field(factory=Counter)
 
     def of(self, sort: str, where: str, without: Collection[str] = ()) -> Oddity | None:
-        """What happens to the next thing of this kind, None for nothing out of the ordinary.
+        """Count one occurrence of an event and return the fault to inject into it, or None.
 
-        ``without``: names of ways that make no sense of it.
+        ``without`` names the fault types that do not apply to this event.
         """
         self.counts[sort, where] += 1
         number = self.counts[sort, where]
         if self.is_over:
             return None
-        found = None
+        fault = None
         if self.given is None:
-            found = self._drawn(sort, where, number, {*self.without, *without})
+            fault = self._drawn(sort, where, number, {*self.without, *without})
         for each in self.given or ():
-            fits = each.sort == sort and each.what not in without
-            if fits and fnmatchcase(where, each.where):
+            applies = each.sort == sort and each.what not in without
+            if applies and fnmatchcase(where, each.where):
                 self._met[each] += 1
-                found = each if self._met[each] == each.number else found
-        if found is not None:
-            self.struck.append(found)
-        return found
+                fault = each if self._met[each] == each.number else fault
+        if fault is not None:
+            self.struck.append(fault)
+        return fault
 
     def _drawn(self, sort: str, where: str, number: int, without: set[str]) -> Oddity | None:
         if len(self.struck) >= self.most:
             return None
         text = f"{self.seed} {sort} {where} {number}"
         drawn = int.from_bytes(blake2b(text.encode(), digest_size=8).digest(), "big")
-        drawn, strikes = divmod(drawn, self.one_in[sort])
-        if strikes:
+        drawn, remainder = divmod(drawn, self.one_in[sort])
+        if remainder:
             return None
-        ways = [way for way in WAYS[sort] if way.is_drawn and way.what not in without]
-        if not ways:
+        fault_types = [
+            fault_type
+            for fault_type in WAYS[sort]
+            if fault_type.is_drawn and fault_type.what not in without
+        ]
+        if not fault_types:
             return None
-        drawn, choice = divmod(drawn, len(ways))
-        way = ways[choice]
-        return Oddity(sort, where, number, way.what, way.seconds[drawn % len(way.seconds)])
+        drawn, choice = divmod(drawn, len(fault_types))
+        fault_type = fault_types[choice]
+        return Oddity(
+            sort,
+            where,
+            number,
+            fault_type.what,
+            fault_type.seconds[drawn % len(fault_type.seconds)],
+        )

@@ -1,8 +1,8 @@
-"""What goes wrong for the clients of a session, done to the modelled cluster.
+"""Injects the faults that a session's clients experience into the simulated cluster.
 
-Rules of this file: what happens is :class:`Fate`'s to say; here is how. All of it is an action of
-the session, so that a replay has it too: a request with its fault or with the API server that it
-reaches, a crash, a restart. Seconds are modelled ones.
+:class:`Fate` decides which faults occur; this module applies them. Each fault is a session action,
+so a replay includes it: a request tagged with its fault or its API server, a crash, or a restart.
+Durations are in simulated seconds.
 """
 
 from __future__ import annotations
@@ -25,25 +25,25 @@ from wavetank.serve.session import LAGS, Session
 from wavetank.support.errors import BadInput, nearest, shortened
 
 OF_OPERATORS = ("killed", "elsewhere")
-"""What can happen to those alone whose life is in our hands."""
+"""Fault types that apply only to an operator whose process wavetank controls."""
 
 _LIKELY = {READS: 8, WRITES: 8, WATCH: 8, CONTROLLERS: 32}
 _MENDED_S = 120
-"""Seconds after which what was lost is there again."""
+"""Seconds after which a crashed component is restarted."""
 
 
 def shape_of(method: str, target: str) -> str:
-    """What a request is, without what differs from one to the next: ``GET /api/v1/pods?watch``."""
+    """Return a request's method and path without its variable parts: ``GET /api/v1/pods?watch``."""
     path, _, text = target.partition("?")
     query = query_of(text) if method == "GET" else {}
     version = query.get("resourceVersion", "")
-    said = ["watch"] if flag_in(query, "watch") else []
-    said += [f"resourceVersion={'0' if version == '0' else 'N'}"] if version else []
-    return f"{method} {path}{'?' if said else ''}{'&'.join(said)}"
+    parameters = ["watch"] if flag_in(query, "watch") else []
+    parameters += [f"resourceVersion={'0' if version == '0' else 'N'}"] if version else []
+    return f"{method} {path}{'?' if parameters else ''}{'&'.join(parameters)}"
 
 
 def senseless(shape: str) -> Iterator[str]:
-    """The ways in which requests of this shape cannot go otherwise."""
+    """Yield the fault types that cannot apply to requests of this shape."""
     if not shape.startswith(("PUT", "PATCH")):
         yield "conflict"
     if "?watch" not in shape:
@@ -51,11 +51,11 @@ def senseless(shape: str) -> Iterator[str]:
     if "resourceVersion=" not in shape:
         yield "expired"
     if not shape.endswith("?resourceVersion=0"):
-        yield "stale"  # all others are answered with what etcd has, whoever is asked
+        yield "stale"  # other reads return etcd's state, whichever API server handles them
 
 
 def altered(call: Call, odd: Oddity | None) -> Call:
-    """The request as it is when this happens to it."""
+    """Return the request with the fault applied."""
     if odd is None:
         return call
     if odd.what == "stale":
@@ -64,12 +64,12 @@ def altered(call: Call, odd: Oddity | None) -> Call:
 
 
 def server_behind(seconds: float) -> str:
-    """The API server that receives everything so late."""
+    """Return the name of the API server that lags by ``seconds``."""
     return f"api-{2 + LAGS.index(int(seconds))}"
 
 
 def disturb(session: Session, what: str) -> tuple[Action, ...]:
-    """Something is lost behind the API: a node, a controller. Says what brings it back."""
+    """Crash a node, the garbage collector or the API server. Return the actions that restore it."""
     plane = session.plane
     steps: dict[str, tuple[tuple[Action, ...], tuple[Action, ...]]] = {
         "node": (
@@ -79,17 +79,17 @@ def disturb(session: Session, what: str) -> tuple[Action, ...]:
         "collector": ((Crash(GARBAGE_COLLECTOR.name),), (Restart(GARBAGE_COLLECTOR.name),)),
         "server": (tuple(_restarts(plane)), ()),
     }
-    lost, back = steps[what]
+    crashes, recovery = steps[what]
     if what == "server":
         for watch in watches_of(plane):
             session.hang_up(watch)
-    for action in lost:
+    for action in crashes:
         session.take(action)
-    return back
+    return recovery
 
 
 def _restarts(plane: ControlPlane) -> Iterator[Action]:
-    """The API server that everybody is connected to ends, and starts again."""
+    """Yield the actions that crash and restart the API server that all clients use."""
     name = next(iter(plane.servers))
     yield CrashServer(name)
     yield RestartServer(name)
@@ -97,10 +97,11 @@ def _restarts(plane: ControlPlane) -> Iterator[Action]:
 
 @define
 class Faults:
-    """The faults of a served session.
+    """The fault injector of a served session.
 
-    ``session``; ``fate``: what happens when. ``late``: for how long the client waits for the answer
-    to the last request. ``mends``: what is to be brought back, and when.
+    - ``session``, ``fate``: the session and its fault schedule.
+    - ``late``: the delay of the response to the last request, in seconds.
+    - ``mends``: pending recovery actions, each with its due time.
     """
 
     session: Session
@@ -111,53 +112,54 @@ class Faults:
     _next: dict[str, Oddity | None] = field(factory=dict)
 
     def alter(self, call: Call) -> Call:
-        """A request of a client's, as it reaches the API server."""
+        """Return a client's request as it reaches the API server, with any fault applied."""
         sort = READS if call.method == "GET" else WRITES
         shape = shape_of(call.method, call.path)
-        odd = self.fate.of(sort, f"{call.client} {shape}", tuple(senseless(shape)))
-        self.late = odd.seconds if odd is not None and odd.what == SLOW else 0
-        self.session.loses_leader = odd is not None and odd.what == LEADER.what
-        return altered(call, odd)
+        fault = self.fate.of(sort, f"{call.client} {shape}", tuple(senseless(shape)))
+        self.late = fault.seconds if fault is not None and fault.what == SLOW else 0
+        self.session.loses_leader = fault is not None and fault.what == LEADER.what
+        return altered(call, fault)
 
     def turn(self) -> None:
-        """The controllers are about to work."""
-        odd = self.fate.of(CONTROLLERS, "", ("late",))
-        if odd is not None:
+        """Possibly crash a component just before the controllers run."""
+        fault = self.fate.of(CONTROLLERS, "", ("late",))
+        if fault is not None:
             until = self.session.now + _MENDED_S
-            self.mends += [(until, action) for action in disturb(self.session, odd.what)]
+            self.mends += [(until, action) for action in disturb(self.session, fault.what)]
 
     def mend(self) -> None:
-        """Time has passed: what is due comes back."""
+        """Run the recovery actions that are due."""
         due = [action for when, action in self.mends if when <= self.session.now]
         self.mends = [each for each in self.mends if each[0] > self.session.now]
         for action in due:
             self.session.take(action)
 
     def of_events(self, watch: str) -> str | None:
-        """How events that are there are told: "" as usual, ``doubled``, ``dropped``; None: late."""
+        """Return the fault for pending events: "", ``doubled``, ``dropped``, or None if delayed."""
         if watch not in self._next:
             path = watches_of(self.session.plane)[watch].request.path
-            odd = self._next[watch] = self.fate.of(WATCH, f"{watch} {path}")
-            if odd is not None and odd.what == "late":
-                self._held[watch] = self.session.now + odd.seconds
+            fault = self._next[watch] = self.fate.of(WATCH, f"{watch} {path}")
+            if fault is not None and fault.what == "late":
+                self._held[watch] = self.session.now + fault.seconds
         if self._held.get(watch, 0) > self.session.now:
             return None
         self._held.pop(watch, None)
-        odd = self._next.pop(watch)
-        return "" if odd is None or odd.what == "late" else odd.what
+        fault = self._next.pop(watch)
+        return "" if fault is None or fault.what == "late" else fault.what
 
     @property
     def waits(self) -> bool:
-        """Whether something is still to come."""
+        """Whether a recovery action or a delayed delivery is still pending."""
         return bool(self.mends or self._held)
 
 
 @frozen
 class Chosen:
-    """The faults that a user has asked for.
+    """The user's fault injection options.
 
-    ``seed``: from which they are drawn, None for none; ``given``: or exactly these; ``without``:
-    names of those that are never drawn.
+    - ``seed``: the seed for random faults, or None for no random faults.
+    - ``given``: specific faults to inject instead.
+    - ``without``: the names of fault types that are never drawn.
     """
 
     seed: int | None = None
@@ -165,10 +167,10 @@ class Chosen:
     without: Collection[str] = ()
 
     def fate(self, *, is_replicated: bool = False) -> Fate | None:
-        """What it comes to, None where nothing goes wrong.
+        """Return the fault schedule for these options, or None if no faults are requested.
 
-        ``is_replicated``: whether etcd has a leader to lose. Raises ``BadInput`` if one is to be
-        lost that there is not.
+        ``is_replicated`` says whether etcd has a leader. Raises ``BadInput`` if a leader fault is
+        requested and it has none.
         """
         if self.seed is None and not self.given:
             return None
@@ -189,7 +191,7 @@ class Chosen:
 
 
 def _ways(*sorts: str) -> dict[str, tuple[str, Way]]:
-    """What can go wrong here, by name; where there are two of a name, in the first of the sorts."""
+    """Return the available fault types by name. If a name repeats, the earliest category wins."""
     return {
         way.what: (sort, way)
         for sort in reversed(sorts)
@@ -199,7 +201,7 @@ def _ways(*sorts: str) -> dict[str, tuple[str, Way]]:
 
 
 def checked_names(names: Iterable[str]) -> tuple[str, ...]:
-    """Names of faults. Raises ``BadInput`` for one that there is not."""
+    """Return the names as a tuple. Raises ``BadInput`` for an unknown fault type."""
     known = _ways(WRITES, READS, WATCH, CONTROLLERS)
     for name in names:
         if name not in known:
@@ -209,19 +211,21 @@ def checked_names(names: Iterable[str]) -> tuple[str, ...]:
 
 def _unknown(option: str, name: str, known: Iterable[str]) -> str:
     name = shortened(name)
-    there = ", ".join(sorted(known))
-    return f"{option} {name}: unknown fault{nearest(name, known)}; there are: {there}"
+    choices = ", ".join(sorted(known))
+    return f"{option} {name}: unknown fault{nearest(name, known)}; there are: {choices}"
 
 
 def parse_fault(text: str) -> Oddity:
-    """``lost@2:POST */pods``: the second such request. Raises ``BadInput``."""
+    """Parse a fault such as ``lost@2:POST */pods`` (the second match). Raises ``BadInput``."""
     head, _, shape = text.partition(":")
     name, _, number = head.partition("@")
     sorts = (READS, WRITES) if "GET" in shape else (WRITES, READS)
-    ways = _ways(*sorts, WATCH, CONTROLLERS)
-    if name not in ways:
-        raise BadInput(_unknown("--fault", name, ways))
+    fault_types = _ways(*sorts, WATCH, CONTROLLERS)
+    if name not in fault_types:
+        raise BadInput(_unknown("--fault", name, fault_types))
     if number and not (number.isdecimal() and 0 < int(number) < 10**9):
         raise BadInput(f"--fault {shortened(text)}: expected a number from 1 on after the @")
-    sort, way = ways[name]
-    return Oddity(sort, f"*{shape}*" if shape else "*", int(number or 1), name, way.seconds[0])
+    sort, fault_type = fault_types[name]
+    return Oddity(
+        sort, f"*{shape}*" if shape else "*", int(number or 1), name, fault_type.seconds[0]
+    )

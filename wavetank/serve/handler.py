@@ -1,9 +1,9 @@
-"""What the server does for one HTTP request, without I/O: a request in; an answer, or a watch, out.
+"""HTTP request handler without I/O: maps a request to a response or a watch stream.
 
-Rules of this file: whatever comes in, what goes out is a Status with code and reason, or what was
-asked for. Objects are the modelled API server's; documents about the API are made here, and so are
-tables. Only what is asked of objects is an action of the session: the other answers change nothing
-and follow from the definitions that there are.
+Every input produces either the requested data or a Status with a code and reason. Objects come from
+the simulated API server; discovery documents, OpenAPI documents and tables are built here. Only
+resource requests become session actions. The other responses change nothing and depend only on the
+current CRDs.
 """
 
 from __future__ import annotations
@@ -51,14 +51,14 @@ UNSERVED = {
 
 
 WITH_PARTS = ("pods", "nodes", "services", "serviceaccounts")
-"""Of whose objects something can be asked that the model has not."""
+"""Core resources that have subresources which the model does not support."""
 
 
 @frozen
 class Incoming:
-    """A request as the connection has it.
+    """An HTTP request as received.
 
-    ``target``: path and query; ``headers``: by name in lower case.
+    ``target`` is the path and query. ``headers`` is keyed by lower-case name.
     """
 
     method: str
@@ -69,9 +69,9 @@ class Incoming:
 
 @frozen
 class Answer:
-    """An answer: its ``code``, ``content``, ``content_type``, and further ``headers``.
+    """An HTTP response: its ``code``, ``content``, ``content_type`` and extra ``headers``.
 
-    ``late``: seconds that the client has to wait for it.
+    ``late`` is the number of seconds by which it is delayed.
     """
 
     code: int
@@ -83,10 +83,12 @@ class Answer:
 
 @frozen
 class Stream:
-    """A watch that is open.
+    """An open watch.
 
-    ``watch``: its name in the session. ``form``: in which its objects are told. ``include``: what a
-    row of a table says of its object. ``seconds``: after which the client wants it to end, 0 never.
+    - ``watch``: its name in the session.
+    - ``form``: the format in which its objects are sent.
+    - ``include``: the ``includeObject`` policy for table rows.
+    - ``seconds``: the timeout that the client requested, or 0 for none.
     """
 
     watch: str
@@ -96,7 +98,7 @@ class Stream:
 
 
 def refuse(code: int, message: str, reason: str | None = None) -> Answer:
-    """A Status that says why not."""
+    """Return an error response with a Status body."""
     return _said(failure(code, message, reason))
 
 
@@ -109,13 +111,13 @@ def _dumped(data: Any) -> bytes:
 
 
 def _said(response: HttpResponse) -> Answer:
-    """The model's answer as it is."""
+    """Convert the model's response to an :class:`Answer` without changing its format."""
     body = b"" if response.body is None else encoded(response.body)
     return Answer(response.code, body, headers=tuple(response.headers.items()))
 
 
 def encoded(body: Json) -> bytes:
-    """Frozen JSON as text; what is the very same object as before, in a list too, costs nothing."""
+    """Encode frozen JSON. Results are cached by object identity, also for the items of a list."""
     items = body.get("items") if isinstance(body, FrozenMap) else None
     if not isinstance(items, tuple) or "metadata" not in body:
         return _encoded(Same(body))
@@ -129,7 +131,7 @@ def _encoded(body: Same[Json]) -> bytes:
 
 
 def handle(session: Session, request: Incoming) -> Answer | Stream:
-    """What comes of a request."""
+    """Handle one request and return a response or a watch stream."""
     path, _, query = request.target.partition("?")
     if not request.target.isascii() or not request.target.isprintable():
         return refuse(400, "the address has characters that no address has")
@@ -146,50 +148,50 @@ def handle(session: Session, request: Incoming) -> Answer | Stream:
     parts = [unquote(part) for part in path.split("/") if part]
     if not _is_of_objects(parts):
         return _document(session, request, parts, form)
-    old = _OLD_WATCH.match(path)
-    if old is not None and request.method == "GET":
-        path = f"{old[1]}{path[old.end() :]}".rstrip("/")
-        if (place := take_apart(path)) and len(place.within) == 2:
+    legacy = _OLD_WATCH.match(path)
+    if legacy is not None and request.method == "GET":
+        path = f"{legacy[1]}{path[legacy.end() :]}".rstrip("/")
+        if (parsed := take_apart(path)) and len(parsed.within) == 2:
             path, _, name = path.rpartition("/")
             query = f"fieldSelector=metadata.name%3D{name}&{query}"
         request = evolve(request, target=f"{path}?watch=true&{query}")
-    below = _of_one_object(parts)
-    if below in UNSERVED:
-        return refuse(501, f"{below}: {UNSERVED[below]}", "NotImplemented")
-    for asked in discovery.QUESTIONS:
-        if parts[1:] == [*asked.api_version.split("/"), asked.plural]:
-            return _asked_back(asked, request)
+    subresource = _of_one_object(parts)
+    if subresource in UNSERVED:
+        return refuse(501, f"{subresource}: {UNSERVED[subresource]}", "NotImplemented")
+    for review in discovery.QUESTIONS:
+        if parts[1:] == [*review.api_version.split("/"), review.plural]:
+            return _asked_back(review, request)
     return _of_objects(session, request, query, form)
 
 
 _OLD_WATCH = re.compile(r"(/api/[^/]+/|/apis/[^/]+/[^/]+/)watch/")
-"""Where watches were before there was a parameter for them."""
+"""The legacy ``/watch/`` path prefix, which predates the ``watch`` query parameter."""
 
 
 def _is_of_objects(parts: list[str]) -> bool:
-    """Whether a path is below a group and version; else it is about the API itself."""
+    """Return whether a path is below a group and version, as opposed to describing the API."""
     return len(parts) > {"api": 2, "apis": 3}.get(parts[0] if parts else "", len(parts))
 
 
 def _of_one_object(parts: list[str]) -> str:
-    """What is asked of one object of the core group beside itself: ``log``; "" for nothing."""
+    """Return the subresource of a core object in the path, such as ``log``, or ""."""
     rest = parts[2:] if parts[0] == "api" else []
     rest = rest[2:] if rest[:1] == ["namespaces"] and len(rest) > 4 else rest
     return rest[2] if len(rest) > 2 and rest[0] in WITH_PARTS else ""
 
 
-# -- Documents about the API ----------------------------------------------------------------------
+# -- Discovery and OpenAPI documents --------------------------------------------------------------
 
 
 def _document(session: Session, request: Incoming, parts: list[str], form: Form) -> Answer:
     if request.method not in ("GET", "HEAD"):
         return refuse(405, "the server does not allow this method on the requested resource")
     rows = discovery.rows_with(session.definitions())
-    found = _found(rows, parts, form)
-    if found is None:
+    document = _found(rows, parts, form)
+    if document is None:
         return refuse(404, "the server could not find the requested resource")
-    is_aggregated = found.get("kind") == DISCOVERY
-    return _json(200, found, form.content_type if is_aggregated else JSON)
+    is_aggregated = document.get("kind") == DISCOVERY
+    return _json(200, document, form.content_type if is_aggregated else JSON)
 
 
 VERSION = {
@@ -233,8 +235,8 @@ def _found(rows: tuple[Kind, ...], parts: list[str], form: Form) -> dict[str, An
             return None
 
 
-def _asked_back(asked: discovery.Asked, request: Incoming) -> Answer:
-    """The answer to a question about oneself: what was asked, with a status."""
+def _asked_back(review: discovery.Asked, request: Incoming) -> Answer:
+    """Respond to an access or identity review by echoing it with a status."""
     if request.method != "POST":
         return refuse(405, "the server does not allow this method on the requested resource")
     body = _text(request)
@@ -245,10 +247,10 @@ def _asked_back(asked: discovery.Asked, request: Incoming) -> Answer:
     except (ValueError, RecursionError):
         data = None
     if not isinstance(data, dict):
-        return refuse(400, f"expected a {asked.kind} as JSON")
-    head = {"kind": asked.kind, "apiVersion": asked.api_version}
-    said = {"metadata": data.get("metadata") or {}, "spec": data.get("spec") or {}}
-    return _json(201, head | said | {"status": asked.status})
+        return refuse(400, f"expected a {review.kind} as JSON")
+    head = {"kind": review.kind, "apiVersion": review.api_version}
+    echoed = {"metadata": data.get("metadata") or {}, "spec": data.get("spec") or {}}
+    return _json(201, head | echoed | {"status": review.status})
 
 
 # -- Objects --------------------------------------------------------------------------------------
@@ -256,19 +258,19 @@ def _asked_back(asked: discovery.Asked, request: Incoming) -> Answer:
 
 CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f]")
 HALF_LETTER = re.compile(r"\\u[dD][89a-fA-F]")
-"""JSON can say half of a letter (``\\ud800``), which no text has; Kubernetes reads it as U+FFFD."""
+r"""Matches a surrogate escape (``\ud800``). Kubernetes reads an unpaired one as U+FFFD."""
 
 
 def _whole_letters(text: str) -> str:
     try:
-        said = json.dumps(json.loads(text), ensure_ascii=False)
+        normalized = json.dumps(json.loads(text), ensure_ascii=False)
     except (ValueError, RecursionError):
         return text
-    return said.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
+    return normalized.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
 
 
 def _text(request: Incoming) -> str | Answer:
-    """The body as text, or why it is not taken."""
+    """Return the request body as JSON text, or an error response."""
     if "protobuf" in request.headers.get("content-type", ""):
         try:
             return json.dumps(json_of(request.body), ensure_ascii=False)
@@ -283,26 +285,26 @@ def _text(request: Incoming) -> str | Answer:
     except UnicodeDecodeError:
         return refuse(400, "the body is no text in UTF-8")
     if "yaml" in request.headers.get("content-type", "") and text and json_object(text) is None:
-        from wavetank.serve.yaml_bodies import json_of_yaml  # seldom, and slow to import
+        from wavetank.serve.yaml_bodies import json_of_yaml  # rarely needed, slow to import
 
         try:
             text = json_of_yaml(text)
         except BadInput as error:
             return refuse(400, str(error))
-    text = text.replace("\r", " ")  # between values it means nothing, within one JSON has none
+    text = text.replace("\r", " ")  # whitespace between JSON values, and invalid inside them
     if CONTROL.search(text):
         return refuse(400, "the body has control characters in it, so it is no JSON")
     return _whole_letters(text) if HALF_LETTER.search(text) else text
 
 
 def client_of(request: Incoming) -> str:
-    """How the session calls a client: the first word of its ``User-Agent``."""
+    """Return the client's name in the session: the first word of its ``User-Agent``."""
     name = request.headers.get("user-agent", "").split("/")[0].split(" ")[0][:40]
     return name if name.isascii() and name.isprintable() and name else "client"
 
 
 _same_call = lru_cache(maxsize=1024)(Call)
-"""Clients read the same again and again, and a session keeps all that they have asked."""
+"""Interned calls. Clients repeat the same reads, and a session keeps every request."""
 
 
 def _of_objects(session: Session, request: Incoming, query: str, form: Form) -> Answer | Stream:
@@ -321,10 +323,10 @@ def _of_objects(session: Session, request: Incoming, query: str, form: Form) -> 
     answer = session.call(call)
     if not isinstance(answer, str) and (not form.kind or answer.code >= 400 or answer.body is None):
         return _said(answer)
-    said = query_of(query)
-    include = said.get("includeObject", "Metadata")
+    parameters = query_of(query)
+    include = parameters.get("includeObject", "Metadata")
     if isinstance(answer, str):
-        seconds = said.get("timeoutSeconds", "")
+        seconds = parameters.get("timeoutSeconds", "")
         limit = int(seconds) if seconds.isdecimal() and len(seconds) < 8 else 0
         return Stream(answer, form, include, limit)
     data = formed(session, thaw(answer.body), form, include)
@@ -334,7 +336,7 @@ def _of_objects(session: Session, request: Incoming, query: str, form: Form) -> 
 def formed(
     session: Session, data: dict[str, Any], form: Form, include: str, *, headed: bool = True
 ) -> dict[str, Any]:
-    """An answer's data in the form that the client has asked for; a Status stays one."""
+    """Convert response data to the format that the client requested. A Status is left unchanged."""
     if data.get("kind") == "Status" or not form.kind:
         return data
     if form.kind == "Table":
@@ -358,7 +360,9 @@ def _columns(session: Session, data: Mapping[str, Any]) -> Iterable[Column]:
 
 
 def told(session: Session, stream: Stream, events: Iterable[WatchEvent], first: bool) -> bytes:
-    """Events of a watch, a line each; ``first``: none were told before, so columns are defined."""
+    """Encode watch events, one per line. With ``first``, a table includes its column
+    definitions.
+    """
     lines = []
     for event in events:
         if not stream.form.kind:

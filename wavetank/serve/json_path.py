@@ -1,7 +1,7 @@
-"""The JSONPath of a printer column: ``.status.conditions[?(@.type=="Ready")].status``.
+"""JSONPath for CRD printer columns: ``.status.conditions[?(@.type=="Ready")].status``.
 
-Models the part of client-go's ``jsonpath`` that definitions use. Rules of this file: fields,
-indices, ``*`` and filters by ``==`` and ``!=``; whatever else is asked finds nothing.
+Models the subset of client-go's ``jsonpath`` that CRDs use: fields, indexes, ``*``, and filters
+with ``==`` and ``!=``. Any other expression matches nothing.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _STEP = re.compile(
 
 
 def first_at(data: Any, path: str) -> Any:
-    """The first value that the path leads to, None for none."""
+    """Return the first value that ``path`` matches, or None."""
     found = [data]
     while path:
         step = _STEP.match(path)
@@ -36,7 +36,7 @@ def _next(value: Any, step: re.Match[str]) -> list[Any]:
     if step["index"]:
         return value if step["index"] == "*" else value[int(step["index"]) :][:1]
     wanted = (step["value"] or "").strip().strip("'\"")
-    said = (first_at(each, step["inner"] or "") for each in value)
-    texts = (str(each).lower() if isinstance(each, bool) else str(each) for each in said)
+    candidates = (first_at(each, step["inner"] or "") for each in value)
+    texts = (str(each).lower() if isinstance(each, bool) else str(each) for each in candidates)
     is_equal = step["sign"] == "="
     return [each for each, text in zip(value, texts, strict=True) if (text == wanted) is is_equal]

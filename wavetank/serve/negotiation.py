@@ -1,8 +1,8 @@
-"""What a client wants to be answered with: JSON, a table, metadata alone.
+"""Content negotiation: chooses between plain JSON, a table and metadata only.
 
-Models ``apiserver/pkg/endpoints/handlers/negotiation``. Rules of this file: the first clause of the
-``Accept`` header that we can serve counts. Protobuf is never served; a client that takes nothing
-else is refused, and told so.
+Models ``apiserver/pkg/endpoints/handlers/negotiation``. The first supported clause of the
+``Accept`` header wins. Protobuf is never served; a client that accepts nothing else gets an error
+that says so.
 """
 
 from __future__ import annotations
@@ -17,10 +17,11 @@ _ANY = ("*/*", "application/*", JSON, "")
 
 @frozen
 class Form:
-    """A form of an answer.
+    """A response format.
 
-    ``kind``: Table, PartialObjectMetadata, PartialObjectMetadataList, APIGroupDiscoveryList, or ""
-    for objects as they are. ``version``: in which it is told. ``group``: of that kind.
+    - ``kind``: Table, PartialObjectMetadata, PartialObjectMetadataList, APIGroupDiscoveryList, or
+      "" for unconverted objects.
+    - ``version``, ``group``: the API version and group of that kind.
     """
 
     kind: str = ""
@@ -29,7 +30,7 @@ class Form:
 
     @property
     def content_type(self) -> str:
-        """What the answer's header says; only discovery repeats what it was asked for."""
+        """The response's Content-Type. Only discovery echoes the requested parameters."""
         if self.kind == DISCOVERY:
             return f"{JSON};g={self.group};v={self.version};as={self.kind}"
         return JSON
@@ -53,14 +54,14 @@ def _clauses(accept: str) -> Iterator[tuple[str, dict[str, str]]]:
 
 
 def form_of(accept: str) -> Form | None:
-    """The form that is answered in, None when nothing that the client takes can be served."""
-    for media_type, said in _clauses(accept):
+    """Return the format for an ``Accept`` header, or None if no accepted format is supported."""
+    for media_type, parameters in _clauses(accept):
         if media_type not in _ANY:
             continue
-        kind = said.get("as", "")
+        kind = parameters.get("as", "")
         if not kind:
             return PLAIN
         group, versions = _SERVED.get(kind, ("", ()))
-        if said.get("v") in versions and said.get("g") == group:
-            return Form(kind, said["v"], group)
+        if parameters.get("v") in versions and parameters.get("g") == group:
+            return Form(kind, parameters["v"], group)
     return None

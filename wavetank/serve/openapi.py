@@ -1,8 +1,8 @@
-"""The OpenAPI documents: ``/openapi/v3``, one a group and version, and ``/openapi/v2``.
+"""OpenAPI documents: ``/openapi/v3`` for each group version, and ``/openapi/v2``.
 
-Made from the schema's tables (``model/api/schema``) and the rows of the kinds. Rules of this file:
-what clients read of them is there: fields with their types, merge keys, which kind a schema is of,
-and that writes can be checked and tried (``fieldValidation``, ``dryRun``). Descriptions are not.
+Generated from the schema tables (``model/api/schema``) and the table of kinds. They contain what
+clients read: field types, merge keys, each schema's kind, and the ``fieldValidation`` and
+``dryRun`` write parameters. Descriptions are omitted.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _LEAVES: dict[str, dict[str, Any]] = {
 
 
 def _named(name: str) -> str:
-    """``core/v1/Pod`` as the published documents call it: ``io.k8s.api.core.v1.Pod``."""
+    """Convert ``core/v1/Pod`` to its published definition name, ``io.k8s.api.core.v1.Pod``."""
     group, _, rest = name.partition("/")
     package = {
         "meta": "apimachinery.pkg.apis.meta",
@@ -50,36 +50,39 @@ def _type(type: str, at: str) -> dict[str, Any]:
 
 
 def _field(field: Field, at: str) -> dict[str, Any]:
-    said = _type(field.type, at)
+    schema = _type(field.type, at)
     if field.values:
-        said["enum"] = list(field.values)
+        schema["enum"] = list(field.values)
     if field.list_keys:
-        said |= {"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": [*field.list_keys]}
+        schema |= {
+            "x-kubernetes-list-type": "map",
+            "x-kubernetes-list-map-keys": [*field.list_keys],
+        }
     if field.merge_key:
-        said["x-kubernetes-patch-merge-key"] = field.merge_key
+        schema["x-kubernetes-patch-merge-key"] = field.merge_key
     if field.strategy:
-        said["x-kubernetes-patch-strategy"] = ",".join(field.strategy)
-    return said
+        schema["x-kubernetes-patch-strategy"] = ",".join(field.strategy)
+    return schema
 
 
 def _schemas(names: Iterable[str], at: str) -> dict[str, dict[str, Any]]:
-    """The schemas of these structs and of all that they are made of."""
-    found: dict[str, dict[str, Any]] = {}
-    left = list(names)
-    while left:
-        name = left.pop()
-        if _named(name) in found:
+    """Return the schemas of the named structs and of all structs that they reference."""
+    schemas: dict[str, dict[str, Any]] = {}
+    pending = list(names)
+    while pending:
+        name = pending.pop()
+        if _named(name) in schemas:
             continue
         fields = struct(name)
         required = [key for key, field in fields.items() if field.required]
-        found[_named(name)] = {
+        schemas[_named(name)] = {
             "type": "object",
             "properties": {key: _field(field, at) for key, field in fields.items()},
             **({"required": required} if required else {}),
         }
         types = (field.type.lstrip("[]{}") for field in fields.values())
-        left.extend(each for each in types if "/" in each)
-    return found
+        pending.extend(each for each in types if "/" in each)
+    return schemas
 
 
 PATCHES = (
@@ -95,7 +98,7 @@ _WRITES = [
 
 
 def _paths(row: Kind) -> dict[str, Any]:
-    """The addresses of a kind, with the options of a write; that much clients look for."""
+    """Return a kind's paths with their write parameters, which is all that clients look for."""
     root = f"/apis/{row.api_version}" if row.group else f"/api/{row.version}"
     place = "/namespaces/{namespace}" if row.namespaced else ""
     kind = {"group": row.group, "version": row.version, "kind": row.kind}
@@ -103,14 +106,14 @@ def _paths(row: Kind) -> dict[str, Any]:
     schema = {"$ref": f"#/components/schemas/{_named(_schema_of(row))}"}
 
     def verb(action: str, *media_types: str) -> dict[str, Any]:
-        said = {"x-kubernetes-action": action, "x-kubernetes-group-version-kind": kind}
+        extensions = {"x-kubernetes-action": action, "x-kubernetes-group-version-kind": kind}
         content = {each: {"schema": schema if action != "patch" else {}} for each in media_types}
         body = {"requestBody": {"content": content, "required": True}} if content else {}
-        return {**said, "parameters": _WRITES, **body, "responses": answers}
+        return {**extensions, "parameters": _WRITES, **body, "responses": answers}
 
     def parameters(*names: str) -> dict[str, Any]:
-        said = {"in": "path", "required": True, "schema": {"type": "string"}}
-        return {"parameters": [{"name": name, **said} for name in names]} if names else {}
+        common = {"in": "path", "required": True, "schema": {"type": "string"}}
+        return {"parameters": [{"name": name, **common} for name in names]} if names else {}
 
     inside = ("namespace",) if row.namespaced else ()
     return {
@@ -130,21 +133,21 @@ def _paths(row: Kind) -> dict[str, Any]:
 
 
 def _schema_of(row: Kind) -> str:
-    """The name of a kind's schema."""
+    """Return the name of a kind's schema."""
     return _struct_of(row) or f"{row.group}/{row.version}/{row.kind}"
 
 
 def _with_kinds(rows: Iterable[Kind], at: str) -> dict[str, Any]:
-    """The schemas of these kinds, each with the group, version and kind that it is of."""
+    """Return the schemas for these kinds, each tagged with its group, version and kind."""
     names = {row: _struct_of(row) for row in rows}
-    found = _schemas(("meta/v1/ObjectMeta", *filter(None, names.values())), at)
+    schemas = _schemas(("meta/v1/ObjectMeta", *filter(None, names.values())), at)
     for row, name in names.items():
         if name is None:
             name = _schema_of(row)
-            found[_named(name)] = _custom(row, at)
-        of = {"group": row.group, "version": row.version, "kind": row.kind}
-        found[_named(name)]["x-kubernetes-group-version-kind"] = [of]
-    return found
+            schemas[_named(name)] = _custom(row, at)
+        gvk = {"group": row.group, "version": row.version, "kind": row.kind}
+        schemas[_named(name)]["x-kubernetes-group-version-kind"] = [gvk]
+    return schemas
 
 
 def _struct_of(row: Kind) -> str | None:
@@ -152,7 +155,7 @@ def _struct_of(row: Kind) -> str | None:
 
 
 def _custom(row: Kind, at: str) -> dict[str, Any]:
-    """What a definition says of its objects, and that they are such as all others."""
+    """Return a CRD's schema with the standard apiVersion, kind and metadata fields added."""
     root = {} if row.schema is None else row.schema.root
     head = {"apiVersion": _LEAVES["string"], "kind": _LEAVES["string"]}
     fields = {**(root.get("properties") or {}), **head, "metadata": _type("meta/v1/ObjectMeta", at)}
@@ -167,14 +170,14 @@ def _place(row: Kind) -> str:
 
 
 def index(rows: Iterable[Kind]) -> dict[str, Any]:
-    """``/openapi/v3``: where the documents are."""
+    """Return the ``/openapi/v3`` index of document URLs."""
     places = dict.fromkeys(_place(row) for row in rows)
     return {"paths": {each: {"serverRelativeURL": f"/openapi/v3/{each}"} for each in places}}
 
 
 @lru_cache(maxsize=64)
 def document(rows: tuple[Kind, ...], place: str) -> dict[str, Any] | None:
-    """``/openapi/v3/apis/apps/v1``, None when nothing is there."""
+    """Return a group version's document (``/openapi/v3/apis/apps/v1``), or None if it is empty."""
     here = [row for row in rows if _place(row) == place]
     if not here:
         return None
@@ -185,18 +188,18 @@ def document(rows: tuple[Kind, ...], place: str) -> dict[str, Any] | None:
 
 @lru_cache(maxsize=4)
 def document_v2(rows: tuple[Kind, ...]) -> dict[str, Any]:
-    """``/openapi/v2`` as JSON."""
+    """Return the ``/openapi/v2`` document as JSON."""
     paths = {path: verbs for row in rows for path, verbs in _paths(row).items()}
     definitions = _with_kinds(rows, "#/definitions/")
     return {"swagger": "2.0", "info": _INFO, "paths": paths, "definitions": definitions}
 
 
 PROTOBUF_V2 = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
-"""The one protobuf that is served, for kubectl takes no JSON there; it asks by an older name."""
+"""The only protobuf media type served. kubectl accepts no JSON here, and uses an older name."""
 
 
 def protobuf_v2() -> bytes:
-    """``/openapi/v2`` with nothing in it, as protobuf: version, title. Old kubectl wants one."""
+    """Return a protobuf ``/openapi/v2`` with only a version and title. Old kubectl requires one."""
 
     def said(number: int, content: bytes) -> bytes:
         return bytes((number << 3 | 2, len(content))) + content

@@ -1,6 +1,6 @@
-"""When modelled time and the controllers move on: as fast as clients are quiet, at a rate, by hand.
+"""Modes for advancing simulated time: when clients are quiet, at a fixed rate, or manually.
 
-Rules of this file: it says when; what then happens is the session's.
+This module decides only when time and the controllers advance. The session does the work.
 """
 
 from __future__ import annotations
@@ -12,10 +12,11 @@ from wavetank.support.errors import BadInput, shortened
 
 @frozen
 class Pace:
-    """``rate``: modelled seconds in a real one; 0: time waits until it is told.
+    """The mode in which simulated time advances.
 
-    ``is_quiet``: time passes whenever no client asks for anything, from one thing that is due to
-    the next, until nothing happens any more.
+    - ``rate``: simulated seconds per real second. With 0, time does not advance by the real clock.
+    - ``is_quiet``: whenever no client sends requests, jump from one timer to the next until the
+      cluster is idle.
     """
 
     rate: float = 0
@@ -23,17 +24,19 @@ class Pace:
 
     @property
     def works(self) -> bool:
-        """Whether controllers work by themselves when something was written."""
+        """Whether the controllers run automatically after a write."""
         return self.is_quiet or self.rate > 0
 
     @property
     def is_real(self) -> bool:
-        """Whether modelled time passes as that of the clients does, so that both can agree."""
+        """Whether simulated time runs at real speed, so that it can agree with the clients'
+        clocks.
+        """
         return self.rate == 1
 
     @classmethod
     def parse(cls, text: str) -> Pace:
-        """``quiet``, ``manual``, or a number. Raises ``BadInput``."""
+        """Parse ``quiet``, ``manual`` or a rate. Raises ``BadInput``."""
         if text in ("quiet", "manual"):
             return cls(is_quiet=text == "quiet")
         try:
@@ -50,14 +53,13 @@ class Pace:
 
 FASTEST = 1000
 QUIET_S = 0.02
-"""Seconds without a request after which clients count as quiet."""
+"""Real seconds without a request after which the clients count as quiet."""
 
 STILL_S = 60
-"""Modelled seconds in which nothing but heartbeats happens: then time stands still, until somebody
-asks for something."""
+"""Simulated seconds with only heartbeats after which time stops until the next request."""
 
 BOOKMARK_S = 60
-"""Modelled seconds after which a client that takes bookmarks is told how far it is."""
+"""Simulated seconds between bookmarks, for watch clients that accept them."""
 
 PATIENT_S = 900
-"""The same while somebody waits for a time to come: a rollout may take ten minutes to fail."""
+"""Replaces :data:`STILL_S` while a timer is pending: a rollout may take ten minutes to fail."""

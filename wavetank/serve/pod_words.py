@@ -1,7 +1,7 @@
-"""A pod in one line: how many of its containers are ready, and what it is doing.
+"""The Ready, Status and Restarts cells of ``kubectl get pods``.
 
-Models ``printPod`` (pkg/printers/internalversion/printers.go). Rules of this file: it reads JSON
-data, whoever has written it.
+Models ``printPod`` (pkg/printers/internalversion/printers.go). It works on a pod's JSON data,
+whichever client wrote it.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ Data = Mapping[str, Any]
 
 
 def _why(state: Data) -> str:
-    """Why a container does not run, "" when it does."""
+    """Return the reason why a container is not running, or "" if it is."""
     waiting, terminated = state.get("waiting") or {}, state.get("terminated") or {}
     if waiting.get("reason"):
         return str(waiting["reason"])
@@ -27,15 +27,15 @@ def _why(state: Data) -> str:
 
 
 def _initialising(pod: Data) -> str:
-    """How far the init containers are, "" when they are done."""
+    """Return the init containers' progress, or "" if they have finished."""
     statuses = pod["status"].get("initContainerStatuses") or ()
     for number, each in enumerate(statuses):
         terminated = each.get("state", {}).get("terminated")
         if terminated is not None and terminated.get("exitCode", 0) == 0:
             continue
-        why = _why(each.get("state", {}))
-        if why and why != "PodInitializing":
-            return f"Init:{why}"
+        reason = _why(each.get("state", {}))
+        if reason and reason != "PodInitializing":
+            return f"Init:{reason}"
         return f"Init:{number}/{len(pod['spec'].get('initContainers') or ())}"
     return ""
 
@@ -46,40 +46,40 @@ def _is_ready(pod: Data) -> bool:
 
 
 def state_of(pod: Data) -> str:
-    """``Running``, ``ContainerCreating``, ``CrashLoopBackOff``, ``Terminating``..."""
+    """Return the pod's status, such as ``Running``, ``CrashLoopBackOff`` or ``Terminating``."""
     status = pod.get("status") or {}
-    said = status.get("reason") or status.get("phase") or "Unknown"
+    reason = status.get("reason") or status.get("phase") or "Unknown"
     gated = any(each.get("reason") == "SchedulingGated" for each in status.get("conditions") or ())
     if gated:
-        said = "SchedulingGated"
+        reason = "SchedulingGated"
     initialising = _initialising(pod)
     if initialising:
-        said = initialising
+        reason = initialising
     else:
         running = False
         for each in reversed(status.get("containerStatuses") or ()):
-            said = _why(each.get("state") or {}) or said
+            reason = _why(each.get("state") or {}) or reason
             running = running or bool(each.get("ready"))
-        if said == "Completed" and running:
-            said = "Running" if _is_ready(pod) else "NotReady"
+        if reason == "Completed" and running:
+            reason = "Running" if _is_ready(pod) else "NotReady"
     if pod["metadata"].get("deletionTimestamp"):
         return "Unknown" if status.get("reason") == "NodeLost" else "Terminating"
-    return str(said)
+    return str(reason)
 
 
 def ready_of(pod: Data) -> str:
-    """``1/2``."""
+    """Return the ready and total container counts, including sidecars: ``1/2``."""
     statuses = (pod.get("status") or {}).get("containerStatuses") or ()
-    first = pod["spec"].get("initContainers") or ()
-    sidecars = [each["name"] for each in first if each.get("restartPolicy") == "Always"]
-    beside = (pod.get("status") or {}).get("initContainerStatuses") or ()
-    counted = (*statuses, *(each for each in beside if each.get("name") in sidecars))
+    init_containers = pod["spec"].get("initContainers") or ()
+    sidecars = [each["name"] for each in init_containers if each.get("restartPolicy") == "Always"]
+    init_statuses = (pod.get("status") or {}).get("initContainerStatuses") or ()
+    counted = (*statuses, *(each for each in init_statuses if each.get("name") in sidecars))
     ready = sum(bool(each.get("ready")) for each in counted)
     return f"{ready}/{len(pod['spec'].get('containers') or ()) + len(sidecars)}"
 
 
 def restarts_of(pod: Data, now: int) -> str:
-    """``0``, ``3 (5m ago)``."""
+    """Return the restart count and the age of the last restart: ``0``, ``3 (5m ago)``."""
     statuses = (pod.get("status") or {}).get("containerStatuses") or ()
     count = sum(each.get("restartCount", 0) for each in statuses)
     ended = [
