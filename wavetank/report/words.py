@@ -144,13 +144,13 @@ def shortening_lines(result: HuntResult) -> list[str]:
 def summary_line(result: HuntResult, saved: Sequence[Any]) -> str:
     """Return a one-line summary of a hunt with its statistics."""
     source = f" of {', '.join(result.manifests)}" if result.manifests else ""
-    subject = f"{result.layer}{source}" + (f" with {result.defect}" if result.defect else ", clean")
+    label = f"{result.layer}{source}" + (f" with {result.defect}" if result.defect else ", clean")
     found = counted(len(result.traces), "counterexample") if result.traces else "no violation found"
     if result.is_missed:
         found = f"{result.defect} was not found"
     suffix = ", interrupted" if result.interrupted else ""
     return (
-        f"{subject}: {found} in {counted(result.episodes, 'run')}, {counted(result.steps, 'step')}, "
+        f"{label}: {found} in {counted(result.episodes, 'run')}, {counted(result.steps, 'step')}, "
         f"{result.seconds:.1f} s ({result.steps_a_second:,.0f} steps/s), seed {result.seed}, "
         f"{len(saved)} saved{suffix}"
     )

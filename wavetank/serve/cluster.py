@@ -1,7 +1,7 @@
-"""A served cluster for programs: ``with serving() as cluster: ...``.
+"""Python API for a served cluster: ``with serving() as cluster: ...``.
 
-The server runs in a thread of its own. Rules of this file: whoever uses it is in another thread, so
-all that touches the session is handed over to that one.
+The server runs in its own thread. Callers are in another thread, so operations that change the
+session are handed to the server's thread.
 """
 
 from __future__ import annotations
@@ -36,33 +36,33 @@ from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import dump_trace, read_trace
 
 NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
-"""Those that every cluster has."""
+"""The namespaces that every cluster has."""
 
 FAULTS_MOST = 10_000
 
 
 def with_namespaces(config: KubeConfig) -> KubeConfig:
-    """The configuration with the namespaces that a cluster has, and those that objects are in."""
-    there = {obj.metadata.name for obj in config.objects if obj.kind == Namespace.kind}
+    """Return the configuration with the default namespaces and those that its objects use."""
+    existing = {obj.metadata.name for obj in config.objects if obj.kind == Namespace.kind}
     used = {obj.metadata.namespace for obj in config.objects if obj.metadata.namespace}
-    missing = sorted({*NAMESPACES, *used} - there)
-    made = tuple(Namespace(ObjectMeta(name, "")) for name in missing)
-    return evolve(config, objects=(*made, *config.objects))
+    missing = sorted({*NAMESPACES, *used} - existing)
+    added = tuple(Namespace(ObjectMeta(name, "")) for name in missing)
+    return evolve(config, objects=(*added, *config.objects))
 
 
 def with_faults(config: KubeConfig, spare: int) -> KubeConfig:
-    """The configuration with as many faults as somebody may choose, and spare API servers."""
+    """Return the configuration with effectively unlimited faults and ``spare`` API servers."""
     budgets = FrozenMap(dict.fromkeys(config.faults, FAULTS_MOST))
     return evolve(config, faults=budgets, spare_api_servers=spare)
 
 
 def empty_cluster() -> KubeConfig:
-    """Three nodes with room for ten pods each, and nothing on them."""
+    """Return a cluster of three empty nodes with capacity for ten pods each."""
     return with_namespaces(KubeConfig(objects=()))
 
 
 def config_of(paths: Sequence[str]) -> KubeConfig:
-    """The cluster of these manifests, an empty one for none. Raises ``BadInput``."""
+    """Load a cluster from manifests, or an empty one if there are none. Raises ``BadInput``."""
     if not paths:
         return empty_cluster()
     from wavetank.inventory.configuration import world_of
@@ -71,7 +71,7 @@ def config_of(paths: Sequence[str]) -> KubeConfig:
 
 
 def kubeconfig(url: str) -> dict[str, Any]:
-    """What clients read to find the server."""
+    """Return a kubeconfig that points at ``url``."""
     return {
         "apiVersion": "v1",
         "kind": "Config",
@@ -88,10 +88,11 @@ def kubeconfig(url: str) -> dict[str, Any]:
 
 
 class Cluster:
-    """A cluster that is served.
+    """A handle to a served cluster.
 
-    ``url``: of its API server; ``kubeconfig``: the file by which clients find it; ``environment``:
-    the variables that say so to kubectl and others.
+    - ``url``: the API server's URL.
+    - ``kubeconfig``: the path of a kubeconfig file for it.
+    - ``environment``: environment variables that point kubectl and other clients at it.
     """
 
     def __init__(self, door: Door, loop: asyncio.AbstractEventLoop, url: str, folder: Path) -> None:
@@ -106,49 +107,49 @@ class Cluster:
 
     @property
     def broken(self) -> tuple[Broken, ...]:
-        """The invariants that were broken so far, with their traces."""
+        """The invariant violations so far, with their traces."""
         return tuple(self._door.session.broken)
 
     @property
     def steps(self) -> int:
-        """How many actions there were so far."""
+        """The number of actions so far."""
         return len(self._door.session.run.actions)
 
     @property
     def requests(self) -> tuple[Call, ...]:
-        """What clients have sent so far."""
+        """The requests that clients have sent so far."""
         return requests_of(self._door.session.run.actions)
 
     @property
     def watches(self) -> tuple[str, ...]:
-        """The watches that are open, by client: ``kubectl #1``."""
+        """The names of the open watches, such as ``kubectl #1``."""
         return tuple(watches_of(self._door.session.plane))
 
     def record(self, path: Path) -> None:
-        """Write the session so far as a trace, for ``wavetank replay`` and ``show``.
+        """Save the session so far as a trace, for ``wavetank replay`` and ``show``.
 
-        Raises ``BadInput`` when it cannot be written, or another file is there.
+        Raises ``BadInput`` if the path cannot be written or holds a file that is not a trace.
         """
         if path.exists():
             read_trace(path)
         write_to(path, dump_trace(self._door.session.trace()))
 
     def settle(self) -> None:
-        """Let controllers, scheduler and kubelets work until nobody has anything to do."""
+        """Run the controllers, the scheduler and the kubelets until they are idle."""
         self._do(lambda: self._door.move(self._door.session.settle))
 
     def pass_time(self, seconds: int) -> None:
-        """Let so many modelled seconds pass, and everybody work."""
+        """Advance simulated time by ``seconds``, then settle."""
         self._do(lambda: self._door.move(lambda: self._door.session.pass_time(seconds)))
 
     def end_watches(self) -> None:
-        """End all open watches; who has asked for one has received what was there for it."""
+        """End all open watches. Their clients have already been sent the available events."""
         self._do(self._door.end_watches)
 
     def rest(self) -> None:
-        """Ask what must come true in the end, once clients ask for nothing any more.
+        """Check the ``eventually`` invariants, assuming that clients send no more requests.
 
-        What does not is in ``broken`` afterwards; the cluster itself stays as it is.
+        Violations are added to ``broken``. The cluster's state does not change.
         """
         self._do(self._door.session.rest)
 
@@ -177,13 +178,16 @@ def serving(
     save: Path | None = None,
     on_broken: Callable[[Broken], None] = lambda broken: None,
 ) -> Iterator[Cluster]:
-    """A cluster, served while the block runs.
+    """Serve a cluster for the duration of a ``with`` block.
 
-    ``paths``: manifests that it begins with, or a ``config``; ``world``: ``kube``, or ``full`` with
-    a replicated etcd; ``time``: ``quiet``, ``manual``, or
-    modelled seconds in a real one; ``faults``: what goes wrong, or a seed from which it is drawn,
-    None for nothing; ``port``: 0 for a free one; ``save``: where the traces of broken invariants
-    go, None for nowhere. Raises ``BadInput``.
+    - ``paths``, ``config``: the initial cluster, as manifests or as a configuration.
+    - ``world``: ``kube``, or ``full`` for a replicated etcd.
+    - ``time``: ``quiet``, ``manual``, or the number of simulated seconds per real second.
+    - ``faults``: the faults to inject, a seed for random faults, or None for no faults.
+    - ``port``: the port to listen on, or 0 for any free port.
+    - ``save``: the directory for the traces of violations, or None not to save them.
+
+    Raises ``BadInput`` for invalid arguments.
     """
     pace = Pace.parse(time)
     config = config or config_of(paths)
@@ -221,7 +225,7 @@ def serving(
 
 
 def _session_over(world: str) -> type[Session]:
-    """What a session over etcd as one store (``kube``) is, or over a replicated one (``full``)."""
+    """Return the session class for a single etcd store (``kube``) or a Raft group (``full``)."""
     if world == "kube":
         return Session
     from wavetank.serve.replicated import ReplicatedSession

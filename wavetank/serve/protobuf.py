@@ -1,9 +1,9 @@
-"""Bodies in Kubernetes' protobuf, as the JSON data that they stand for.
+"""Decodes request bodies in Kubernetes' protobuf encoding to JSON data.
 
-Go clients send objects of built-in kinds so. Models ``serializer/protobuf`` (apimachinery): a magic
-word, an envelope with apiVersion and kind, and the object. Rules of this file: it only reads;
-answers are JSON, which every such client takes. What is empty and no pointer in Go is absent in
-JSON.
+Go clients send built-in kinds in this encoding. Models ``serializer/protobuf`` (apimachinery): a
+magic prefix, an envelope with apiVersion and kind, then the object. There is no encoder; responses
+are JSON, which all such clients accept. An empty value is omitted from the JSON unless the field is
+a pointer in Go.
 """
 
 from __future__ import annotations
@@ -28,15 +28,16 @@ DEEPEST = 100
 
 
 class Unreadable(ValueError):
-    """The bytes are no object that we know; the text says why."""
+    """The bytes are not a valid encoding of a known kind. The message gives the reason."""
 
 
 @frozen
 class Field:
-    """A field: its JSON ``name`` and ``type``, as the schema's tables write it.
+    """A protobuf field.
 
-    ``is_pointer``: what is there counts although it is empty. ``is_inline``: its fields stand in
-    its place.
+    - ``name``, ``type``: its JSON name and its type in the notation of the schema tables.
+    - ``is_pointer``: whether an empty value still counts as set.
+    - ``is_inline``: whether its fields are inlined into the parent in JSON.
     """
 
     name: str
@@ -55,19 +56,19 @@ def _lines() -> Mapping[str, str]:
 
 @cache
 def _fields(name: str) -> Mapping[int, Field]:
-    """The fields of a struct by number."""
-    found = {}
+    """Return a struct's fields by field number."""
+    by_number = {}
     for text in _lines()[name].split():
         parts = _FIELD.match(text)
         assert parts is not None, text
         field, number, mark, type = parts.groups()
-        of = type or openapi.struct(name)[field].type
-        found[int(number)] = Field(field, of, mark == "*", mark == "+")
-    return found
+        field_type = type or openapi.struct(name)[field].type
+        by_number[int(number)] = Field(field, field_type, mark == "*", mark == "+")
+    return by_number
 
 
 def _number(data: bytes, at: int) -> tuple[int, int]:
-    """A number of variable length, and where what follows begins."""
+    """Read a varint. Return its value and the offset after it."""
     value = shift = 0
     while at < len(data) and shift < 70:
         byte = data[at]
@@ -78,7 +79,7 @@ def _number(data: bytes, at: int) -> tuple[int, int]:
 
 
 def _parts(data: bytes) -> Iterator[tuple[int, int | bytes]]:
-    """(number of the field, what it holds) in the order of the message."""
+    """Yield (field number, raw value) in wire order."""
     at = 0
     while at < len(data):
         tag, at = _number(data, at)
@@ -118,7 +119,7 @@ def _signed(value: int | bytes) -> int:
 
 
 def _leaf(type: str, data: int | bytes) -> Any:
-    """What a field of a leaf type holds, as JSON data."""
+    """Decode a field of a scalar type to JSON data."""
     match type:
         case "string":
             return _text(data)
@@ -138,15 +139,19 @@ def _leaf(type: str, data: int | bytes) -> Any:
             if not parts:
                 return None
             seconds, nanos = _signed(parts.get(1, 0)), _signed(parts.get(2, 0))
-            said = format_time(seconds, micro=type == "micro")
-            return said.replace(".000000", f".{nanos // 1000:06}") if type == "micro" else said
+            timestamp = format_time(seconds, micro=type == "micro")
+            return (
+                timestamp.replace(".000000", f".{nanos // 1000:06}")
+                if type == "micro"
+                else timestamp
+            )
         case "intstr":
             return _text(parts.get(3, b"")) if parts.get(1) else _signed(parts.get(2, 0))
     return _json(parts.get(1, b""))
 
 
 def _json(data: int | bytes) -> Any:
-    """JSON within the protobuf, as extensions and managed fields have it."""
+    """Decode JSON embedded in protobuf, as in extensions and managed fields."""
     try:
         return json.loads(_text(data) or "null")
     except (ValueError, RecursionError):
@@ -154,43 +159,47 @@ def _json(data: int | bytes) -> Any:
 
 
 def _value(type: str, data: int | bytes, depth: int) -> Any:
-    if type.startswith("[]"):  # a list within a map has a message of its own
+    if type.startswith("[]"):  # a list inside a map is wrapped in its own message
         return [_value(type[2:], part, depth) for _, part in _parts(_bytes(data))]
     return _struct(type, _bytes(data), depth + 1) if "/" in type else _leaf(type, data)
 
 
 def _struct(name: str, data: bytes, depth: int = 0) -> dict[str, Any]:
-    """The JSON data of a struct."""
+    """Decode a struct to JSON data."""
     if depth > DEEPEST:
         raise Unreadable("the protobuf is nested too deeply")
     fields = _fields(name)
-    found: dict[str, Any] = {}
+    decoded: dict[str, Any] = {}
     for number, part in _parts(data):
         field = fields.get(number)
         if field is None:
             continue
         if field.type.startswith("[]"):
-            found.setdefault(field.name, []).append(_value(field.type[2:], part, depth))
+            decoded.setdefault(field.name, []).append(_value(field.type[2:], part, depth))
         elif field.type.startswith("{}"):
             pair = dict(_parts(_bytes(part)))
             key = _text(pair.get(1, b""))
-            found.setdefault(field.name, {})[key] = _value(field.type[2:], pair.get(2, b""), depth)
+            decoded.setdefault(field.name, {})[key] = _value(
+                field.type[2:], pair.get(2, b""), depth
+            )
         else:
             value = _value(field.type, part, depth)
             if field.is_inline:
-                found.update(value)
+                decoded.update(value)
             elif field.is_pointer or value not in (None, "", 0, False, {}):
-                found[field.name] = value
-    return found
+                decoded[field.name] = value
+    return decoded
 
 
 def json_of(body: bytes) -> dict[str, Any]:
-    """The object in a body. Raises :class:`Unreadable`, also for kinds that are not known."""
+    """Decode a request body. Raises :class:`Unreadable` if it is malformed or of an unknown
+    kind.
+    """
     if not body.startswith(MAGIC):
         raise Unreadable("the body does not begin as Kubernetes' protobuf does")
     envelope = dict(_parts(body[len(MAGIC) :]))
-    about = dict(_parts(_bytes(envelope.get(1, b""))))
-    api_version, kind = _text(about.get(1, b"")), _text(about.get(2, b""))
+    type_meta = dict(_parts(_bytes(envelope.get(1, b""))))
+    api_version, kind = _text(type_meta.get(1, b"")), _text(type_meta.get(2, b""))
     group, _, version = api_version.rpartition("/")
     name = f"{group.partition('.')[0] or 'core'}/{version}/{kind}"
     if name not in _lines():
@@ -198,7 +207,7 @@ def json_of(body: bytes) -> dict[str, Any]:
     if name not in _lines():
         raise Unreadable(f"there is no protobuf of {kind[:60]!r} in {api_version[:60]!r}")
     try:
-        said = _struct(name, _bytes(envelope.get(2, b"")))
+        decoded = _struct(name, _bytes(envelope.get(2, b"")))
     except (NotAQuantity, RecursionError) as error:
         raise Unreadable(str(error)) from None
-    return {"apiVersion": api_version, "kind": kind, **said}
+    return {"apiVersion": api_version, "kind": kind, **decoded}

@@ -1,7 +1,7 @@
-"""A session over a replicated etcd: what clients ask travels, and its answer takes its time.
+"""A session backed by a replicated etcd, in which a request takes several steps to complete.
 
-Rules of this file: those of ``session.py``. It is by itself because Raft is slow to load, and most
-clusters that are served have one store.
+The rules of :class:`Session` apply. This is a separate module because Raft is slow to import and
+most served clusters use a single store.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ from wavetank.model.worlds.full_world import FullConfig
 from wavetank.serve.session import Session
 
 LEADERS_MOST = 10_000
-"""Leaders that etcd may have in one session."""
+"""Maximum number of etcd leaders in one session."""
 
 
 class ReplicatedSession(Session):
-    """A cluster in use, whose etcd has members."""
+    """A served cluster whose etcd is a Raft group."""
 
     LAYER = "served-full"
 
@@ -47,13 +47,13 @@ class ReplicatedSession(Session):
 
     @property
     def plane(self) -> ControlPlane:
-        """The cluster as it is now, without its etcd."""
+        """The current control plane state, without etcd."""
         world: Any = self.run.world
         plane: ControlPlane = world.plane
         return plane
 
     def answered(self, call: Call) -> Iterator[Observation]:
-        """What can be seen while etcd replicates and answers, or the API server gives up."""
+        """Run a request until etcd responds or the API server times out; yield the observations."""
         leader = self._leader() if self.loses_leader else None
         if leader is None:
             yield from self.act(call)
@@ -68,7 +68,7 @@ class ReplicatedSession(Session):
         self._elect(other, leader)
 
     def _awaited(self) -> Iterator[Observation]:
-        """What can be seen until the client has its answer."""
+        """Step until the client has its response, and yield the observations."""
         while self.plane.processes[CLIENTS].running:
             before = self.run.world
             for action in (Replicate(), ReceiveAnswer(CLIENTS)):
@@ -78,10 +78,10 @@ class ReplicatedSession(Session):
                 yield from self.act(TimeOutWrite(CLIENTS))
 
     def catch_up(self, process: ProcessName) -> None:
-        """A process works until it has nothing to do; each of its writes goes through etcd."""
+        """Run a process until it is idle. Each of its writes is replicated through etcd."""
         self.take(WorkOff(process))
 
-    # -- Etcd loses its leader --------------------------------------------------------------------
+    # -- Leader loss ------------------------------------------------------------------------------
 
     @property
     def _etcd(self) -> EtcdWorld:
@@ -90,23 +90,23 @@ class ReplicatedSession(Session):
         return etcd
 
     def _leader(self) -> MemberId | None:
-        """Who leads, None while nobody does."""
+        """Return the current etcd leader, or None if there is none."""
         group = self._etcd.group
         nodes = {member: group.node(member) for member in group.ids}
         leading = (member for member, node in nodes.items() if node and node.role is Role.LEADER)
         return next(leading, None)
 
     def _connect_to(self, other: MemberId) -> None:
-        """The API servers talk to a member that stays, which tells them nothing for long enough."""
+        """Connect the API servers to a surviving member, where the request will time out."""
         for name in self.plane.servers:
             self.take(ConnectApiServer(name, other))
         self.take(Replicate())
 
     def _crash(self, leader: MemberId, other: MemberId, last: Index) -> None:
-        """The leader crashes: the first time before anybody else has what was asked.
+        """Crash the leader, alternately before and after it has replicated the request.
 
-        The next time the other has it in its log, so that it takes effect after all; and so on in
-        turn. ``last``: the last entry of the log before.
+        The first crash loses the request. At the second, ``other`` has it in its log, so it still
+        takes effect. ``last`` is the last log index before the request.
         """
         self._lost += 1
         if self._lost % 2 == 0:
@@ -119,6 +119,6 @@ class ReplicatedSession(Session):
         self.act(Crash(leader, "everything"))
 
     def _elect(self, other: MemberId, lost: MemberId) -> None:
-        """The other is elected, and the lost leader is back."""
+        """Elect ``other`` and restart the crashed leader."""
         for action in (TimeOut(other), Replicate(), Restart(lost), Replicate()):
             self.take(action)

@@ -1,9 +1,9 @@
-"""A session: a modelled cluster that real clients use, and the trace of what they did.
+"""A session: a simulated cluster that real clients use, and the trace of their requests.
 
-Rules of this file: no I/O but the saving of traces; no clock. Whoever has the connections says what
-comes in, and when the controllers and time move on. All that happens is an action of one run, and
-the invariants are asked after each; what breaks is kept as a trace, once for each invariant, and
-the session goes on.
+It has no clock and does no I/O except to save traces. The caller owns the connections and decides
+when the controllers run and time advances. Every event is an action in one run, and the invariants
+are checked after each. The first violation of each invariant is kept as a trace, and the session
+continues.
 """
 
 from __future__ import annotations
@@ -60,27 +60,28 @@ if TYPE_CHECKING:
     from wavetank.model.worlds.full_world import FullConfig
 
 ROUNDS_MOST = 100
-"""Rounds in which all processes catch up, at most: two that undo each other never end."""
+"""Maximum number of catch-up rounds. Two controllers that undo each other never settle."""
 
 
 def lost_watches(plane: ControlPlane) -> tuple[str, ...]:
-    """The informers that have to list again, for their watch is closed or too far behind."""
+    """Return the informers that must relist because their watch is closed or too far behind."""
     caches = {name: plane.cache_for(name) for name in plane.names}
-    found = []
+    lost = []
     for stream, informers in plane.informers.items():
         for name, informer in informers.items():
             cache = caches[name]
             if cache is not None and (
                 not informer.connected or cache.is_too_old(stream, informer.position)
             ):
-                found.append(f"{name}/{stream}")
-    return tuple(found)
+                lost.append(f"{name}/{stream}")
+    return tuple(lost)
 
 
 def concerned(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
-    """The processes that may have something to do, if nobody had at the revision ``told``.
+    """Return the processes that may have work, given that all were idle at revision ``told``.
 
-    Nothing but changes of the API has happened since; below 0: who knows what.
+    Only API writes may have happened since then. A negative ``told`` means that anything may have
+    changed.
     """
     if told < 0 or plane.etcd is not None:
         return plane.names
@@ -98,9 +99,10 @@ def concerned(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
 
 
 class _Seen(Run[ControlPlane]):
-    """A run that keeps what could be ``seen`` of its last step.
+    """A run that keeps the observations of its last step in ``seen``.
 
-    It reads on where something breaks, so that ghosts miss nothing; ``cut``: the run up to there.
+    It keeps processing a step after a violation, so that ghost variables miss nothing. ``cut`` is a
+    copy of the run at the violation.
     """
 
     __slots__ = ("cut", "seen")
@@ -119,10 +121,11 @@ class _Seen(Run[ControlPlane]):
 
 @frozen
 class Broken:
-    """An invariant that was broken in a session.
+    """An invariant violation in a session.
 
-    ``words``: its name and how it is broken; ``path``: of the trace, None if it was not saved;
-    ``trace``: the session up to there.
+    - ``words``: the invariant's name and the evidence.
+    - ``path``: the saved trace file, or None if it was not saved.
+    - ``trace``: the session up to the violation.
     """
 
     words: str
@@ -131,17 +134,19 @@ class Broken:
 
 
 class Session:
-    """A cluster in use, whose etcd is one store.
+    """A served cluster whose etcd is a single store.
 
-    ``run`` is where it stands; ``broken`` what has been broken so far. ``seen``: what could be seen
-    until the last client had its answer. ``on_broken`` is called with each at once.
-    ``alter``: what becomes of a request on its way. ``lags``: whether spare API servers are behind.
-    ``loses_leader``: whether etcd, if it has one, loses its leader during the next request.
-    ``struck``: what has gone wrong so far, for the trace.
+    - ``run``: the underlying run, with the current state.
+    - ``broken``: the violations so far. ``on_broken`` is called with each as it occurs.
+    - ``seen``: the observations made while the last request was handled.
+    - ``alter``: a hook that may modify each request before it reaches the API server.
+    - ``lags``: whether the spare API servers lag behind etcd.
+    - ``loses_leader``: whether a replicated etcd loses its leader during the next request.
+    - ``struck``: the faults injected so far, for the trace.
     """
 
     LAYER = "served"
-    """The layer of its run."""
+    """The name of the model that the session runs."""
 
     def __init__(
         self,
@@ -151,8 +156,8 @@ class Session:
         on_broken: Callable[[Broken], None] = lambda broken: None,
     ) -> None:
         layer = layer_named(self.LAYER)
-        asked = [each for each in invariants_for(layer) if each.kind is not Kind.SOMETIMES]
-        self.run = _Seen(layer, config, Checker.of(layer, asked))
+        checked = [each for each in invariants_for(layer) if each.kind is not Kind.SOMETIMES]
+        self.run = _Seen(layer, config, Checker.of(layer, checked))
         self.broken: list[Broken] = []
         self.seen: tuple[Observation, ...] = ()
         self._machines: FrozenMap[NodeName, Machine] = FrozenMap()
@@ -168,19 +173,19 @@ class Session:
 
     @property
     def plane(self) -> ControlPlane:
-        """The cluster as it is now."""
+        """The current control plane state."""
         return self.run.world
 
     @property
     def now(self) -> int:
-        """The API servers' clock, in seconds since 1970."""
+        """The API servers' clock, in seconds since the Unix epoch."""
         return self.plane.clock
 
     @property
     def waits(self) -> bool:
-        """Whether somebody waits for a time to come, for a deadline or to try again.
+        """Whether a component is waiting on a timer, such as a deadline or a retry.
 
-        Heartbeats and the looks at them come for ever; they do not count.
+        Heartbeats and the periodic checks on them recur forever and do not count.
         """
         return bool(self._unprobed) or any(
             key not in (HEARTBEAT, MONITOR, SWEEP)
@@ -189,17 +194,17 @@ class Session:
         )
 
     def definitions(self) -> tuple[CustomResourceDefinition, ...]:
-        """The custom kinds that are defined now."""
+        """Return the CustomResourceDefinitions that currently exist."""
         return self.plane.objects(CustomResourceDefinition.kind)
 
     def call(self, call: Call) -> HttpResponse | str:
-        """The answer to a client's request; for a watch its name, by which it goes on."""
+        """Handle a client's request. Return the response or, for a watch, the watch's name."""
         call = self.alter(call)
         if call.server in self._spare:
             self._follow_late(call.server)
         self.seen = tuple(self.answered(call))
         if call.method != "GET":
-            self.catch_up(CLIENTS)  # whatever else stands still, the API server follows etcd
+            self.catch_up(CLIENTS)  # the API server follows etcd even when nothing else runs
         for seen in self.seen:
             if isinstance(seen, Responded):
                 return seen.response
@@ -208,58 +213,58 @@ class Session:
         return failure(500, "the model has failed on this request", "InternalError")
 
     def answered(self, call: Call) -> Iterable[Observation]:
-        """What can be seen until the answer is there."""
+        """Run a request to completion and return the observations."""
         return self.act(call)
 
     def has_events(self, watch: str) -> bool:
-        """Whether something is there for a client on its watch."""
+        """Return whether a watch has events to deliver."""
         return watch in watches_of(self.plane) and has_events(self.plane, watch)
 
     def deliver(self, watch: str, *, twice: bool = False) -> tuple[WatchEvent, ...]:
-        """What a client receives now on its watch; ``twice``: each event two times."""
+        """Deliver and return a watch's pending events. With ``twice``, each is duplicated."""
         if not self.has_events(watch):
             return ()
         seen = self.act(Deliver(watch, twice))
         return next((each.events for each in seen if isinstance(each, Delivered)), ())
 
     def bookmark(self, watch: str) -> tuple[WatchEvent, ...]:
-        """A client that takes bookmarks is told how far it is."""
+        """Return a bookmark event for the watch, or nothing if it cannot be sent one."""
         action = Bookmark(watch)
         if self.run.layer.why_not(self.run.world, action) is not None:
             return ()
         return next((e.events for e in self.act(action) if isinstance(e, Delivered)), ())
 
     def is_over(self, watch: str) -> bool:
-        """Whether nothing more comes on a watch."""
+        """Return whether a watch has ended."""
         found = watches_of(self.plane).get(watch)
         return found is None or found.watch.is_over
 
     def hang_up(self, watch: str) -> None:
-        """A watch ends."""
+        """Close a watch if it is open."""
         if watch in watches_of(self.plane):
             self.act(HangUp(watch))
 
     def settle(self) -> None:
-        """Let everybody work until nobody has anything to do; no time passes."""
-        told = self._told
+        """Run all components until they are idle, without advancing time."""
+        idle_at = self._told
         for _ in range(ROUNDS_MOST):
             plane = self.plane
             revision = plane.store.revision
-            for name in concerned(plane, told):
+            for name in concerned(plane, idle_at):
                 self.catch_up(name)
-            if told < 0 or revision - told > plane.config.watch_window:
+            if idle_at < 0 or revision - idle_at > plane.config.watch_window:
                 for informer in lost_watches(self.plane):
                     self.take(Relist(informer))
             self._run_containers()
             if self.plane.store.revision == revision and self.plane.machines is plane.machines:
                 self._told = revision
                 break
-            told = revision
+            idle_at = revision
         if len(self.plane.store.history) > HISTORY_MOST:
             self.take(Compact())
 
     def _run_containers(self) -> None:
-        """Containers stop and become ready, on the machines where something has happened."""
+        """Let containers stop, finish and become ready on the nodes that have changed."""
         before, self._machines = self._machines, self.plane.machines
         for node, machine in self._machines.items():
             if machine is not before.get(node) or node in self._unprobed:
@@ -274,21 +279,23 @@ class Session:
                         self.take(BecomeReady(box.key))
 
     def catch_up(self, process: ProcessName) -> None:
-        """A process works until it has nothing to do; its API server receives all that there is."""
+        """Run a process until it is idle, with its API server up to date."""
         self.take(CatchUp(process))
 
     def until_due(self) -> None:
-        """Time passes until the next thing is due, and everybody works."""
+        """Advance time to the next timer, then settle."""
         self.act(PassUntilDue())
         self.settle()
 
     def pass_time(self, seconds: int) -> None:
-        """So many seconds pass, at once, and everybody works."""
+        """Advance time by ``seconds`` in one step, then settle."""
         self.act(PassTime(seconds))
         self.settle()
 
     def trace(self) -> Trace:
-        """The whole session, to be replayed and looked at although nothing was broken in it."""
+        """Return the whole session as a trace that can be replayed and shown without a
+        violation.
+        """
         run = self.run
         trace = Trace(
             layer=run.layer.name,
@@ -303,24 +310,26 @@ class Session:
         return self._signed(trace)
 
     def _signed(self, trace: Trace) -> Trace:
-        """The trace with what has gone wrong, so that clients can be put through it again."""
+        """Add the injected faults to the trace, so that clients can be rerun against them."""
         if not self.struck:
             return trace
-        told = json_text([asdict(each) for each in self.struck])
-        return evolve(trace, made_by={**trace.made_by, "faults": told})
+        faults = json_text([asdict(each) for each in self.struck])
+        return evolve(trace, made_by={**trace.made_by, "faults": faults})
 
     def take(self, action: Action) -> None:
-        """Take a step if it is possible."""
+        """Perform an action if it is enabled."""
         row = self.run.layer.rule_of(action)
         if row is not None and row.why_not(self.run.world, action) is None:
             self._step(row, action)
 
     def act(self, action: Action) -> tuple[Observation, ...]:
-        """Take a step that is possible, and say what could be seen of it."""
+        """Perform an action and return its observations. Raises ``NotEnabled`` if it is
+        disabled.
+        """
         row = self.run.layer.rule_of(action)
-        why = self.run.layer.why_not(self.run.world, action)
-        if row is None or why is not None:
-            raise NotEnabled(action, why or "no such action")
+        reason = self.run.layer.why_not(self.run.world, action)
+        if row is None or reason is not None:
+            raise NotEnabled(action, reason or "no such action")
         return self._step(row, action)
 
     def _step(self, row: Row[Any], action: Action) -> tuple[Observation, ...]:
@@ -340,47 +349,48 @@ class Session:
         return seen
 
     def _follow_late(self, server: str) -> None:
-        """A spare API server receives what etcd has had for so many seconds.
+        """Advance a spare API server's cache to etcd's state as of its lag.
 
-        It does so when somebody asks it, or watches it; until then nobody can tell.
+        This is done lazily, on a request to the server or a watch on it, since the lag is not
+        observable otherwise.
         """
         lag, past = LAGS[self._spare.index(server)], self._past
         while len(past) > 1 and past[1][0] <= self.now - max(LAGS):
             past.popleft()
-        told = [revision for moment, revision in past if moment <= self.now - lag]
-        latest = max(told, default=0) if self.lags else self.plane.store.revision
+        visible = [revision for moment, revision in past if moment <= self.now - lag]
+        latest = max(visible, default=0) if self.lags else self.plane.store.revision
         while (cache := self.plane.servers[server].cache) and cache.revision < latest:
             self.act(ServerReceives(server))
 
     def rest(self) -> None:
-        """Ask what must come true in the end, if from now on clients ask for nothing.
+        """Check the ``eventually`` invariants, assuming that clients send no more requests.
 
-        Faults end, everybody works fairly, and time passes; the session itself stays where it is.
+        The calm phase runs on a copy, so the session's state does not change.
         """
         resting = Run.resume(self.run)
         if resting.settle():
             self._keep(resting)
 
     def _keep(self, run: Run[ControlPlane]) -> None:
-        """Tell what a run has broken, once for each invariant."""
+        """Save and report a run's violation, once per invariant."""
         if any(each.trace.invariant == run.findings[0].invariant.name for each in self.broken):
             return
-        trace = trace_of(run, None, "serve", None, digested=False)  # clients wait meanwhile
+        trace = trace_of(run, None, "serve", None, digested=False)  # clients are waiting
         trace = self._signed(trace)
         evidence = "; ".join(trace.evidence)
-        words = f"{trace.invariant} is broken: {evidence}"
+        message = f"{trace.invariant} is broken: {evidence}"
         if run.calm is not None:
-            words = f"in the end {trace.invariant} is not reached: {evidence}"
-        broken = Broken(words, keep((trace,), self._folder).paths[0], trace)
+            message = f"in the end {trace.invariant} is not reached: {evidence}"
+        broken = Broken(message, keep((trace,), self._folder).paths[0], trace)
         self.broken.append(broken)
         self._on_broken(broken)
 
 
 ORDINARY = (Call, Deliver, Bookmark, HangUp, CatchUp)
-"""Actions after which nobody has something to do but those whom a change of the API concerns."""
+"""Actions that can create work only for processes affected by an API change."""
 
 LAGS = (120, 600)
-"""By how many seconds each of the spare API servers is behind."""
+"""The lag of each spare API server, in seconds."""
 
 HISTORY_MOST = 5_000
-"""Events that etcd keeps; then what is before the present revision is forgotten."""
+"""Maximum number of events that etcd keeps before compacting to the current revision."""

@@ -1,7 +1,7 @@
-"""Answers in the forms that clients ask for: a table of cells, or metadata alone.
+"""Converts responses to Table and PartialObjectMetadata formats.
 
-Models ``transformResponseObject`` (apiserver/pkg/endpoints/handlers/response.go). Rules of this
-file: JSON data in, JSON data out; a Status stays what it is.
+Models ``transformResponseObject`` (apiserver/pkg/endpoints/handlers/response.go). Input and output
+are JSON data. A Status is never converted.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ def _partial(data: Mapping[str, Any], version: str) -> Data:
 
 
 def metadata_alone(data: Data, form: Form) -> Data:
-    """An object or a list, of which only the metadata are told."""
+    """Reduce an object or a list to its metadata."""
     if "items" not in data:
         return _partial(data, form.version)
     head = {"kind": "PartialObjectMetadataList", "apiVersion": f"meta.k8s.io/{form.version}"}
@@ -39,14 +39,15 @@ def table(
     *,
     headed: bool = True,
 ) -> Data:
-    """An object or a list as a table.
+    """Convert an object or a list to a Table.
 
-    ``include``: what a row says of its object, ``Metadata``, ``Object`` or ``None``; ``now``: the
-    server's clock, in seconds; ``headed``: with the definitions of the columns.
+    - ``now``: the server's clock, in seconds.
+    - ``include``: how much of its object each row includes: ``Metadata``, ``Object`` or ``None``.
+    - ``headed``: whether to include the column definitions.
     """
     columns = tuple(columns)
     items = data.get("items", [data])
-    about = {key: data["metadata"][key] for key in _OF_LISTS if key in data["metadata"]}
+    list_meta = {key: data["metadata"][key] for key in _OF_LISTS if key in data["metadata"]}
     kind, version = data["kind"].removesuffix("List"), data["apiVersion"]
     rows = []
     for each in items:
@@ -60,7 +61,7 @@ def table(
     return {
         "kind": "Table",
         "apiVersion": f"meta.k8s.io/{form.version}",
-        "metadata": about,
+        "metadata": list_meta,
         "columnDefinitions": [_definition(column) for column in columns] if headed else [],
         "rows": rows,
     }

@@ -1,7 +1,7 @@
-"""HTTP/1.1 as bytes: what a client sends, taken apart by h11, and answers, put together.
+"""HTTP/1.1 wire format: parses requests with h11 and serializes responses.
 
-Rules of this file: no sockets, no time, and no decisions about the API. A request is there whole or
-not at all, and bounded; who sends nonsense or too much is refused with a Status.
+It has no sockets, clock or API logic. A request is returned only when complete, and its size is
+limited. A malformed or oversized request is rejected with a Status.
 """
 
 from __future__ import annotations
@@ -13,12 +13,12 @@ import h11
 from wavetank.serve.handler import Answer, Incoming, refuse
 
 BODY_MOST = 3 * 1024**2
-"""Bytes of a request's body; a real API server takes as many."""
+"""Maximum size of a request body in bytes, the same as in a real API server."""
 HEAD_MOST = 64 * 1024
 
 
 class Refused(Exception):
-    """What was sent is no request that can be answered; the connection ends with this answer."""
+    """The request cannot be processed. ``answer`` is sent and the connection is closed."""
 
     def __init__(self, answer: Answer) -> None:
         super().__init__(answer.code)
@@ -26,10 +26,11 @@ class Refused(Exception):
 
 
 class Requests:
-    """The requests of one connection.
+    """The request parser of one connection.
 
-    ``is_begun``: some of the next one is there. ``keeps``: whether another may follow the last;
-    ``is_chunked``: whether its client understands an answer in chunks.
+    - ``is_begun``: whether part of the next request has arrived.
+    - ``keeps``: whether the connection may be kept alive after the last request.
+    - ``is_chunked``: whether the client supports chunked responses.
     """
 
     def __init__(self) -> None:
@@ -40,18 +41,18 @@ class Requests:
         self._body = bytearray()
 
     def receive(self, data: bytes) -> None:
-        """More bytes; none says that the client sends nothing more."""
+        """Add received bytes. Empty ``data`` means end of stream."""
         self._http.receive_data(data)
         self.is_begun = self.is_begun or bool(data)
 
     def word(self) -> bytes:
-        """What a client is told that asks before it sends the body: go on. Else nothing."""
+        """Return ``100 Continue`` if the client is waiting for it, else no bytes."""
         if not self._http.they_are_waiting_for_100_continue:
             return b""
         return self._http.send(h11.InformationalResponse(status_code=100, headers=[])) or b""
 
     def next(self) -> Incoming | None:
-        """The next request, None while it is not there whole. Raises :class:`Refused`."""
+        """Return the next request, or None if it is incomplete. Raises :class:`Refused`."""
         while True:
             try:
                 event = self._http.next_event()
@@ -63,15 +64,15 @@ class Requests:
                 case h11.Data():
                     self._body += event.data
                     if len(self._body) > BODY_MOST:
-                        what = f"the body is longer than {BODY_MOST} bytes"
-                        raise Refused(refuse(413, what, "RequestEntityTooLarge"))
+                        message = f"the body is longer than {BODY_MOST} bytes"
+                        raise Refused(refuse(413, message, "RequestEntityTooLarge"))
                 case h11.EndOfMessage():
                     return self._whole()
-                case _:  # more is needed, or nothing more comes
+                case _:  # more data is needed, or the stream has ended
                     return None
 
     def _whole(self) -> Incoming:
-        """The request; what was sent after it is the beginning of the next."""
+        """Return the completed request, keeping any trailing bytes for the next one."""
         head, body = self._head, bytes(self._body)
         assert head is not None
         self.keeps = self._http.their_state is h11.DONE
@@ -99,18 +100,18 @@ def _head(code: int, headers: tuple[tuple[str, str], ...], *, keeps: bool) -> by
 
 
 def written(answer: Answer, *, keeps: bool = True, is_head: bool = False) -> bytes:
-    """The bytes of an answer; ``keeps``: another request may follow. One to HEAD has no content."""
+    """Serialize a response. ``keeps`` keeps the connection alive; ``is_head`` omits the body."""
     length = ("Content-Length", str(len(answer.content)))
     head = (("Content-Type", answer.content_type), length, *answer.headers)
     return _head(answer.code, head, keeps=keeps) + (b"" if is_head else answer.content)
 
 
 def begun(*, is_chunked: bool = True) -> bytes:
-    """How an answer begins that goes on as long as a watch; the connection ends with it."""
+    """Return the headers of a streaming watch response. The connection closes when it ends."""
     chunked = (("Transfer-Encoding", "chunked"),) if is_chunked else ()
     return _head(200, (("Content-Type", "application/json"), *chunked), keeps=False)
 
 
 def chunk(content: bytes, *, is_chunked: bool = True) -> bytes:
-    """More of it; none is its end."""
+    """Encode one chunk of a streaming response. Empty ``content`` ends the response."""
     return b"%x\r\n%b\r\n" % (len(content), content) if is_chunked else content

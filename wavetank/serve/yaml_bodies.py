@@ -1,6 +1,6 @@
-"""Bodies in YAML, as a server-side apply may send them, turned into the JSON that the model reads.
+"""Converts YAML request bodies, as sent by server-side apply, to JSON for the model.
 
-Rules of this file: read as manifests are, with their bound on aliases.
+They are parsed like manifests, with the same limit on alias expansion.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ from wavetank.support.errors import BadInput
 
 
 def json_of_yaml(text: str) -> str:
-    """The first document as JSON text. Raises ``BadInput`` with the line that is wrong."""
+    """Return the first document as JSON text. Raises ``BadInput`` naming the invalid line."""
     depth = 0
     try:
-        # libyaml parses in a loop but composes by recursion, and would take the process along
+        # libyaml parses iteratively but composes recursively, which could crash the process
         for event in yaml.parse(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
             depth += isinstance(event, yaml.CollectionStartEvent)
             depth -= isinstance(event, yaml.CollectionEndEvent)
