@@ -33,7 +33,7 @@ class World:
     - ``invariants``: modules that declare its invariants.
     - ``scene``: how states are displayed, or a module that defines ``SCENE``.
     - ``has_controllers``: whether custom controllers run in it.
-    - ``look``: the number of steps of its short hunt in ``wavetank tour``.
+    - ``look``: the number of steps of its short hunt in ``wavetank hunt --tour``.
     - ``is_hunted``: whether drivers can run it. They cannot generate the requests of external
       clients.
     - ``variants``: ``module:name`` of its additional named configurations, or "".

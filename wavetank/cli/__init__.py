@@ -1,9 +1,10 @@
-"""The command line: ``wavetank hunt``, ``replay``, ``show``, ``check``, ``feasible``...
+"""Command-line interface: ``wavetank hunt``, ``replay``, ``show``, ``check`` and others.
 
-Exit codes: 0 held, 1 counterexample and nothing else, 2 bad input, 3 undecided within the bounds,
-70 wavetank itself failed, 130 interrupted.
-The last line of the output is a one-line summary with the figures. One file a command; only the
-one that is asked for is imported, and for ``--help`` none.
+Exit codes: 0 all invariants held, 1 counterexample (and no other cause), 2 invalid input, 3
+undecided within the bounds, 70 internal error, 130 interrupted.
+
+The last line of output is a one-line summary with the figures. Each command has its own module.
+Only the requested one is imported, and none for ``--help``.
 """
 
 from __future__ import annotations
@@ -44,11 +45,11 @@ exit codes: 0 held, 1 counterexample, 2 bad input, 3 undecided within bounds,
 """
 
 FAILED = 70
-"""The exit code of a crash, which is no verdict (EX_SOFTWARE)."""
+"""Exit code for an internal error, which is not a verdict (EX_SOFTWARE)."""
 
 
 class Command(NamedTuple):
-    """A command: the ``module`` that adds it, and what it is for, as ``--help`` tells it."""
+    """A subcommand: the ``module`` that registers it, and its ``help`` line."""
 
     module: str
     help: str
@@ -74,20 +75,20 @@ COMMANDS = {
 }
 
 WITH_COMMAND = ("serve",)
-"""Those that run another command, which stands behind ``--``."""
+"""Subcommands that run an external command given after ``--``."""
 
 
 def parser(*names: str) -> argparse.ArgumentParser:
-    """The command line with these commands."""
+    """Return an argument parser with the named subcommands."""
     top, commands = _outline()
     for module in dict.fromkeys(COMMANDS[name].module for name in names):
-        added: Any = import_module(f"wavetank.cli.{module}")
-        added.add_to(commands)
+        command_module: Any = import_module(f"wavetank.cli.{module}")
+        command_module.add_to(commands)
     return top
 
 
 def _outline() -> tuple[argparse.ArgumentParser, Any]:
-    """The command line without its commands, and what they are added to."""
+    """Return the top-level parser without subcommands, and the object to add them to."""
     top = argparse.ArgumentParser(
         prog="wavetank",
         description="A scale model of Kubernetes: hunt, replay and look at counterexamples.",
@@ -99,7 +100,7 @@ def _outline() -> tuple[argparse.ArgumentParser, Any]:
 
 
 def _contents() -> argparse.ArgumentParser:
-    """The command line with the names of all commands, and nothing of theirs."""
+    """Return a parser that lists all subcommands without importing them."""
     top, commands = _outline()
     for name, command in COMMANDS.items():
         commands.add_parser(name, help=command.help)
@@ -126,27 +127,31 @@ def _parsed(arguments: Sequence[str]) -> argparse.Namespace:
 
 
 def _strictly(top: argparse.ArgumentParser, arguments: Sequence[str]) -> argparse.Namespace:
-    """The options; one that is unknown is told with the nearest and the usage of its command."""
+    """Parse the arguments. Reject an unknown one with a suggestion and a pointer to ``--help``."""
     options, rest = top.parse_known_args(arguments)
     if not rest:
         return options
     command = _inner(top, options)
-    many = [a for a in command._actions if not a.option_strings and a.nargs == "*" and not a.type]
-    if many and not any(word.startswith("-") for word in rest):
-        # argparse ends such a list at the first option
-        setattr(options, many[-1].dest, [*getattr(options, many[-1].dest), *rest])
+    list_arguments = [
+        a for a in command._actions if not a.option_strings and a.nargs == "*" and not a.type
+    ]
+    if list_arguments and not any(word.startswith("-") for word in rest):
+        # argparse ends a list of positional arguments at the first option.
+        setattr(
+            options, list_arguments[-1].dest, [*getattr(options, list_arguments[-1].dest), *rest]
+        )
         return options
     known = [flag for action in command._actions for flag in action.option_strings]
     unknown = next((word for word in rest if word.startswith("-")), rest[0])
-    close = nearest(unknown.partition("=")[0], known)
+    hint = nearest(unknown.partition("=")[0], known)
     raise BadInput(
-        f"{command.prog}: unknown argument {shortened(unknown)!r}{close}; "
+        f"{command.prog}: unknown argument {shortened(unknown)!r}{hint}; "
         f"`{command.prog} --help` lists what there is"
     )
 
 
 def _inner(top: argparse.ArgumentParser, options: argparse.Namespace) -> argparse.ArgumentParser:
-    """The parser of the command, and of its subcommand, that was asked for."""
+    """Return the parser of the innermost subcommand that was selected."""
     for action in top._actions:
         chosen = getattr(options, action.dest, None)
         if isinstance(action, argparse._SubParsersAction) and chosen in action.choices:
@@ -156,17 +161,18 @@ def _inner(top: argparse.ArgumentParser, options: argparse.Namespace) -> argpars
 
 
 GARBAGE_AFTER = 200_000
-"""So many new objects, and Python looks for cycles among them (700 if nothing is said).
+"""Number of allocations between garbage collections (Python's default is 700).
 
-Hardly anything here ever refers to itself, and looking took a tenth of the start of a command.
+wavetank creates almost no reference cycles, and collection takes a tenth of a command's startup
+time at the default.
 """
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run one command; returns its exit code."""
+    """Run one command and return its exit code."""
     gc.set_threshold(GARBAGE_AFTER)
-    atexit.register(gc.freeze)  # looking for cycles at the end took a quarter of a short command
-    if sys.stdout is None:  # a process that is started without one
+    atexit.register(gc.freeze)  # skip the final collection: a quarter of a short command's time
+    if sys.stdout is None:  # the process was started with stdout closed
         return _said("the output cannot be written: standard output is closed", FAILED)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
@@ -193,7 +199,7 @@ def _run(arguments: Sequence[str]) -> int:
 
 
 def _carried_out(options: argparse.Namespace) -> int:
-    """Run the command; what ends a program (``exit()``) in a user's own file ends no verdict."""
+    """Run the command. An ``exit()`` call in a user's extension is reported as invalid input."""
     try:
         code: int = options.run(options)
     except SystemExit as error:
@@ -205,34 +211,34 @@ def _carried_out(options: argparse.Namespace) -> int:
 
 
 LONGEST_MESSAGE = 2000
-"""Characters; what a user has given us may be longer than a screen."""
+"""Maximum message length in characters. Messages can quote very long user input."""
 
 
-def _within(words: str) -> str:
-    """The message, its middle left out where it is too long."""
-    if len(words) <= LONGEST_MESSAGE:
-        return words
+def _within(message: str) -> str:
+    """Return the message, with its middle omitted if it is too long."""
+    if len(message) <= LONGEST_MESSAGE:
+        return message
     half = LONGEST_MESSAGE // 2
-    return f"{words[:half]} ... {words[-half:]}"
+    return f"{message[:half]} ... {message[-half:]}"
 
 
 def _refuse_null(options: argparse.Namespace) -> None:
-    """No name of a file, and of nothing else, has a null character in it."""
+    """Reject arguments that contain a null character, which no valid name has."""
     for name, value in vars(options).items():
         for each in value if isinstance(value, list) else [value]:
             if isinstance(each, str | Path) and "\0" in str(each):
                 raise BadInput(f"{name} {str(each)!r}: has a null character in it")
 
 
-def _said(words: str, code: int) -> int:
-    """One line on standard error, and the exit code."""
+def _said(message: str, code: int) -> int:
+    """Print one line to standard error and return ``code``."""
     if sys.stderr is not None:
-        print(f"wavetank: {words}", file=sys.stderr)
+        print(f"wavetank: {message}", file=sys.stderr)
     return code
 
 
 def _crashed(error: Exception) -> int:
-    """One line for what nobody has foreseen; a user's own file is named before ours."""
+    """Report an unexpected exception in one line, preferring a location in a user's extension."""
     if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EIO, errno.EBADF):
         with suppress(OSError, ValueError):
             discard_output(sys.stdout)
@@ -245,27 +251,27 @@ def _crashed(error: Exception) -> int:
         error = error.__cause__
     if _is_no_invariant(error):
         return _said(_within(str(error)), 2)
-    what = f"{type(error).__name__}: {shortened(str(error))}"
+    description = f"{type(error).__name__}: {shortened(str(error))}"
     place = _place_in_extensions(error)
     if place is not None:
-        return _said(f"{place}: {what}", 2)
+        return _said(f"{place}: {description}", 2)
     frames = extract_tb(error.__traceback__)
-    at = f"{Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else "?"
+    location = f"{Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else "?"
     return _said(
-        f"failed at {at}: {what}; this is a fault of wavetank {__version__}, please report it with "
+        f"failed at {location}: {description}; this is a fault of wavetank {__version__}, please report it with "
         "the command and what it prints when WAVETANK_TRACEBACK=1 is set",
         FAILED,
     )
 
 
 def _is_no_invariant(error: BaseException) -> bool:
-    """Whether a user's invariant is none; there is one only where invariants were loaded."""
+    """Return whether the error reports a malformed user invariant, without importing the module."""
     sentences = sys.modules.get("wavetank.invariants.sentences")
     return sentences is not None and isinstance(error, sentences.NoInvariant)
 
 
 def _place_in_extensions(error: BaseException) -> str | None:
-    """Where in a user's own file it happened; None when no such file was being run."""
+    """Return the error's location in a user's extension, or None if none was running."""
     extensions = sys.modules.get("wavetank.extensions")
     place: str | None = None
     if extensions is not None:

@@ -1,4 +1,4 @@
-"""``wavetank bench``: who finds what; ``wavetank bench defects``, the kill table."""
+"""``wavetank bench``: measures how well injected defects and mutants are detected."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ broke, 2 bad input, 3 one was not found so often
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     bench = commands.add_parser(
         "bench",
         epilog=EPILOG,
@@ -88,7 +88,7 @@ def add_to(commands: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Measure and print the table; exit code 3 when a defect was missed by more than one in ten."""
+    """Run the benchmark and print the table. Return 3 if over 10 % of seeds missed a defect."""
     if options.seeds < 1:
         raise BadInput(f"--seeds {options.seeds}: expected at least 1")
     load_extensions(options.extensions)
@@ -113,11 +113,11 @@ def _show(rows: list[dict[str, Any]], *, with_clean: bool) -> None:
     table = Table("id", "world", "driver", "found", "median steps", "median s", "max s", "length")
     if with_clean:
         table.add_column("clean")
-    forms = {"median_steps": ",.0f", "median_seconds": ".1f", "max_seconds": ".1f"}
+    formats = {"median_steps": ",.0f", "median_seconds": ".1f", "max_seconds": ".1f"}
     for row in rows:
         table.add_row(
             *(row["id"], row["world"], row["driver"], f"{row['found']}/{row['seeds']}"),
-            *("-" if row[name] is None else format(row[name], f) for name, f in forms.items()),
+            *("-" if row[name] is None else format(row[name], f) for name, f in formats.items()),
             f"{row['length_min']}-{row['length_max']}" if row["found"] else "-",
             *([row["clean"]] if with_clean else []),
         )
@@ -125,12 +125,17 @@ def _show(rows: list[dict[str, Any]], *, with_clean: bool) -> None:
     for row in rows:
         for name in row["false_alarms"]:
             say(f"{row['id']} by {row['driver']}: no finding, for {name} breaks without it too")
-        if others := sorted(set(row["broke"]) - set(defect_named(row["id"]).breaks)):
-            say(f"{row['id']} by {row['driver']} broke what it does not name: {', '.join(others)}")
+        if unexpected := sorted(set(row["broke"]) - set(defect_named(row["id"]).breaks)):
+            say(
+                f"{row['id']} by {row['driver']} broke what it does not name: {', '.join(unexpected)}"
+            )
 
 
 def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots) -> dict[str, Any]:
-    """One row: the defect hunted from each seed; a search is the same from all, and made once."""
+    """Return one table row: the defect hunted once per seed.
+
+    An exhaustive search does not depend on the seed, so it runs only once.
+    """
     order = evolve(
         order_for(name, driver, options.budget),
         polishes=options.save is not None,
@@ -160,7 +165,7 @@ def _measured(name: str, driver: str, options: argparse.Namespace, shots: Shots)
     row |= figures(list(by_seed.values()))
     if options.save is not None and row["found"]:
         _, best = min((each.length, seed) for seed, each in by_seed.items() if each.invariant)
-        if best not in traces:  # its hunt was kept, its trace was not
+        if best not in traces:  # the result was cached without its trace
             hunted(evolve(order, seed=best), name)
         for trace in traces[best]:
             save_trace(trace, options.save)

@@ -1,4 +1,4 @@
-"""``wavetank check``: your manifests in the tank."""
+"""``wavetank check``: simulates rollouts, drains and failures against a user's manifests."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ for, too many pods, nothing that any check looks at
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "check",
         epilog=EPILOG,
@@ -95,7 +95,7 @@ def add_to(commands: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Check, print, save; what is wrong without running anything counts too."""
+    """Check the manifests, print the findings and save their traces. Static findings count too."""
     faults = None if options.faults is None else parse_faults(options.faults)
     conditions = Conditions(faults, options.wishes, options.warm_up)
     load_extensions(options.extensions)
@@ -126,31 +126,33 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _without(checked: Checked, accepted: str) -> Checked:
-    """Without the findings of a name, or those of them about one object; that is said."""
-    name, _, which = accepted.partition("=")
-    named = [cause for cause in checked.causes if cause.name == name and not cause.undecided]
-    meant = [cause for cause in named if which in ("", cause.about)]
-    others = (f"{cause.name}={cause.about}" if which else cause.name for cause in checked.causes)
-    hint = "" if meant else nearest(accepted, others)
-    print(f"--accept {accepted!r}: {counted(len(meant), 'finding')}{hint}", file=sys.stderr)
-    return evolve(checked, causes=tuple(cause for cause in checked.causes if cause not in meant))
+    """Remove the findings that an ``--accept`` value matches, and print how many it matched."""
+    name, _, object_name = accepted.partition("=")
+    same_name = [cause for cause in checked.causes if cause.name == name and not cause.undecided]
+    matched = [cause for cause in same_name if object_name in ("", cause.about)]
+    candidates = (
+        f"{cause.name}={cause.about}" if object_name else cause.name for cause in checked.causes
+    )
+    hint = "" if matched else nearest(accepted, candidates)
+    print(f"--accept {accepted!r}: {counted(len(matched), 'finding')}{hint}", file=sys.stderr)
+    return evolve(checked, causes=tuple(cause for cause in checked.causes if cause not in matched))
 
 
 TRIED_ALONE = (
     *("Ingress", "ServiceAccount", "PersistentVolumeClaim", "PriorityClass", "RuntimeClass"),
     *("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
 )
-"""Kinds that have runs of their own, though a hunt may only store them."""
+"""Kinds that have dedicated simulations, although a hunt may only store them."""
 
 TOLD_MAX = 3
-"""Warnings of one name and one remedy that are told; of problems :data:`NAMED_MAX` are."""
+"""Maximum number of warnings printed per name and fix. Problems use :data:`NAMED_MAX`."""
 
 NAMED_MAX = 20
-"""Of those that are not, how many are named."""
+"""Maximum number of omitted findings whose objects are listed by name."""
 
 
 def shown_in(checked: Checked) -> tuple[Trace, ...]:
-    """The runs that show a cause, in order."""
+    """Return the distinct traces that reproduce a finding, in order."""
     return tuple(dict.fromkeys(c.shown for c in checked.causes if c.shown is not None))
 
 
@@ -167,8 +169,8 @@ def _print(checked: Checked, kept: Kept) -> None:
         say(line)
     if checked.made_up and not unlooked(checked.manifests):
         say(nodes_remark(config.nodes))
-    for alike in grouped(checked.causes):
-        _say_causes(alike, saved)
+    for group in grouped(checked.causes):
+        _say_causes(group, saved)
     for trace in result.traces:
         say()
         say(f"{trace.invariant} in {counted(len(trace.actions), 'step')}:", style="bold")
@@ -185,27 +187,27 @@ def _print(checked: Checked, kept: Kept) -> None:
 
 
 def grouped(causes: Sequence[Cause]) -> Iterator[list[Cause]]:
-    """The causes, those of one name and weight together, in the order of the first of each."""
+    """Group findings by name and severity, in order of first appearance."""
     groups: dict[tuple[str, Weight], list[Cause]] = {}
     for cause in causes:
         groups.setdefault((cause.name, cause.weight), []).append(cause)
     yield from groups.values()
 
 
-def _say_causes(alike: Sequence[Cause], saved: Mapping[Trace, Path | None]) -> None:
-    """Findings of one name: for each remedy what needs it, and one run that shows why."""
+def _say_causes(causes: Sequence[Cause], saved: Mapping[Trace, Path | None]) -> None:
+    """Print findings of one name: for each fix, the affected objects and one reproduction."""
     say()
-    say(_headline(alike[0]), style="bold")
-    most = TOLD_MAX if alike[0].weight is Weight.WARNING else NAMED_MAX
-    for suggestion in dict.fromkeys(cause.suggestion for cause in alike):
-        some = [cause for cause in alike if cause.suggestion == suggestion]
-        for line in (line for cause in some[:most] for line in cause.story):
+    say(_headline(causes[0]), style="bold")
+    limit = TOLD_MAX if causes[0].weight is Weight.WARNING else NAMED_MAX
+    for suggestion in dict.fromkeys(cause.suggestion for cause in causes):
+        same_fix = [cause for cause in causes if cause.suggestion == suggestion]
+        for line in (line for cause in same_fix[:limit] for line in cause.story):
             say(f"  {line}")
-        others = [cause.about or cause.story[0] for cause in some[most:]]
-        for line in the_same_of(others, NAMED_MAX):
+        omitted = [cause.about or cause.story[0] for cause in same_fix[limit:]]
+        for line in the_same_of(omitted, NAMED_MAX):
             say(f"  {line}")
         say(f"  try: {suggestion}")
-        first = next((cause for cause in some if cause.shown is not None), some[0])
+        first = next((cause for cause in same_fix if cause.shown is not None), same_fix[0])
         if first.shown is not None:
             say("  seen in a run in which nothing else happens:")
             for line in first.happened:
@@ -225,7 +227,7 @@ def _headline(cause: Cause) -> str:
 
 def _say_what_was_hunted(checked: Checked) -> None:
     result, config, days = checked.result, checked.config, checked.days
-    asked = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
+    invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
     faults = ", ".join(f"{name} {n}" for name, n in config.faults.items() if n)
     faults = faults or "none"
     if days.possible:
@@ -241,7 +243,7 @@ def _say_what_was_hunted(checked: Checked) -> None:
         )
     say(
         f"hunted {counted(len(config.objects), 'object')} on "
-        f"{counted(len(config.nodes), 'node')}; {counted(len(asked), 'invariant')}; "
+        f"{counted(len(config.nodes), 'node')}; {counted(len(invariants), 'invariant')}; "
         f"faults in a run: {faults}"
     )
     if result.unreached:
@@ -249,7 +251,7 @@ def _say_what_was_hunted(checked: Checked) -> None:
 
 
 def _summary(checked: Checked) -> str:
-    """One line: what was found, and in how many runs."""
+    """Return the summary line: the findings and the number of runs."""
     result = checked.result
     open_questions = sum(cause.undecided for cause in checked.causes) + len(result.traces)
     if checked.problems:
@@ -260,19 +262,19 @@ def _summary(checked: Checked) -> str:
         found = "undecided, not all of it was run: no problem found"
     else:
         found = "no problem found"
-    cut = ", interrupted" if result.interrupted else ""
+    suffix = ", interrupted" if result.interrupted else ""
     if checked.warnings:
         found += f" and {counted(checked.warnings, 'warning')}"
     if not result.episodes:
-        # What no run was asked is not called free of problems.
+        # Do not claim "no problem found" when no hunt ran.
         found = found.removesuffix(": no problem found")
         done = (
             f"tried {checked.days}, nothing was hunted" if checked.days.tried else "nothing was run"
         )
-        return f"{found}; {done}, seed {result.seed}{cut}"
+        return f"{found}; {done}, seed {result.seed}{suffix}"
     return (
         f"{found} in {counted(result.episodes, 'run')}, {counted(result.steps, 'step')}, "
-        f"{result.seconds:.1f} s, seed {result.seed}{cut}"
+        f"{result.seconds:.1f} s, seed {result.seed}{suffix}"
     )
 
 
@@ -332,4 +334,4 @@ FORMATS: dict[str, Callable[[Checked, Kept], str]] = {
     "sarif": lambda checked, kept: as_sarif(checked),
     "junit": lambda checked, kept: as_junit(checked),
 }
-"""What can be printed instead of lines for people."""
+"""Machine-readable output formats, by name."""

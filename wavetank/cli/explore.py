@@ -1,4 +1,4 @@
-"""``wavetank explore``: every world that a small configuration can come to."""
+"""``wavetank explore``: model-checks a small configuration exhaustively."""
 
 from __future__ import annotations
 
@@ -66,11 +66,11 @@ SEVERAL = {
 }
 WORKERS_MOST = 256
 LINE_EVERY = 30.0
-"""Seconds between two lines of progress where there is no terminal."""
+"""Seconds between progress lines when standard error is not a terminal."""
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "explore",
         description="Looks at every world that a small configuration can come to, nearest first.",
@@ -89,10 +89,10 @@ def add_to(commands: Any) -> None:
         metavar="FILE[:N]",
         help="begin after the (first N) steps of a trace, in its world",
     )
-    for name, words in SEVERAL.items():
-        add(name, action="append", default=[], metavar="A", help=words)
-    for name, words in FLAGS.items():
-        add(name, action="store_true", help=words)
+    for name, help_text in SEVERAL.items():
+        add(name, action="append", default=[], metavar="A", help=help_text)
+    for name, help_text in FLAGS.items():
+        add(name, action="store_true", help=help_text)
     add("--workers", type=int, default=1, metavar="N", help="processes (default: 1)")
     add("--spill", type=Path, metavar="DIR", help="keep what was seen on the disk, in this folder")
     add(
@@ -105,7 +105,7 @@ def add_to(commands: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Explore, print, save."""
+    """Run the search, print the result and save any counterexample."""
     load_extensions(options.extensions)
     defect = None if options.defect is None else defect_named(options.defect)
     question = _question(options, defect)
@@ -143,28 +143,30 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _question(options: argparse.Namespace, defect: Defect | None) -> Question:
-    world, words = options.world, list(options.bounds)
+    world, bounds = options.world, list(options.bounds)
     if world and "=" in world:
-        world, words = None, [world, *words]
-    before = None if options.after is None else _beginning(options.after)
-    about = before or defect
-    layer = layer_named(world or (about.layer if about else SMALLEST))
-    if before is not None and before.layer != layer.name:
-        raise BadInput(f"--after {options.after}: it is of {before.layer}, not of {layer.name}")
+        world, bounds = None, [world, *bounds]
+    prefix = None if options.after is None else _beginning(options.after)
+    origin = prefix or defect
+    layer = layer_named(world or (origin.layer if origin else SMALLEST))
+    if prefix is not None and prefix.layer != layer.name:
+        raise BadInput(f"--after {options.after}: it is of {prefix.layer}, not of {layer.name}")
     if defect is not None and not shows_in(defect, layer):
         raise BadInput(f"defect {defect.id} shows in the {defect.layer} world, not in {layer.name}")
     if options.invariant is None:
         kinds = (*ASKED, Kind.EVENTUALLY) if options.liveness else ASKED
-        asked = [i for i in invariants_for(layer, defect.id if defect else "") if i.kind in kinds]
+        invariants = [
+            i for i in invariants_for(layer, defect.id if defect else "") if i.kind in kinds
+        ]
     else:
-        asked = [invariant_named(layer, options.invariant)]
-        if asked[0].kind is Kind.SOMETIMES:
+        invariants = [invariant_named(layer, options.invariant)]
+        if invariants[0].kind is Kind.SOMETIMES:
             raise BadInput(f"--invariant {options.invariant}: situations are for `wavetank hunt`")
-    some = {"without": options.without, "only": options.only, "also": options.also}
-    question = question_of(layer, words, asked, config=before and before.config, **some)
+    filters = {"without": options.without, "only": options.only, "also": options.also}
+    question = question_of(layer, bounds, invariants, config=prefix and prefix.config, **filters)
     if options.liveness and not question.of_kind(Kind.EVENTUALLY):
         raise BadInput("--liveness: none of the invariants is one that must come true eventually")
-    return question if before is None else evolve(question, after=before.actions)
+    return question if prefix is None else evolve(question, after=prefix.actions)
 
 
 def _beginning(text: str) -> Trace:

@@ -1,4 +1,4 @@
-"""``wavetank feasible``: can everything be scheduled, and if not, why not?"""
+"""``wavetank feasible``: decides whether all pods can be scheduled, and explains why not."""
 
 from __future__ import annotations
 
@@ -39,27 +39,31 @@ that a scheduler asks was not looked at
 TIMEOUT_S = 20.0
 
 AROUND_S = 0.3
-"""What starting and printing take of a time limit."""
+"""Seconds of the time limit that are reserved for startup and printing."""
 
 TIMEOUT_MAX = 86_400.0
-"""Seconds; the solver counts milliseconds in 32 bits."""
+"""Maximum time limit in seconds. The solver counts milliseconds in 32 bits."""
 
 LINES_MAX = 24
-"""So many nodes, steps or reasons are printed; the JSON has all."""
+"""Maximum number of nodes, steps or reasons printed. The JSON output has them all."""
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "feasible",
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("paths", nargs="+", metavar="PATH", help="files, directories, or -")
-    one = parser.add_mutually_exclusive_group().add_argument
-    one("--lose", metavar="K|zone|LABEL", help="after losing any K nodes, or any one zone")
-    one("--drain", nargs="+", action="extend", metavar="NODE", help="in every state of a drain")
-    one(
+    add_exclusive = parser.add_mutually_exclusive_group().add_argument
+    add_exclusive(
+        "--lose", metavar="K|zone|LABEL", help="after losing any K nodes, or any one zone"
+    )
+    add_exclusive(
+        "--drain", nargs="+", action="extend", metavar="NODE", help="in every state of a drain"
+    )
+    add_exclusive(
         "--rollout",
         nargs="*",
         action="extend",
@@ -87,7 +91,7 @@ def add_to(commands: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Decide and print."""
+    """Decide feasibility and print the result."""
     seconds, question = options.timeout, _question(options)
     if seconds is not None and not (math.isfinite(seconds) and 0 < seconds <= TIMEOUT_MAX):
         raise BadInput(f"--timeout {seconds:g}: expected seconds above 0, at most {TIMEOUT_MAX:g}")
@@ -127,20 +131,20 @@ def _question(options: argparse.Namespace) -> Question:
 
 @contextmanager
 def _reading(seconds: float | None) -> Iterator[None]:
-    """Raises ``OutOfTime`` wherever the reader is then, on systems that have alarms.
+    """Raise ``OutOfTime`` within the block after ``seconds``, on systems that have alarms.
 
-    Nothing that is read is garbage; looking for some would take as long again.
+    Garbage collection is paused: reading creates no garbage, and collecting would double its time.
     """
 
     def interrupt() -> None:
         raise OutOfTime
 
-    with ExitStack() as afterwards:
+    with ExitStack() as stack:
         if gc.isenabled():
             gc.disable()
-            afterwards.callback(gc.enable)
-            afterwards.callback(gc.freeze)
-        afterwards.enter_context(timer(seconds or None, interrupt))
+            stack.callback(gc.enable)
+            stack.callback(gc.freeze)
+        stack.enter_context(timer(seconds or None, interrupt))
         yield
 
 
@@ -208,15 +212,17 @@ def _step(step: Step) -> str:
 
 
 def _print_nodes(steps: Sequence[Step]) -> None:
-    on: dict[str, Counter[str]] = defaultdict(Counter)
+    pods_by_node: dict[str, Counter[str]] = defaultdict(Counter)
     for step in steps:
-        on[step.node][step.group.name] += step.count
+        pods_by_node[step.node][step.group.name] += step.count
     table = Table("node", "pods")
-    for node in sorted(on)[:LINES_MAX]:
-        table.add_row(node, some([f"{n} of {name}" for name, n in on[node].items()], "more groups"))
+    for node in sorted(pods_by_node)[:LINES_MAX]:
+        table.add_row(
+            node, some([f"{n} of {name}" for name, n in pods_by_node[node].items()], "more groups")
+        )
     show_table(table)
-    if len(on) > LINES_MAX:
-        say(f"and {counted(len(on) - LINES_MAX, 'more node')} (--json has all)")
+    if len(pods_by_node) > LINES_MAX:
+        say(f"and {counted(len(pods_by_node) - LINES_MAX, 'more node')} (--json has all)")
 
 
 def _as_data(placement: Placement) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""``wavetank hunt``: random runs of a world until an invariant breaks."""
+"""``wavetank hunt``: runs random simulations of a model until an invariant is violated."""
 
 from __future__ import annotations
 
@@ -58,14 +58,14 @@ a defect was missed, 130 interrupted.
 """
 
 OF_MODELS = ("dask", "samples", "corpus", "driver")
-"""Options that neither the tour nor a hunt of a real operator heeds."""
+"""Options that are supported neither with ``--tour`` nor with ``--operator``."""
 
 JOBS_MOST = 256
-"""Processes that one hunt may have."""
+"""Maximum number of worker processes for one hunt."""
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "hunt",
         description="Random runs of a world until an invariant breaks; what broke is shrunk.",
@@ -146,7 +146,7 @@ def add_to(commands: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Hunt, print, save."""
+    """Run the hunt, print the result and save the counterexamples."""
     load_extensions(options.extensions)
     if options.jobs is not None and not 1 <= options.jobs <= JOBS_MOST:
         raise BadInput(f"--jobs {options.jobs}: expected a number from 1 to {JOBS_MOST}")
@@ -177,7 +177,7 @@ def run(options: argparse.Namespace) -> int:
     if options.tour:
         _refuse_beside_the_tour(options)
         return run_tour(options.seed, folder)
-    words = {
+    arguments = {
         "world": options.world,
         "budget": options.budget or DEFAULT_BUDGET,
         "seed": options.seed,
@@ -188,7 +188,7 @@ def run(options: argparse.Namespace) -> int:
         "samples": options.samples or 1,
         "driver": options.driver or WALK,
     }
-    order = Order.of(**words)
+    order = Order.of(**arguments)
     for remark in (*order.made_up, *order.left_out):
         warn(remark)
     if options.corpus is not None:
@@ -196,13 +196,13 @@ def run(options: argparse.Namespace) -> int:
         if why is not None:
             raise BadInput(f"--corpus {why}")
         order = evolve(order, corpus=read_corpus(options.corpus, order.layer.name))
-    meanwhile = Meanwhile(folder)
+    early_saves = Meanwhile(folder)
     with progress(order.name) as show:
 
         def on_progress(now: Progress) -> None:
             show(now)
             if now.found is not None:
-                meanwhile.save(now.found)
+                early_saves.save(now.found)
             if now.learned and options.corpus is not None:
                 write_corpus(options.corpus, now.learned)
 
@@ -213,15 +213,15 @@ def run(options: argparse.Namespace) -> int:
             from wavetank.hunts.rounds import Whole, hunt_by
             from wavetank.hunts.workers import Processes
 
-            whole = Whole(order, words, tuple(options.extensions), findings)
-            crew = OnDask(options.dask) if options.dask else Processes(options.jobs)
-            result = hunt_by(crew, whole, on_progress)
-    meanwhile.give_way_to(result.traces)
+            job = Whole(order, arguments, tuple(options.extensions), findings)
+            workers = OnDask(options.dask) if options.dask else Processes(options.jobs)
+            result = hunt_by(workers, job, on_progress)
+    early_saves.give_way_to(result.traces)
     return report(result, folder, as_json=options.json)
 
 
 def _refuse_beside_the_tour(options: argparse.Namespace) -> None:
-    """The tour goes its own way: what it would not heed is refused."""
+    """Reject options that ``--tour`` would ignore."""
     given = {
         "--world": options.world,
         "--defect": options.defect,
@@ -233,16 +233,16 @@ def _refuse_beside_the_tour(options: argparse.Namespace) -> None:
         "--jobs": options.jobs,
         **{f"--{name}": getattr(options, name) for name in OF_MODELS},
     }
-    unheeded = [name for name, value in given.items() if value]
-    if unheeded:
+    unsupported = [name for name, value in given.items() if value]
+    if unsupported:
         raise BadInput(
             f"--tour hunts every world and some defects in its own time, without "
-            f"{', '.join(unheeded)}; leave out one or the other"
+            f"{', '.join(unsupported)}; leave out one or the other"
         )
 
 
 def report(result: HuntResult, folder: Path | None, *, as_json: bool) -> int:
-    """Print what a hunt found, save its traces, and return the exit code."""
+    """Print a hunt's result, save its traces and return the exit code."""
     kept = keep(result.traces, folder)
     if as_json:
         print(json.dumps(_as_data(result, kept), indent=2))
@@ -271,11 +271,11 @@ def report(result: HuntResult, folder: Path | None, *, as_json: bool) -> int:
 
 
 def _held(result: HuntResult) -> list[str]:
-    """What is to be said when nothing was found; it is called held only where it was not cut."""
+    """Return the lines to print when nothing was found. Only a complete hunt reports "held"."""
     if result.traces:
         return []
-    asked = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
-    number = counted(len(asked), "invariant")
+    invariants = [inv for inv in result.invariants if inv.kind is not Kind.SOMETIMES]
+    number = counted(len(invariants), "invariant")
     if result.interrupted:
         first = f"interrupted: {number} had not broken until then."
     elif not result.episodes:

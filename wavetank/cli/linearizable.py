@@ -1,4 +1,4 @@
-"""``wavetank linearizable``: recorded histories of clients, of a real system or of the model."""
+"""``wavetank linearizable``: checks client histories from a real system or the model."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ A_TRACE = re.compile(r'"format"\s*:\s*"wavetank trace"')
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "linearizable", epilog=EPILOG, formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -69,7 +69,9 @@ def add_to(commands: Any) -> None:
 
 @frozen
 class Judged:
-    """A history with its verdict. ``against``: the answers that cannot all be right."""
+    """A history and its verdict. ``against`` lists operations whose results contradict each
+    other.
+    """
 
     file: Path
     history: History
@@ -103,13 +105,13 @@ def run(options: argparse.Namespace) -> int:
     return 1 if False in verdicts else 3 if None in verdicts else 0
 
 
-def _in(given: Path) -> Iterator[Path]:
-    if not given.is_dir():
-        yield given
+def _in(path: Path) -> Iterator[Path]:
+    if not path.is_dir():
+        yield path
         return
-    found = sorted(each for each in given.iterdir() if each.suffix in SUFFIXES)
+    found = sorted(each for each in path.iterdir() if each.suffix in SUFFIXES)
     if not found:
-        raise BadInput(f"{given}: no histories in it; expected files *{' or *'.join(SUFFIXES)}")
+        raise BadInput(f"{path}: no histories in it; expected files *{' or *'.join(SUFFIXES)}")
     yield from found
 
 

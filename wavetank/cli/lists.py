@@ -1,4 +1,4 @@
-"""``wavetank worlds``, ``invariants`` and ``defects``: what there is."""
+"""``wavetank worlds``, ``invariants`` and ``defects``: the listing commands."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from wavetank.worlds import layer_named, world_names
 
 
 def add_to(commands: Any) -> None:
-    """Add the commands to the command line."""
+    """Register the subcommands and their options."""
     for name, text, run in (
         ("worlds", "the worlds, their actions and configuration", worlds),
         ("invariants", "the invariants with their sources", invariants),
@@ -42,7 +42,7 @@ def add_to(commands: Any) -> None:
 
 
 def worlds(options: argparse.Namespace) -> int:
-    """List the worlds, with what the user's own files add."""
+    """List the models, including the user's extensions."""
     load_extensions(options.extensions)
     rows = []
     for name in world_names():
@@ -101,7 +101,7 @@ def _component_names(invariant: Invariant) -> tuple[str, ...]:
 
 
 def defects(options: argparse.Namespace) -> int:
-    """List the defect bank."""
+    """List the bug catalogue."""
     load_extensions(options.extensions)
     rows = [
         {
@@ -119,7 +119,7 @@ def defects(options: argparse.Namespace) -> int:
 
 
 def _print(rows: list[dict[str, Any]], what: str, *, as_json: bool) -> int:
-    """Each row as a headline and its other fields below; wraps at the width of the terminal."""
+    """Print each row as a heading with its other fields below, wrapped to the terminal width."""
     if as_json:
         print(json.dumps(rows, indent=2))
         return 0

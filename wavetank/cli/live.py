@@ -1,4 +1,4 @@
-"""``wavetank live``: a real etcd under faults, and whether it keeps its promises."""
+"""``wavetank live``: runs a real etcd cluster under faults and checks its guarantees."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ exit codes: 0 every promise was kept, 1 one was broken, 2 bad input or no etcd, 
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "live",
         description="Runs a real etcd of three members under faults and checks what it promises.",
@@ -74,7 +74,7 @@ def add_to(commands: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Run, judge, save, print."""
+    """Run the cluster or read a saved history, check the history and print the result."""
     if options.history is not None:
         return _report(judge_file(options.history), None, options)
     if not 0 < options.seconds <= 86_400:
@@ -100,27 +100,27 @@ def run(options: argparse.Namespace) -> int:
         local_reads=options.local_reads,
         slow_applies=options.slow_applies,
     )
-    with status("starting three members") as tell:
-        lines = live(plan, find_binary(options.etcd), tell)
+    with status("starting three members") as set_status:
+        lines = live(plan, find_binary(options.etcd), set_status)
         saved = None if options.no_save else _saved(lines, plan.seed, options.save)
-        tell("looking for an order that explains every answer")
-        lived = judge(lines)
-    return _report(lived, saved, options)
+        set_status("looking for an order that explains every answer")
+        result = judge(lines)
+    return _report(result, saved, options)
 
 
-def _report(lived: Lived, saved: Path | None, options: argparse.Namespace) -> int:
+def _report(result: Lived, saved: Path | None, options: argparse.Namespace) -> int:
     if options.json:
-        print(json.dumps(_as_data(lived, saved), indent=2))
+        print(json.dumps(_as_data(result, saved), indent=2))
     else:
-        for line in _told(lived):
+        for line in _told(result):
             say(line)
         if saved is not None:
             say(f"saved: {saved}")
-    if any(promise.broken for promise in lived.promises):
+    if any(promise.broken for promise in result.promises):
         return 1
-    if lived.interrupted:
+    if result.interrupted:
         return 130
-    return 3 if lived.undecided else 0
+    return 3 if result.undecided else 0
 
 
 def _kinds(text: str) -> tuple[str, ...]:
@@ -139,7 +139,7 @@ def _kinds(text: str) -> tuple[str, ...]:
 
 
 def _saved(lines: list[Line], seed: int, folder: Path) -> Path:
-    """The history in a file of its own, there as a whole or not at all."""
+    """Write the history atomically to a new file and return its path."""
     folder.mkdir(parents=True, exist_ok=True)
     handle, name = tempfile.mkstemp(dir=folder, suffix=".tmp")
     with os.fdopen(handle, "w", encoding="utf-8") as file:
@@ -147,8 +147,8 @@ def _saved(lines: list[Line], seed: int, folder: Path) -> Path:
     Path(name).chmod(0o644)
     try:
         for attempt in range(10_000):
-            more = f"-{attempt}" if attempt else ""
-            path = folder / f"live-{seed}{more}.jsonl"
+            suffix = f"-{attempt}" if attempt else ""
+            path = folder / f"live-{seed}{suffix}.jsonl"
             try:
                 os.link(name, path)
             except FileExistsError:
@@ -159,36 +159,36 @@ def _saved(lines: list[Line], seed: int, folder: Path) -> Path:
     raise BadInput(f"--save {folder}: too many histories of this seed")
 
 
-def _told(lived: Lived) -> list[str]:
-    requests, faults = lived.requests, lived.faults
-    struck = ", ".join(f"{kind} {times}" for kind, times in sorted(faults.items())) or "none"
+def _told(result: Lived) -> list[str]:
+    requests, faults = result.requests, result.faults
+    fault_counts = ", ".join(f"{kind} {times}" for kind, times in sorted(faults.items())) or "none"
     lines = [
-        f"etcd {lived.version}, 3 members, {counted(lived.clients, 'client')}: "
+        f"etcd {result.version}, 3 members, {counted(result.clients, 'client')}: "
         f"{counted(requests.total(), 'request')}, {requests['info']:,} of unknown outcome; "
-        f"revision {lived.revision:,}",
-        f"faults: {struck}; a watch broke off {counted(lived.resumed, 'time')}; "
-        f"{counted(lived.expired, 'lease')} expired",
+        f"revision {result.revision:,}",
+        f"faults: {fault_counts}; a watch broke off {counted(result.resumed, 'time')}; "
+        f"{counted(result.expired, 'lease')} expired",
     ]
-    for promise in lived.promises:
+    for promise in result.promises:
         lines.append(f"  {'BROKEN' if promise.broken else 'kept  '}  {promise.name}")
         lines.extend(f"            {sentence}" for sentence in promise.broken)
-    lines.extend(f"  undecided: {what}" for what in lived.undecided)
-    lines.extend(lived.explanation)
-    if lived.interrupted:
+    lines.extend(f"  undecided: {what}" for what in result.undecided)
+    lines.extend(result.explanation)
+    if result.interrupted:
         lines.append("interrupted: this is what was seen until then")
     return lines
 
 
-def _as_data(lived: Lived, saved: Path | None) -> dict[str, Any]:
+def _as_data(result: Lived, saved: Path | None) -> dict[str, Any]:
     return {
-        "etcd": lived.version,
-        "seed": lived.seed,
-        "requests": dict(lived.requests),
-        "faults": dict(lived.faults),
-        "revision": lived.revision,
-        "promises": {promise.name: list(promise.broken) for promise in lived.promises},
-        "explanation": list(lived.explanation),
-        "undecided": list(lived.undecided),
-        "interrupted": lived.interrupted,
+        "etcd": result.version,
+        "seed": result.seed,
+        "requests": dict(result.requests),
+        "faults": dict(result.faults),
+        "revision": result.revision,
+        "promises": {promise.name: list(promise.broken) for promise in result.promises},
+        "explanation": list(result.explanation),
+        "undecided": list(result.undecided),
+        "interrupted": result.interrupted,
         "saved": None if saved is None else str(saved),
     }

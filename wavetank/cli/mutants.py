@@ -1,4 +1,4 @@
-"""``wavetank bench mutants``: small mistakes in the model, and who notices them."""
+"""``wavetank bench mutants``: mutation testing of the model."""
 
 from __future__ import annotations
 
@@ -30,17 +30,17 @@ exit codes: 0 nine tenths or more were noticed, 2 bad input, 3 fewer, 130 interr
 """
 
 KEPT = Path("mutants.jsonl")
-"""Where verdicts are kept unless the user says otherwise."""
+"""Default file in which results are cached."""
 
 SHOWN = 10
-"""Of the trials that the model as it is does not pass."""
+"""Maximum number of listed trials that fail on the unmutated model."""
 
 ENOUGH = 0.9
-"""The part of the mistakes that has to be noticed."""
+"""Fraction of mutants that must be detected for exit code 0."""
 
 
 def add_to(tables: Any) -> None:
-    """Add the table to ``wavetank bench``."""
+    """Register the subcommand under ``wavetank bench``."""
     parser = tables.add_parser(
         "mutants",
         help="small mistakes in the model, and whether invariants, recordings and tests notice",
@@ -107,7 +107,7 @@ def add_to(tables: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Let everybody look at the mistakes; print the table, and what nobody has noticed."""
+    """Test each mutant with the selected detectors; print the survivors and the table."""
     from wavetank.mutants.campaign import MODEL, Results, campaign, drawn, files_of_model
     from wavetank.mutants.judges import LEFT_OUT
     from wavetank.mutants.looks import Case
@@ -139,44 +139,46 @@ def run(options: argparse.Namespace) -> int:
     failing: list[str] = []
     interrupted = False
     try:
-        with status("the model as it is") as tell:
+        with status("the model as it is") as set_status:
             results = Results(options.keep)
             for each in campaign(case, judges, results, options.until_noticed):
                 if isinstance(each, str):
-                    tell(each)
+                    set_status(each)
                     failing += [each] if each.startswith(LEFT_OUT) else []
                     continue
                 judged[each.mutation.id] = each
-                noticed = sum(every.is_noticed for every in judged.values())
-                tell(f"{noticed} of {len(mutations)} mistakes noticed; at {each.mutation.file}")
+                detected = sum(result.is_noticed for result in judged.values())
+                set_status(
+                    f"{detected} of {len(mutations)} mistakes noticed; at {each.mutation.file}"
+                )
     except KeyboardInterrupt:
         interrupted = True
-    looked = [judged[each.id] for each in mutations if each.id in judged]
-    whole = [each for each in looked if each.loads]
-    noticed = sum(each.is_noticed for each in whole)
+    tested = [judged[each.id] for each in mutations if each.id in judged]
+    loadable = [each for each in tested if each.loads]
+    detected = sum(each.is_noticed for each in loadable)
     if options.json:
-        print(json.dumps([_as_data(each) for each in looked], indent=2))
+        print(json.dumps([_as_data(each) for each in tested], indent=2))
     else:
         for line in failing[:SHOWN]:
             say(line)
         if len(failing) > SHOWN:
             say(f"and {len(failing) - SHOWN} more of these")
-        _show(whole, judges)
-        left_out = counted(len(looked) - len(whole), "other")
+        _show(loadable, judges)
+        left_out = counted(len(tested) - len(loadable), "other")
         say(
-            f"{noticed} of {counted(len(whole), 'mistake')} noticed, seed {options.seed}; "
+            f"{detected} of {counted(len(loadable), 'mistake')} noticed, seed {options.seed}; "
             f"with {left_out} the model cannot be loaded"
         )
     if interrupted:
         return 130
-    return 0 if noticed >= ENOUGH * len(whole) else 3
+    return 0 if detected >= ENOUGH * len(loadable) else 3
 
 
-def _show(looked: Sequence[Any], judges: Sequence[str]) -> None:
-    """What nobody has noticed, each as a diff; then the table by file."""
+def _show(tested: Sequence[Any], judges: Sequence[str]) -> None:
+    """Print each surviving mutant as a diff, then the table by file."""
     from wavetank.mutants.campaign import diff_of
 
-    for each in looked:
+    for each in tested:
         if not each.is_noticed:
             never = "" if each.ran else " (it never mattered)"
             say(f"nobody notices {each.mutation.id}, line {each.mutation.line}{never}")
@@ -186,41 +188,41 @@ def _show(looked: Sequence[Any], judges: Sequence[str]) -> None:
     for column in table.columns[1:]:
         column.justify = "right"
     by_file: dict[str, list[Any]] = {}
-    for each in looked:
+    for each in tested:
         by_file.setdefault(each.mutation.file, []).append(each)
-    for file, here in by_file.items():
-        table.add_row(file.removeprefix("model/"), *_figures(here, judges))
+    for file, group in by_file.items():
+        table.add_row(file.removeprefix("model/"), *_figures(group, judges))
     areas = dict.fromkeys(file.split("/")[1] for file in by_file if file.count("/") > 1)
     for area in areas if len(areas) > 1 else ():
-        here = [each for each in looked if each.mutation.file.startswith(f"model/{area}/")]
-        table.add_row(f"{area}/", *_figures(here, judges), style="bold")
+        group = [each for each in tested if each.mutation.file.startswith(f"model/{area}/")]
+        table.add_row(f"{area}/", *_figures(group, judges), style="bold")
     if len(by_file) > 1:
-        table.add_row("all", *_figures(looked, judges), style="bold")
+        table.add_row("all", *_figures(tested, judges), style="bold")
     show_table(table)
 
 
-def _figures(looked: Iterable[Any], judges: Sequence[str]) -> list[str]:
-    """How many mistakes, noticed by each, that never mattered, that nobody has noticed."""
-    here = list(looked)
+def _figures(tested: Iterable[Any], judges: Sequence[str]) -> list[str]:
+    """Return the mutant counts: total, detected per detector, never exercised, and surviving."""
+    group = list(tested)
     counts = [
-        len(here),
-        *(sum(each.is_noticed_by(judge) for each in here) for judge in judges),
-        sum(not each.ran for each in here),
-        sum(not each.is_noticed for each in here),
+        len(group),
+        *(sum(each.is_noticed_by(judge) for each in group) for judge in judges),
+        sum(not each.ran for each in group),
+        sum(not each.is_noticed for each in group),
     ]
     return [str(count) for count in counts]
 
 
-def _as_data(looked: Any) -> dict[str, Any]:
-    """A mistake and its verdicts for JSON."""
+def _as_data(result: Any) -> dict[str, Any]:
+    """Return a mutant and its results as JSON data."""
     from wavetank.mutants.campaign import diff_of
 
-    mutation = looked.mutation
+    mutation = result.mutation
     return {
         "id": mutation.id,
         "file": mutation.file,
         "line": mutation.line,
         "kind": mutation.kind,
         "diff": diff_of(mutation),
-        "verdicts": {judge: asdict(verdict) for judge, verdict in looked.verdicts.items()},
+        "verdicts": {judge: asdict(verdict) for judge, verdict in result.verdicts.items()},
     }

@@ -1,4 +1,4 @@
-"""``wavetank hunt --operator`` and ``wavetank replay --operator``: a real operator in the tank."""
+"""``wavetank hunt --operator`` and ``replay --operator``: test a real operator by simulation."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
 
 STORY_MOST = 24
-"""Lines of a story that are told; of a longer one its beginning and its end."""
+"""Maximum number of timeline lines printed. A longer timeline is cut in the middle."""
 
 
 def _part() -> Any:
-    """The modules that run operators; imported when they are asked for.
+    """Import and return the module that runs operators.
 
-    Raises ``BadInput`` where a package of the extra is missing.
+    Raises ``BadInput`` if a package of the ``operator`` extra is missing.
     """
     try:
         from wavetank.operators import hunt
@@ -41,7 +41,7 @@ def _part() -> Any:
 
 
 def hunt_operator(options: argparse.Namespace) -> int:
-    """Hunt for a bug of the operator's, print, save."""
+    """Hunt for a bug in the operator, print the result and save any counterexample."""
     given = {
         "--world": options.world,
         "--defect": options.defect,
@@ -49,10 +49,10 @@ def hunt_operator(options: argparse.Namespace) -> int:
         "--findings": options.findings,
         "--tour": options.tour,
     }
-    unheeded = [name for name, value in given.items() if value]
-    if unheeded:
-        raise BadInput(f"--operator hunts in the served world, without {', '.join(unheeded)}")
-    part = _part()
+    unsupported = [name for name, value in given.items() if value]
+    if unsupported:
+        raise BadInput(f"--operator hunts in the served world, without {', '.join(unsupported)}")
+    runner = _part()
     from wavetank.operators.program import Program
     from wavetank.serve.cluster import config_of
     from wavetank.serve.fate import WAYS
@@ -64,7 +64,7 @@ def hunt_operator(options: argparse.Namespace) -> int:
     budget = Budget.parse(options.budget or DEFAULT_BUDGET)
     folder = folder_of(options)
     config, without = config_of(options.manifests), tuple(options.without)
-    result = part.Hunt(Program(options.operator), config, without).go(budget, options.seed)
+    result = runner.Hunt(Program(options.operator), config, without).go(budget, options.seed)
     kept = keep((result.found.trace,) if result.found else (), folder)
     if options.json:
         print(json.dumps(_as_data(result, kept), indent=2))
@@ -100,9 +100,9 @@ def _print(operator: str, result: Any, kept: Kept) -> None:
     )
 
 
-def _tell(story: Sequence[tuple[float, str]]) -> None:
-    """The story with its times, in modelled seconds."""
-    lines = [f"{when:8.1f} s  {words}" for when, words in story]
+def _tell(timeline: Sequence[tuple[float, str]]) -> None:
+    """Print the timeline of events, in simulated seconds."""
+    lines = [f"{when:8.1f} s  {text}" for when, text in timeline]
     if len(lines) > STORY_MOST:
         left_out = len(lines) - STORY_MOST
         lines[STORY_MOST - 4 : -4] = [f"{'...':>8}    and so on, {counted(left_out, 'line')} more"]
@@ -137,19 +137,19 @@ def _as_data(result: Any, kept: Kept) -> dict[str, Any]:
 
 
 def replay_operator(trace: Trace, path: Path, operator: str) -> int:
-    """Run the operator again through what happened to it in a trace, and compare."""
-    part = _part()
+    """Run the operator through the events of a trace, and compare its requests with the trace."""
+    runner = _part()
     from wavetank.operators.plan import plan_of
     from wavetank.operators.program import Program
 
-    again = part.run_again(Program(operator), trace, plan_of(trace, str(path)))
-    _tell(again.outcome.tank.story)
-    if again.differs:
-        say(f"the operator behaves otherwise than in the trace: {again.differs}", style="bold")
+    rerun = runner.run_again(Program(operator), trace, plan_of(trace, str(path)))
+    _tell(rerun.outcome.tank.story)
+    if rerun.differs:
+        say(f"the operator behaves otherwise than in the trace: {rerun.differs}", style="bold")
     else:
-        say(f"the same {counted(again.requests, 'request')} as in the trace")
-    if again.broken:
-        _tell_broken(again.broken, again.evidence)
+        say(f"the same {counted(rerun.requests, 'request')} as in the trace")
+    if rerun.broken:
+        _tell_broken(rerun.broken, rerun.evidence)
         return 1
     say(f"{path}: {trace.invariant} holds now")
     return 0

@@ -1,4 +1,4 @@
-"""``wavetank replay``: a trace again, step by step."""
+"""``wavetank replay``: replays a saved trace step by step."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ exit codes: 1 the trace still breaks its invariant, 0 it holds now, 2 the file i
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "replay",
         epilog=EPILOG,
@@ -52,7 +52,7 @@ def add_to(commands: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Replay and print."""
+    """Replay the trace and print the result."""
     load_extensions(options.extensions)
     trace = read_trace(options.file)
     if options.rebase:
@@ -110,13 +110,13 @@ def _print_story(trace: Trace, *, pause: bool) -> None:
                 for line in loop_lines(moment) if trace.loop else ():
                     say(line)
                 continue
-            words = scene.told(moment.before, moment.action)
-            say(shortened(f"{moment.number:>3}. {words}"), style="bold")
+            description = scene.told(moment.before, moment.action)
+            say(shortened(f"{moment.number:>3}. {description}"), style="bold")
             after = scene.cards(moment.transition.world)
             for change in changes(scene.cards(moment.before), after):
                 say(shortened(f"       {change.sentence()}"))
-            for seen in filter(None, map(scene.said, moment.transition.observed)):
-                say(shortened(f"     > {seen}"))
+            for observation in filter(None, map(scene.said, moment.transition.observed)):
+                say(shortened(f"     > {observation}"))
             if pause and sys.stdin.isatty():
                 pause = ask("Enter for the next step ")
     style = "bold" if trace.verdict == "held" else "bold red"

@@ -1,4 +1,4 @@
-"""``wavetank serve``: a modelled cluster over HTTP, for kubectl and operators."""
+"""``wavetank serve``: serves a simulated cluster over HTTP for kubectl and operators."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ exit codes: that of the command if it is not 0; else 0 held, 1 an invariant was 
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "serve",
         usage="wavetank serve [options] [PATH ...] [-- COMMAND ...]",
@@ -83,7 +83,7 @@ def add_to(commands: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Serve until the command has ended, or until somebody interrupts."""
+    """Serve until the client command exits or the process is interrupted."""
     try:
         from wavetank.serve.again import partings, read_session
         from wavetank.serve.cluster import serving
@@ -104,18 +104,18 @@ def run(options: argparse.Namespace) -> int:
         if broken.path is not None:
             warn(f"saved: {broken.path}")
 
-    given = tuple(map(parse_fault, options.fault))
-    before = None if options.again is None else read_session(options.again)
-    if before is not None:
-        if options.paths or options.faults is not None or given:
+    faults = tuple(map(parse_fault, options.fault))
+    session = None if options.again is None else read_session(options.again)
+    if session is not None:
+        if options.paths or options.faults is not None or faults:
             raise BadInput("--again has the cluster and the faults of the session, and no others")
-        given = before.oddities
+        faults = session.oddities
     with serving(
         *options.paths,
-        config=None if before is None else before.config,
-        world=before.world if before is not None else options.world,
+        config=None if session is None else session.config,
+        world=session.world if session is not None else options.world,
         time=options.time,
-        faults=Chosen(options.faults, given, checked_names(options.without)),
+        faults=Chosen(options.faults, faults, checked_names(options.without)),
         port=options.port,
         save=folder,
         on_broken=tell,
@@ -134,16 +134,16 @@ def run(options: argparse.Namespace) -> int:
         cluster.rest()
         broken = cluster.broken
         steps = cluster.steps
-        differs = () if before is None else tuple(partings(before.requests, cluster.requests))
-    for each in differs:
+        differences = () if session is None else tuple(partings(session.requests, cluster.requests))
+    for each in differences:
         warn(each)
     held = f"{counted(len(broken), 'invariant')} broken" if broken else "all invariants held"
     warn(f"{held} in {counted(steps, 'step')}")
-    return code or (1 if broken else 3 if differs else 0)
+    return code or (1 if broken else 3 if differences else 0)
 
 
 def _carried_out(command: list[str], environment: dict[str, str]) -> int:
-    """The exit code of the command; as a shell gives it, where a signal has ended it."""
+    """Run the command and return its exit code, or 128 plus the signal number as a shell does."""
     try:
         code = subprocess.run(command, env=environment, check=False).returncode
     except OSError as error:
@@ -152,7 +152,7 @@ def _carried_out(command: list[str], environment: dict[str, str]) -> int:
 
 
 def _wait() -> None:
-    """Until somebody interrupts, or asks the process to end."""
+    """Block until SIGINT or SIGTERM."""
     for each in (signal.SIGINT, signal.SIGTERM):
         signal.signal(each, signal.default_int_handler)
     try:

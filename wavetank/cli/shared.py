@@ -1,4 +1,4 @@
-"""Options and lines that several commands have."""
+"""Options and messages that several commands share."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ if TYPE_CHECKING:
     from wavetank.manifests import Manifests
 
 TRACES = Path("traces")
-"""Where counterexamples are saved when nothing else is said."""
+"""Default directory for saved counterexamples."""
 
 
 def add_extensions(parser: argparse.ArgumentParser) -> None:
-    """``--invariants FILE``: the user's own invariants, faults and controllers."""
+    """Add ``--invariants FILE``, which loads custom invariants, faults and controllers."""
     parser.add_argument(
         "--invariants",
         "--with",
@@ -32,7 +32,7 @@ def add_extensions(parser: argparse.ArgumentParser) -> None:
 
 
 def add_saving(parser: argparse.ArgumentParser) -> None:
-    """``--save DIR`` and ``--no-save``."""
+    """Add ``--save DIR`` and ``--no-save``."""
     parser.add_argument(
         "--save", metavar="DIR", type=Path, help=f"where traces are saved (default {TRACES})"
     )
@@ -40,9 +40,10 @@ def add_saving(parser: argparse.ArgumentParser) -> None:
 
 
 def folder_of(options: argparse.Namespace, usual: Path = TRACES) -> Path | None:
-    """Where to save; None for nowhere. Tried before the hunt, which may take long.
+    """Return the directory for saved traces, or None. Call this before a potentially long hunt.
 
-    A folder that the user has named must be writable; the ``usual`` one is only warned about.
+    A directory given with ``--save`` must be writable. If the default, ``usual``, is not, this only
+    warns.
     """
     if options.no_save:
         return None
@@ -56,26 +57,28 @@ def folder_of(options: argparse.Namespace, usual: Path = TRACES) -> Path | None:
 
 
 def complain(kept: Kept) -> None:
-    """Say on standard error that a counterexample could not be saved."""
+    """Warn on standard error if a counterexample could not be saved."""
     if kept.complaint:
         warn(kept.complaint)
 
 
 def warn(text: str) -> None:
-    """A line on standard error."""
+    """Print a line to standard error."""
     sys.stdout.flush()
     print(f"wavetank: {text}", file=sys.stderr)
 
 
 def skipped_lines(manifests: Manifests, looked_at: tuple[str, ...] = ()) -> list[str]:
-    """What was left out of account, a line each; not the kinds that are ``looked_at``."""
+    """Return lines that list what the simulation skipped, except the kinds in ``looked_at``."""
     lines = []
     if manifests.skipped:
         kinds = ", ".join(f"{kind} ({n})" for kind, n in sorted(manifests.skipped.items()))
         lines.append(f"skipped, the model does not know these kinds: {kinds}")
-    counted = sorted(each for each in manifests.not_acted_on.items() if each[0] not in looked_at)
-    if counted:
-        kinds = ", ".join(f"{kind} ({n})" for kind, n in counted)
+    stored_only = sorted(
+        each for each in manifests.not_acted_on.items() if each[0] not in looked_at
+    )
+    if stored_only:
+        kinds = ", ".join(f"{kind} ({n})" for kind, n in stored_only)
         lines.append(f"stored, nothing in the model acts on these kinds: {kinds}")
     if manifests.stood_in:
         kind = f"ReplicationController ({manifests.stood_in})"

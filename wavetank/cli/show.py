@@ -1,4 +1,4 @@
-"""``wavetank show``: one self-contained HTML page of a trace."""
+"""``wavetank show``: renders a trace as a self-contained HTML page."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ step.
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "show",
         epilog=EPILOG,
@@ -44,7 +44,7 @@ def add_to(commands: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Write the page of each trace; where it may go is looked at first."""
+    """Validate all output paths, then write the page for each trace."""
     load_extensions(options.extensions)
     if options.output is not None and len(options.files) > 1 and not options.output.is_dir():
         raise BadInput(f"-o {options.output}: expected a folder for {len(options.files)} pages")
@@ -61,6 +61,6 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _beside(file: Path) -> Path:
-    """Where the page of a trace goes by itself; of a shipped one, into the current folder."""
+    """Return the default page path: next to the trace, or in the working directory if bundled."""
     page = file.with_suffix(".html")
     return Path(page.name) if is_shipped(file) else page

@@ -1,4 +1,4 @@
-"""``wavetank shrink``: a saved trace reduced until no action can be left out."""
+"""``wavetank shrink``: minimizes a saved trace until no action can be removed."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ exit codes: 1 the trace, shrunk, still breaks its invariant, 2 it does not, or t
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "shrink",
         epilog=EPILOG,
@@ -48,7 +48,7 @@ def add_to(commands: Any) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Shrink, print, save beside the original."""
+    """Shrink the trace, print it and save it next to the original."""
     load_extensions(options.extensions)
     trace = read_trace(options.file)
     outcome = replay(trace)
@@ -56,8 +56,8 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput(f"{options.file}: nothing to shrink: at step {outcome.step}: {outcome.why}")
     short, interrupted = _shrunk(trace)
     shorter = len(short.actions) < len(trace.actions)
-    other = (short.actions, short.config) != (trace.actions, trace.config)
-    kept = keep((short,), options.file.parent if other else None)
+    is_changed = (short.actions, short.config) != (trace.actions, trace.config)
+    kept = keep((short,), options.file.parent if is_changed else None)
     path = kept.paths[0] or options.file
     if options.json:
         steps = {"steps_before": len(trace.actions), "steps": len(short.actions)}
@@ -66,18 +66,18 @@ def run(options: argparse.Namespace) -> int:
         for line in tell(short):
             say(line)
         length = counted(len(short.actions), "step")
-        cut = ", interrupted: not as short as it can be" if interrupted else ""
+        suffix = ", interrupted: not as short as it can be" if interrupted else ""
         if shorter:
-            say(f"{path}: {len(trace.actions)} -> {length}{cut}")
+            say(f"{path}: {len(trace.actions)} -> {length}{suffix}")
         else:
-            say(f"{path}: {length}{cut or ', as short as it can be made'}")
+            say(f"{path}: {length}{suffix or ', as short as it can be made'}")
     complain(kept)
     return 1
 
 
 def _shrunk(trace: Trace) -> tuple[Trace, bool]:
-    """The trace made shorter, and whether it was interrupted on the way."""
-    if trace.loop:  # it begins in this very world, to which a search has found the way
+    """Return the shrunk trace, and whether shrinking was interrupted."""
+    if trace.loop:  # the loop starts in exactly the state that the search reached
         return trace, False
     layer = layer_named(trace.layer)
     checker = Checker.of(layer, (invariant_named(layer, trace.invariant),))

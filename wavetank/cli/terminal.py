@@ -1,7 +1,7 @@
-"""What the command line writes to the terminal: lines, tables, progress.
+"""Terminal output for the command line: lines, tables and progress.
 
-Nothing that is printed is read as markup, for names, paths and evidence are other people's.
-rich is loaded with the first line: not every command has one.
+No text is interpreted as markup, because names, paths and evidence come from user input. rich is
+imported on first use, since not every command needs it.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from wavetank.hunts.hunt import Progress
 
 CONTROLS = {code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32), *range(127, 160))}
-"""Characters that would move the cursor or colour the terminal; tab and line feed are text."""
+"""Escapes for characters that move the cursor or set colours. Tab and line feed pass through."""
 
 
 @cache
@@ -32,17 +32,17 @@ def _console(stderr: bool = False) -> Console:
 
 
 def say(text: str = "", style: str | None = None) -> None:
-    """One line (or several) of plain text on standard output."""
+    """Print plain text to standard output."""
     _console().print(text.translate(CONTROLS), style=style)
 
 
 def show_table(table: Table) -> None:
-    """A table on standard output; its cells are plain text too."""
+    """Print a table to standard output. Its cells are plain text."""
     _console().print(table)
 
 
 def ask(prompt: str) -> bool:
-    """Wait for Enter; False when no more will come (Ctrl-D)."""
+    """Wait for Enter. Return False at end of input (Ctrl-D)."""
     try:
         _console().input(prompt)
     except EOFError:
@@ -53,7 +53,7 @@ def ask(prompt: str) -> bool:
 
 @contextmanager
 def status(first: str) -> Iterator[Callable[[str], None]]:
-    """A line that shows where something long stands; nothing when nobody is looking."""
+    """Show a live status line, and yield a function that updates it. Does nothing without a TTY."""
     if not sys.stderr.isatty():
         yield lambda _: None
         return
@@ -63,7 +63,9 @@ def status(first: str) -> Iterator[Callable[[str], None]]:
 
 @contextmanager
 def logged_status(first: str, every: float = 5.0) -> Iterator[Callable[[str], None]]:
-    """A :func:`status`; in a log a line after so many seconds, then ever more seldom."""
+    """Like :func:`status`, but without a TTY log a line after ``every`` seconds, then less
+    often.
+    """
     began, due = time.monotonic(), every
 
     def log(text: str) -> None:
@@ -77,20 +79,20 @@ def logged_status(first: str, every: float = 5.0) -> Iterator[Callable[[str], No
 
 
 def aside(text: str) -> None:
-    """A line on standard error, which stays above a status."""
+    """Print a line to standard error, above any status line."""
     _console(stderr=True).print(text.translate(CONTROLS))
 
 
 @contextmanager
 def progress(hunted: str) -> Iterator[Callable[[Progress], None]]:
-    """A line that shows where a hunt stands; nothing when nobody is looking.
+    """Show a hunt's progress in a status line. Does nothing without a TTY.
 
-    ``hunted`` is what is hunted, as ``Order.name`` has it.
+    ``hunted`` is the hunt's name, as in ``Order.name``.
     """
-    with status(f"{hunted}: hunting") as tell:
+    with status(f"{hunted}: hunting") as set_status:
 
         def update(now: Progress) -> None:
-            words = f"{hunted}: {now.doing}: {now.episodes:,} runs, {now.steps:,} steps, "
-            tell(f"{words}{now.seconds:.0f} s")
+            text = f"{hunted}: {now.doing}: {now.episodes:,} runs, {now.steps:,} steps, "
+            set_status(f"{text}{now.seconds:.0f} s")
 
         yield update

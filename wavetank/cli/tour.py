@@ -1,7 +1,7 @@
-"""``wavetank hunt --tour`` (``make hunt``): every layer clean, then real bugs put back.
+"""``wavetank hunt --tour`` (``make hunt``): hunts every model, then injected real bugs.
 
-It has done what it should when every clean world held and every defect was found; only then is
-its exit code 0. A clean world that breaks is a counterexample, 1; a defect that is missed, 3.
+The exit code is 0 only if every unmodified model passed and every defect was found. It is 1 for a
+violation in an unmodified model, and 3 for a missed defect.
 """
 
 from __future__ import annotations
@@ -25,28 +25,29 @@ from wavetank.traces.keep import keep
 from wavetank.worlds import world_named, world_names
 
 CLEAN_SECONDS = 20.0
-"""For a clean world at most. It is its number of steps that counts, so that the figures are the
-same on every machine that is not very slow."""
+"""Time limit for an unmodified model. The step limit normally applies first, so the figures are the
+same on all but very slow machines.
+"""
 
 TOUR_SECONDS = 105.0
-"""Everything together, on a machine that is not busy."""
+"""Time limit for the whole tour, on an idle machine."""
 
 DEFECT_SECONDS = 40.0
-"""For a defect at least, shrinking included, however long the stops before it have taken."""
+"""Minimum time for each defect, including shrinking, however long earlier hunts took."""
 
 DEFECTS = ("R2", "R3", "R6", "E5", "B7", "G3")
-"""A few of each layer, quick to find and short to read."""
+"""A few defects per model that are quick to find and have short traces."""
 
 TOUR_TRACES = Path("traces/tour")
-"""Where the tour saves: apart from what is kept, and no tests of anybody's pytest."""
+"""Directory for the tour's traces. It is separate from saved traces, so pytest ignores it."""
 
 EXAMPLE = "examples/port"
-"""The shipped example: the manifests of the README's tutorial, found wherever one is."""
+"""The bundled manifests from the README's tutorial. The path resolves from any directory."""
 
 
 @frozen
 class Stop:
-    """One stop of the tour: what was hunted, what came of it, the traces saved."""
+    """One hunt of the tour: the request, its result and the saved traces."""
 
     order: Order
     result: HuntResult
@@ -54,11 +55,11 @@ class Stop:
 
     @property
     def as_it_should_be(self) -> bool:
-        """A clean world held, or the defect was found."""
+        """Whether the unmodified model passed, or the injected defect was found."""
         return bool(self.result.traces) == (self.order.defect is not None)
 
     def line(self) -> str:
-        """One line of the table at the end."""
+        """Return this hunt's line in the final table."""
         traces, after = self.result.traces, self.result.found_after
         mark = "ok " if self.as_it_should_be else "NOT"
         if not traces or after is None:
@@ -75,7 +76,7 @@ class Stop:
 
 @define
 class _Tour:
-    """The tour so far."""
+    """The state of a running tour."""
 
     seed: int
     folder: Path | None
@@ -83,7 +84,7 @@ class _Tour:
     stops: list[Stop] = field(factory=list)
 
     def visit(self, order: Order, seconds: float, steps: int | None = None) -> bool:
-        """Hunt, tell, save; False when it was interrupted."""
+        """Run one hunt, print it and save its traces. Return False if it was interrupted."""
         left = min(seconds, max(DEFECT_SECONDS, TOUR_SECONDS - (time.monotonic() - self.began)))
         with progress(order.name) as on_progress:
             result = evolve(order, budget=Budget(left, steps)).carry_out(1, on_progress)
@@ -109,7 +110,7 @@ def _clean_orders(seed: int) -> list[Order]:
 
 
 def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = DEFECTS) -> int:
-    """Hunt everywhere; print as it goes, then a table and one summary line."""
+    """Run all hunts, printing each result, then print a table and a summary line."""
     tour = _Tour(seed, folder)
     clean = _clean_orders(seed)
     bugs = [Order.of(defect=name, seed=seed) for name in defects]
@@ -117,12 +118,12 @@ def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = DEFECTS) -
         f"Hunting the clean model in {len(clean)} worlds for some thousand steps each, then with "
         f"{len(bugs)} real bugs put back, one at a time."
     )
-    stays = True
+    is_running = True
     for order in clean:
-        look = world_named(order.layer.name).look
-        stays = stays and tour.visit(order, CLEAN_SECONDS, look)
+        step_limit = world_named(order.layer.name).look
+        is_running = is_running and tour.visit(order, CLEAN_SECONDS, step_limit)
     for order in bugs:
-        stays = stays and tour.visit(order, TOUR_SECONDS)
+        is_running = is_running and tour.visit(order, TOUR_SECONDS)
     say()
     for stop in tour.stops:
         say(stop.line())
@@ -131,19 +132,19 @@ def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = DEFECTS) -
         say(f"\nreplay one:  wavetank replay {shlex.quote(str(saved[-1]))}")
         say(f"look at it:  wavetank show {shlex.quote(str(saved[-1]))}")
     found = sum(bool(stop.result.traces) for stop in tour.stops if stop.order.defect is not None)
-    broken = any(stop.result.traces for stop in tour.stops if stop.order.defect is None)
+    is_violated = any(stop.result.traces for stop in tour.stops if stop.order.defect is None)
     missed = any(stop.result.is_missed for stop in tour.stops)
     steps = sum(stop.result.steps for stop in tour.stops)
-    verdict = "NOT as it should be" if broken or missed else "as it should be"
-    if not stays:
+    verdict = "NOT as it should be" if is_violated or missed else "as it should be"
+    if not is_running:
         verdict = f"interrupted after {counted(len(tour.stops), 'stop')}"
     seconds = time.monotonic() - tour.began
     say(
         f"tour: {verdict}: {counted(len(clean), 'clean world')}, {found} of {len(bugs)} defects "
         f"found, {counted(steps, 'step')}, {seconds:.0f} s, seed {seed}"
     )
-    if broken:
+    if is_violated:
         return 1
-    if not stays:
+    if not is_running:
         return 130
     return 3 if missed else 0

@@ -1,4 +1,4 @@
-"""``wavetank whatif``: what comes of a drain, an upgrade, a loss of nodes, or scaling?"""
+"""``wavetank whatif``: predicts the result of a drain, an upgrade, node loss or scaling."""
 
 from __future__ import annotations
 
@@ -54,11 +54,11 @@ exit codes: 0 it works, 1 it fails, 2 bad input, 3 undecided
 INTERRUPTED = "it was interrupted"
 
 SHOWN = 10
-"""Problems, steps and waves that are printed without ``--steps``."""
+"""Number of problems, steps and waves printed without ``--steps``."""
 
 
 def add_to(commands: Any) -> None:
-    """Add the command to the command line."""
+    """Register the subcommand and its options."""
     parser = commands.add_parser(
         "whatif",
         usage="%(prog)s QUESTION... PATH... [options]",
@@ -94,7 +94,7 @@ def add_to(commands: Any) -> None:
     parse = parser.parse_known_args
 
     def intermixed(*given: Any) -> tuple[argparse.Namespace, list[str]]:
-        """Words may follow options; argparse's own way to that does not work below a command."""
+        """Allow positionals after options; argparse's intermixed parsing fails in subcommands."""
         options, rest = parse(*given)
         options.words += [each for each in rest if each == "-" or not each.startswith("-")]
         return options, [each for each in rest if each not in options.words]
@@ -109,7 +109,7 @@ def _is_path(word: str) -> bool:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Answer and print."""
+    """Evaluate the scenario and print the result."""
     if not 0 < options.timeout <= 86_400:
         raise BadInput(f"--timeout {options.timeout:g}: expected seconds above 0, at most 86400")
     paths = options.filename or list(filter(_is_path, options.words))
@@ -139,20 +139,22 @@ def run(options: argparse.Namespace) -> int:
 def _answered(
     question: Question, paths: Sequence[str], options: argparse.Namespace
 ) -> tuple[Answer, list[str], str]:
-    """The answer as far as the time has let it come, what it assumes, and the cluster's size."""
+    """Return the result (partial after a timeout), its assumptions and the cluster's size."""
     config = (
         read_scheduler_config(options.scheduler_config) if options.scheduler_config else DEFAULT
     )
     answer, end, size = Answer(str(question)), time.monotonic() + options.timeout, ""
     assumed: dict[str, list[str]] = {}
-    with deadline(options.timeout) as limit, logged_status("reading the cluster") as tell:
+    with deadline(options.timeout) as limit, logged_status("reading the cluster") as set_status:
         try:
             base = cluster_of(read_dump(paths), config)
             assumed, nodes = base.facts.assumptions, len(base.snapshot.nodes)
             size = f"{counted(nodes, 'node')}, {counted(len(base.facts.pods), 'pod')}"
-            tell(str(question))
+            set_status(str(question))
             work = work_of(question, base)
-            inquiry = Inquiry(base, answer, options.force, lambda: end - time.monotonic(), tell)
+            inquiry = Inquiry(
+                base, answer, options.force, lambda: end - time.monotonic(), set_status
+            )
             inquiry.runs, inquiry.records = not options.plan_only, not options.no_save
             inquiry.announce = lambda words: aside(f"provisional: {words}")
             work(inquiry)
@@ -179,21 +181,21 @@ def _too_long(answer: Answer, timeout: float) -> str:
 
 
 def _lines(
-    answer: Answer, assumed: Sequence[str], saved: Sequence[Path], most: int | None
+    answer: Answer, assumed: Sequence[str], saved: Sequence[Path], limit: int | None
 ) -> Iterator[str]:
     yield from (f"assumed: {each}" for each in assumed)
-    if answer.waves and most and not answer.problems:
+    if answer.waves and limit and not answer.problems:
         yield "\nin this order:" if answer.verdict == "works" else "\nthese waves went well:"
-        yield from _numbered([some(each, most) for each in answer.waves], most)
-    elif answer.schedule and not (most and answer.problems):
+        yield from _numbered([some(each, limit) for each in answer.waves], limit)
+    elif answer.schedule and not (limit and answer.problems):
         yield "\nwhat happens:"
-        yield from _numbered(_sentences(answer.schedule), most and 2 * most)
-    for problem in answer.problems[:most]:
+        yield from _numbered(_sentences(answer.schedule), limit and 2 * limit)
+    for problem in answer.problems[:limit]:
         yield f"\n{problem.title}\n  {problem.why}"
-        yield from _numbered(_sentences(problem.schedule), most)
+        yield from _numbered(_sentences(problem.schedule), limit)
         yield f"  try: {problem.advice}"
-    if most and len(answer.problems) > most:
-        yield f"\nand {counted(len(answer.problems) - most, 'more problem')} (--steps, --json)"
+    if limit and len(answer.problems) > limit:
+        yield f"\nand {counted(len(answer.problems) - limit, 'more problem')} (--steps, --json)"
     yield ""
     if answer.run is not None:
         yield f"run in the model{' so far' * (answer.verdict == 'undecided')}: {answer.run}"
@@ -211,21 +213,21 @@ def _lines(
 
 
 def _sentences(steps: Sequence[Step]) -> list[str]:
-    """Nodes that are cordoned or lost at once are one sentence."""
-    found: list[str] = []
-    for verb, alike in groupby(steps, lambda step: step.verb):
-        row, done = list(alike), {"cordon": "cordoned", "lose": "lost"}.get(verb)
-        if done and len(row) > 1:
-            found.append(f"{some(each.node for each in row)} are {done}")
+    """Format the steps, merging nodes that are cordoned or lost together into one sentence."""
+    sentences: list[str] = []
+    for verb, group in groupby(steps, lambda step: step.verb):
+        same_verb, participle = list(group), {"cordon": "cordoned", "lose": "lost"}.get(verb)
+        if participle and len(same_verb) > 1:
+            sentences.append(f"{some(each.node for each in same_verb)} are {participle}")
         elif verb != "drain":
-            found += map(str, row)
-    return found
+            sentences += map(str, same_verb)
+    return sentences
 
 
-def _numbered(sentences: Sequence[str], most: int | None) -> list[str]:
+def _numbered(sentences: Sequence[str], limit: int | None) -> list[str]:
     lines = [f"  {number}. {each}" for number, each in enumerate(sentences, 1)]
-    if most and len(lines) > most + 1:
-        lines[most // 2 : -most // 2] = [f"  ... {len(lines) - most:,} more (--steps)"]
+    if limit and len(lines) > limit + 1:
+        lines[limit // 2 : -limit // 2] = [f"  ... {len(lines) - limit:,} more (--steps)"]
     return lines
 
 
