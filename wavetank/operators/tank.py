@@ -284,7 +284,7 @@ class Tank:
             self.session.hang_up(name)
             talk.finish()
 
-    # -- The operator's life ----------------------------------------------------------------------
+    # -- Operator crashes -------------------------------------------------------------------------
 
     def kill(self, seconds: float) -> None:
         """Kill the operator now. It restarts after ``seconds``."""
@@ -335,7 +335,7 @@ class Tank:
         else:
             self._errand(number + 1)
 
-    # -- The end ----------------------------------------------------------------------------------
+    # -- End of the run ---------------------------------------------------------------------------
 
     def _calm(self) -> None:
         """Start the calm phase: stop injecting faults, heal nodes and restart crashed
