@@ -1,0 +1,80 @@
+"""API servers that lag: lists and gets of now are linearizable, the others keep their promises.
+
+A client that only reads (``reader``) runs in random worlds of ``kube`` and ``full`` with several
+API servers. What it was told is a history, which the checker of histories explains or not.
+"""
+
+from random import Random
+
+import pytest
+from attrs import evolve
+
+from tests.shipped_traces import shipped_traces
+from wavetank.api_histories import history_of_run
+from wavetank.cli import main
+from wavetank.defects.bank import defect_named, put_back
+from wavetank.defects.kube.a4_bookmark_ahead_of_events import WITH_READER
+from wavetank.drivers.random_walk import episodes
+from wavetank.extensions import invariants_for
+from wavetank.histories.jepsen import History
+from wavetank.invariants.checker import Checker
+from wavetank.invariants.histories.recorded import check
+from wavetank.model.cluster.work import CatchUp, Reconcile, Send
+from wavetank.model.sorts import ProcessName
+from wavetank.model.worlds.full_world import FullConfig
+from wavetank.worlds import layer_named
+
+SEVERAL = evolve(WITH_READER, api_servers=3)
+WORLDS = {"kube": (SEVERAL, 60), "full": (FullConfig(SEVERAL), 12)}
+"""Configuration and number of runs, by layer."""
+
+PROMISES = (
+    "a_get_shows_the_present",
+    "a_list_is_as_new_as_was_asked",
+    "a_list_shows_one_state",
+    "a_watch_cache_shows_a_state_that_was",
+)
+
+
+def is_linearizable(history: History) -> bool | None:
+    return check(history.operations, history.specification, steps=100_000).linearizable
+
+
+@pytest.mark.parametrize("name", WORLDS)
+def test_reads_of_now_are_linearizable_and_the_others_keep_their_promises(name: str) -> None:
+    layer, (config, runs) = layer_named(name), WORLDS[name]
+    checker = Checker.of(layer, [i for i in invariants_for(layer) if i.name in PROMISES])
+    assert len(checker.invariants) == len(PROMISES)
+    reads = 0
+    for _, run in zip(range(runs), episodes(layer, config, checker, Random(7)), strict=False):
+        assert not run.findings
+        history = history_of_run(layer, config, run.actions)
+        reads += sum(each.client != "etcd" for each in history.operations)
+        assert is_linearizable(history)
+    assert reads > runs
+
+
+def test_a_list_of_now_from_a_cache_that_lags_is_not_linearizable() -> None:
+    layer = layer_named("kube")
+    written = map(CatchUp, map(ProcessName, ("deployment-controller", "replicaset-controller")))
+    reader = ProcessName("reader")
+    actions = [*written, Reconcile(reader), Send(reader)]
+    assert is_linearizable(history_of_run(layer, WITH_READER, actions))
+    with put_back(defect_named("A4")):
+        assert is_linearizable(history_of_run(layer, WITH_READER, actions)) is False
+
+
+@pytest.mark.parametrize(
+    ("trace", "options", "code", "words"),
+    [
+        ("full-E20-", [], 1, "cannot all be right"),
+        ("full-E8-", [], 0, ": linearizable"),
+        ("full-E8-", ["--watch-cache"], 1, "process api-"),
+        ("raft-R11-", [], 2, "has no API server"),
+    ],
+)
+def test_a_trace_is_a_history(
+    trace: str, options: list[str], code: int, words: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert main(["linearizable", str(shipped_traces(trace)[0]), *options]) == code
+    assert words in "".join(capsys.readouterr())

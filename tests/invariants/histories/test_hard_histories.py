@@ -1,0 +1,126 @@
+"""Many operations at once, several registers in one log, transactions over a whole store."""
+
+from collections.abc import Iterator
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from wavetank.cli import main
+from wavetank.histories.jepsen import history_of
+from wavetank.invariants.histories import recorded
+from wavetank.invariants.histories.conflict import conflict
+from wavetank.invariants.histories.models import REGISTER, TEXTS
+from wavetank.invariants.histories.recorded import Operation, Specification, check
+
+
+def at_once(count: int, *then_read: int) -> list[Operation]:
+    """So many values are written and read, all at once; afterwards these are read in turn."""
+    return [
+        *(Operation(f"w{n}", n + 1, 200 + n, ("write", n), True) for n in range(count)),
+        *(Operation(f"r{n}", 100 + n, 300 + n, ("read",), n) for n in range(count)),
+        *(
+            Operation("last", 400 + 2 * at, 401 + 2 * at, ("read",), n)
+            for at, n in enumerate(then_read)
+        ),
+    ]
+
+
+def test_the_write_that_ends_first_of_forty_may_be_the_last() -> None:
+    assert check(at_once(40, 0), REGISTER, steps=50_000).linearizable
+
+
+def test_a_contradiction_among_forty_operations_at_once_is_told_in_a_few() -> None:
+    found = conflict(at_once(20, 3, 7), REGISTER, steps=100_000)
+    assert len(found) <= 4
+    assert [each.result for each in found[-2:]] == [3, 7]
+
+
+def test_twenty_appends_at_once_are_ordered_by_what_is_read() -> None:
+    appends = [Operation(str(n), n + 1, 50 + n, ("append", f"{n},"), True) for n in range(20)]
+    text = "".join(f"{n}," for n in reversed(range(20)))
+    for read, is_right in ((text, True), (text[3:], False)):
+        history = [*appends, Operation("r", 99, 100, ("get",), read)]
+        assert check(history, TEXTS, steps=50_000).linearizable is is_right
+
+
+def _drawn(random: Random) -> Iterator[Operation]:
+    times = random.sample(range(1, 99), 14)
+    for n in range(7):
+        called, returned = sorted(times[2 * n : 2 * n + 2])
+        one, two = random.choices("abc", k=2)
+        request, result = random.choice(
+            [
+                (("write", one), True),
+                (("write", two), True),
+                (("read",), one),
+                (("cas", one, two), random.random() < 0.5),
+            ]
+        )
+        is_lost = random.random() < 0.2
+        yield Operation(
+            str(n), called, None if is_lost else returned, request, None if is_lost else result
+        )
+
+
+def test_hints_change_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(recorded, "HARD", 0)
+    plain = Specification(None, REGISTER.apply)
+    for seed in range(200):
+        history = list(_drawn(Random(seed)))
+        verdict = check(history, plain).linearizable
+        assert check(history, REGISTER).linearizable is verdict
+        if verdict:
+            assert all(
+                check(each, plain).linearizable for each in REGISTER.hints.coarser(history, 0)
+            )
+
+
+def is_linearizable(form: str, *operations: tuple[str, str, str]) -> bool | None:
+    lines = (
+        form % (kind, f, value)
+        for f, asked, told in operations
+        for kind, value in (("invoke", asked), ("ok", told))
+    )
+    history = history_of("\n".join(lines), "history")
+    return check(history.operations, history.specification).linearizable
+
+
+EDN = "{:process 0, :type :%s, :f :%s, :value %s, :node {:name #{1}}}"
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        EDN,
+        "INFO  jepsen.util - 0\t:%s\t:%s\t%s",
+        "INFO [2020-01-30 10:00:00,001] jepsen worker 0 - jepsen.util 0\t:%s\t:%s\t%s",
+        "2020-01-30 10:00:00,001{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:%s\t:%s\t%s",
+        "0\t:%s\t:%s\t%s",
+    ],
+)
+def test_tuples_of_key_and_value_are_of_a_register_each(form: str) -> None:
+    before = (
+        ("write", "[1 3]", "[1 3]"),
+        ("write", "[2 4]", "[2 4]"),
+        ("cas", "[2 [4 5]]", "[2 [4 5]]"),
+    )
+    assert is_linearizable(form, *before, ("read", "[1 nil]", "[1 3]"))
+    assert not is_linearizable(form, *before, ("read", "[2 nil]", "[2 4]"))
+
+
+def test_a_transaction_is_seen_whole() -> None:
+    both, read = "[[:w :x 1] [:append :y 2]]", "[[:r :x nil] [:r :y nil]]"
+    assert is_linearizable(EDN, ("txn", both, both), ("txn", read, "[[:r :x 1] [:r :y [2]]]"))
+    assert not is_linearizable(EDN, ("txn", both, both), ("txn", read, "[[:r :x 1] [:r :y []]]"))
+
+
+def test_the_window_is_drawn_in_a_page(tmp_path: Path) -> None:
+    log, page = tmp_path / "run.log", tmp_path / "run.html"
+    log.write_text(
+        '0 :invoke :write "<i>"\n0 :ok :write "<i>"\n1 :invoke :read nil\n1 :ok :read nil'
+    )
+    assert main(["linearizable", str(log), "-o", str(page)]) == 1
+    assert page.read_text().count('class="against"') == 2
+    assert "<i>" not in page.read_text()
+    assert main(["linearizable", str(log), "-o", str(log)]) == 2

@@ -1,0 +1,163 @@
+"""The checker that goes along with a history, on a register."""
+
+from random import Random
+
+import pytest
+
+from wavetank.invariants.histories.along import Explanations, answered, forgotten, invoked
+
+
+def register(state, request):
+    """A register: ``("write", v)``, ``("read", None)`` or ``("cas", (old, new))``."""
+    kind, value = request
+    if kind == "read":
+        return state, state
+    if kind == "write":
+        return value, "ok"
+    old, new = value
+    return (new, True) if state == old else (state, False)
+
+
+def explains(*history) -> bool:
+    """Whether a history of ("ask", id, request) and ("answer", id, result) is linearizable."""
+    known = Explanations.of(0)
+    for what, request_id, value in history:
+        if what == "ask":
+            known = invoked(known, request_id, value)
+        else:
+            known = answered(known, request_id, value, register)
+    return bool(known.configurations)
+
+
+READ = ("read", None)
+
+
+def test_a_read_finds_the_write_that_was_answered_before_it() -> None:
+    write = [("ask", "w", ("write", 1)), ("answer", "w", "ok"), ("ask", "r", READ)]
+    assert explains(*write, ("answer", "r", 1))
+    assert not explains(*write, ("answer", "r", 0))
+
+
+@pytest.mark.parametrize("found", [0, 1])
+def test_a_read_beside_a_write_finds_either(found: int) -> None:
+    assert explains(
+        ("ask", "w", ("write", 1)),
+        ("ask", "r", READ),
+        ("answer", "r", found),
+        ("answer", "w", "ok"),
+    )
+
+
+def test_once_seen_a_write_stays_seen() -> None:
+    beside = [("ask", "w", ("write", 1)), ("ask", "r1", READ), ("answer", "r1", 1)]
+    assert not explains(*beside, ("ask", "r2", READ), ("answer", "r2", 0))
+
+
+def test_a_write_without_an_answer_may_take_effect_much_later_but_once() -> None:
+    lost = [("ask", "w", ("write", 1)), ("ask", "r1", READ), ("answer", "r1", 0)]
+    later = [("ask", "r2", READ), ("answer", "r2", 1)]
+    assert explains(*lost, *later)
+    assert not explains(*lost, *later, ("ask", "r3", READ), ("answer", "r3", 0))
+
+
+def test_one_of_two_competing_compare_and_sets_wins() -> None:
+    race = [("ask", "a", ("cas", (0, 1))), ("ask", "b", ("cas", (0, 2)))]
+    assert explains(*race, ("answer", "a", True), ("answer", "b", False))
+    assert not explains(*race, ("answer", "a", True), ("answer", "b", True))
+
+
+def test_a_read_finds_a_write_that_others_have_overwritten_while_it_waited() -> None:
+    waiting = [("ask", "r", READ)]
+    for value in (1, 2, 3):
+        waiting += [("ask", f"w{value}", ("write", value)), ("answer", f"w{value}", "ok")]
+    assert all(explains(*waiting, ("answer", "r", found)) for found in (0, 1, 2, 3))
+    assert not explains(*waiting, ("answer", "r", 4))
+    assert not explains(*waiting, ("ask", "late", READ), ("answer", "late", 2))
+
+
+def test_what_waits_and_changes_nothing_does_not_multiply_the_explanations() -> None:
+    known = Explanations.of(0)
+    for reader in range(6):
+        known = invoked(known, f"r{reader}", READ)
+        known = invoked(known, f"c{reader}", ("cas", (-1, reader)))
+    for value in range(1, 30):
+        known = answered(invoked(known, "w", ("write", value)), "w", "ok", register)
+    assert len(known.configurations) == 1
+    for reader in range(6):
+        known = answered(known, f"r{reader}", 5 * reader, register)
+        known = answered(known, f"c{reader}", False, register)
+    assert known.configurations
+
+
+def test_orders_that_nobody_could_tell_apart_are_one_explanation() -> None:
+    """As of leases that are granted at once: which of them there are counts, not their order."""
+    known = Explanations.of(frozenset())
+    for lease in "abcdefg":
+        known = invoked(known, lease, lease)
+    known = answered(known, "a", "ok", lambda leases, lease: (leases | {lease}, "ok"))
+    assert len(known.configurations) == 2**6
+
+
+def explained_by_force(history) -> list[bool]:
+    """Whether each beginning of a history is linearizable, by trying every order of effects."""
+    ways, open_requests, verdicts = {(0, frozenset())}, {}, []
+    for what, request_id, value in history:
+        if what == "ask":
+            open_requests[request_id] = value
+        elif what == "forget":
+            ways = {(s, done) for s, done in ways if request_id not in dict(done)}
+            del open_requests[request_id]
+        else:
+            todo = list(ways)
+            while todo:
+                state, done = todo.pop()
+                for other in open_requests.keys() - dict(done).keys():
+                    after, own = register(state, open_requests[other])
+                    way = (after, done | {(other, own)})
+                    if way not in ways:
+                        ways.add(way)
+                        todo.append(way)
+            answer = (request_id, value)
+            ways = {(s, done - {answer}) for s, done in ways if answer in done}
+            del open_requests[request_id]
+        verdicts.append(bool(ways))
+    return verdicts
+
+
+def some_history(random: Random) -> list[tuple[str, str, object]]:
+    """Up to four requests at a time, answered by chance."""
+    history, there = [], {}
+    for number in range(random.randint(4, 12)):
+        if there and (len(there) == 4 or random.random() < 0.5):
+            request_id = random.choice(sorted(there))
+            what = random.choice(("answer", "answer", "answer", "forget"))
+            kind, value = there[request_id]
+            answers = {"read": (0, 1, 2), "write": ("ok",), "cas": (True, False)}
+            history.append((what, request_id, random.choice(answers[kind])))
+            del there[request_id]
+        else:
+            kind = random.choice(("read", "write", "cas"))
+            value = {"read": None, "write": random.randint(0, 2)}.get(
+                kind, (random.randint(0, 2), random.randint(0, 2))
+            )
+            there[str(number)] = (kind, value)
+            history.append(("ask", str(number), (kind, value)))
+    return history
+
+
+def test_the_verdict_is_that_of_trying_every_order() -> None:
+    random, broken = Random(7), 0
+    for _ in range(2_000):
+        history = some_history(random)
+        known, verdicts = Explanations.of(0), []
+        for what, request_id, value in history:
+            if what == "ask":
+                known = invoked(known, request_id, value)
+            elif what == "forget":
+                known = forgotten(known, request_id)
+            else:
+                known = answered(known, request_id, value, register)
+            verdicts.append(bool(known.configurations))
+        assert verdicts == explained_by_force(history), history
+        broken += not verdicts[-1]
+    assert 200 < broken < 1_800

@@ -1,0 +1,1 @@
+"""Readers for recorded client histories, the input of the linearizability checker."""

@@ -1,0 +1,296 @@
+"""Recorded histories, read and drawn: Jepsen's log lines, EDN maps, the same as JSON.
+
+``:invoke`` begins an operation of a process; ``:ok`` ends it; ``:fail`` says that it was not done
+(a compare-and-set: that the comparison did not hold); after ``:info``, or nothing at all, the
+outcome is unknown. Rules of this file: a line that is neither is bad input, with its number.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from attrs import evolve, frozen
+
+from wavetank.histories.edn import forms, written
+from wavetank.invariants.histories.models import REGISTER, STORE, TEXTS
+from wavetank.invariants.histories.recorded import Operation, Specification
+from wavetank.support.errors import BadInput, shortened
+
+LOG_LINE = re.compile(r"(?:.*?jepsen\.util\b[\s:-]*?\s)?(:?\w+)\s+:(\w+)\s+:([\w-]+)\s+(.*)")
+OTHER_LOG_LINE = re.compile(r"(?!.*jepsen\.util)(?:\S+ \S+\s+)?(?:INFO|WARN|DEBUG|ERROR)\s")
+EDN_MAP = re.compile(r"[\[(]?\s*(?:#[\w.]+)?(\{\s*:.*\})[\s,\])]*")
+JSON_OBJECT = re.compile(r'\{\s*"')
+JSON_ARRAY = re.compile(r'\s*\[\s*\{\s*"')
+TYPES = ("invoke", "ok", "fail", "info")
+
+
+@frozen
+class History:
+    """Operations in the order of their calls, and what they are checked against."""
+
+    operations: tuple[Operation, ...]
+    specification: Specification
+
+
+@frozen
+class _Line:
+    """One line of any format. ``value``: as ``edn.py`` has it. ``error``: it tells one."""
+
+    number: int
+    process: str
+    type: str
+    f: str
+    key: str
+    value: Any
+    error: bool = False
+
+
+def read_history(path: Path) -> History:
+    """The history in a file. Raises ``BadInput`` naming file and line where it is none."""
+    return history_of(text_of(path), str(path))
+
+
+def text_of(path: Path) -> str:
+    """What is in a file. Raises ``BadInput`` where it is no text."""
+    try:
+        return path.read_text(encoding="utf-8-sig")
+    except (OSError, UnicodeDecodeError) as error:
+        raise BadInput(f"{path}: cannot be read: {error}") from None
+
+
+def history_of(text: str, where: str) -> History:
+    """The history in a text; ``where`` names it in errors."""
+    lines = list(_lines(text, where))
+    if not lines:
+        raise BadInput(
+            f"{where}: no operations; expected Jepsen log lines, EDN maps or JSON objects"
+        )
+    calls = [line for line in lines if line.type == "invoke"]
+    kinds = {line.f for line in calls}
+    if "txn" in kinds:
+        return History(tuple(_paired(lines, where, _transaction)), STORE)
+    if any(map(_must_be_keyed, calls)):
+        lines = [_keyed(line, where) for line in lines]
+    if kinds & {"get", "put", "append"}:
+        return History(tuple(_paired(lines, where, _text)), TEXTS)
+    return History(tuple(_paired(lines, where, _register)), REGISTER)
+
+
+def _is_row(value: Any, length: int) -> bool:
+    return isinstance(value, tuple) and len(value) == length
+
+
+def _must_be_keyed(call: _Line) -> bool:
+    """Whether a call is one of ``jepsen.independent``: ``read [k nil]``, ``cas [k [old new]]``."""
+    if call.key or not _is_row(call.value, 2):
+        return False
+    key, value = call.value
+    return call.f in ("read", "get") or (
+        call.f == "cas" and _is_row(value, 2) and isinstance(key, str)
+    )
+
+
+def _keyed(line: _Line, where: str) -> _Line:
+    if line.type in ("info", "fail"):
+        return line
+    if not _is_row(line.value, 2):
+        raise BadInput(
+            f"{where}: line {line.number}: {line.f} {shortened(written(line.value))}: "
+            "expected [key value], as in other lines"
+        )
+    return evolve(line, key=written(line.value[0]), value=line.value[1])
+
+
+def _elements(text: str, where: str) -> list[str]:
+    """Those of a JSON array, which count as its lines."""
+    try:
+        return [json.dumps(each) for each in json.loads(text)]
+    except (ValueError, RecursionError) as error:
+        raise BadInput(f"{where}: no JSON: {error}") from None
+
+
+def _lines(text: str, where: str) -> Iterator[_Line]:
+    rows = _elements(text, where) if JSON_ARRAY.match(text) else text.splitlines()
+    for number, line in enumerate(map(str.strip, rows), 1):
+        if line in ("", *"[]()") or ":process :nemesis" in line or OTHER_LOG_LINE.match(line):
+            continue
+        try:
+            read = _line(line, number)
+        except (ValueError, RecursionError) as error:
+            raise BadInput(f"{where}: line {number}: {error}") from None
+        if read is not None:
+            yield read
+
+
+def _line(line: str, number: int) -> _Line | None:
+    if JSON_OBJECT.match(line):
+        read = _from_json(line, number)
+        return None if read.process == "nemesis" else read
+    if found := EDN_MAP.fullmatch(line):
+        return _from_edn(found[1], number)
+    if found := LOG_LINE.match(line):
+        process, kind, f, rest = found.groups()
+        if process == ":nemesis":  # what it has done to the system may be said in any form
+            return None
+        value, _, error = rest.partition("\t")
+        return _Line(number, process, kind, f, "", next(forms(value), None), bool(error))
+    raise ValueError(
+        "expected a Jepsen log line (INFO jepsen.util - 0 :invoke :read nil), "
+        "an EDN map or a JSON object"
+    )
+
+
+def _from_edn(text: str, number: int) -> _Line:
+    """``{:type :invoke, :f :write, :value 3, :process 0, :time 12}``; other fields are not read."""
+    row, *more = forms(text)
+    if more or len(row) % 2:
+        raise ValueError("expected one EDN map a line, with a value for each field")
+    fields = dict(zip(row[::2], row[1::2], strict=True))
+    for name in (":process", ":type", ":f"):
+        if name not in fields:
+            raise ValueError(f"the field {name} is missing")
+    process, kind, f = (written(fields[n]).removeprefix(":") for n in (":process", ":type", ":f"))
+    key = written(fields.get(":key", ""))
+    return _Line(number, process, kind, f, key, fields.get(":value"), bool(fields.get(":error")))
+
+
+def _as_edn(value: Any) -> Any:
+    if isinstance(value, list):
+        return tuple(map(_as_edn, value))
+    return None if value is None else json.dumps(value)
+
+
+def _from_json(line: str, number: int) -> _Line:
+    """``{"process": 0, "type": "invoke", "f": "cas", "value": [1, 2]}``, with a key or without."""
+    try:
+        said = json.loads(line)
+    except (ValueError, RecursionError) as error:
+        raise ValueError(f"no JSON: {error}") from None
+    for name in ("process", "type", "f"):
+        if not isinstance(said.get(name), str | int):
+            raise ValueError(f"{name}: expected a text or a number")
+    process, kind, f = (str(said[name]) for name in ("process", "type", "f"))
+    return _Line(
+        number,
+        process,
+        kind,
+        f,
+        str(said.get("key", "")),
+        _as_edn(said.get("value")),
+        bool(said.get("error")),
+    )
+
+
+def _paired(lines: list[_Line], where: str, read: Any) -> list[Operation]:
+    """Each call with its end, by process; a failed write or read is left out."""
+    operations: list[Operation | None] = []
+    under_way: dict[str, int] = {}
+    for line in lines:
+        if line.type not in TYPES:
+            known = ", ".join(TYPES)
+            raise BadInput(
+                f"{where}: line {line.number}: unknown type :{line.type}; there are: {known}"
+            )
+        if line.type == "invoke":
+            if line.process in under_way:
+                raise BadInput(f"{where}: line {line.number}: process {line.process} is busy")
+            under_way[line.process] = len(operations)
+            request, _ = read(line, where)
+            operations.append(Operation(line.process, line.number, None, request, key=line.key))
+            continue
+        position = under_way.pop(line.process, None)
+        if position is None:
+            if line.type == "info":
+                continue
+            raise BadInput(f"{where}: line {line.number}: process {line.process} asked nothing")
+        asked = operations[position]
+        assert asked is not None
+        if line.type != "info" and line.f != asked.request[0]:
+            raise BadInput(
+                f"{where}: line {line.number}: process {line.process} asked :{asked.request[0]} "
+                f"in line {asked.called}, and is answered :{line.f}"
+            )
+        if line.type == "ok":
+            _, result = read(line, where)
+            operations[position] = evolve(asked, returned=line.number, result=result)
+        elif line.type == "fail":
+            refused = evolve(asked, returned=line.number, result=False)
+            operations[position] = refused if line.f == "cas" and not line.error else None
+    return [operation for operation in operations if operation is not None]
+
+
+def _register(line: _Line, where: str) -> tuple[Any, Any]:
+    """(request, result) of a line about a register."""
+    if line.f == "read":
+        return ("read",), line.value
+    if line.f == "write":
+        return ("write", line.value), True
+    if line.f == "cas":
+        words = line.value if isinstance(line.value, tuple) else ()
+        if line.type == "invoke" and len(words) != 2:
+            raise BadInput(
+                f"{where}: line {line.number}: cas {shortened(written(line.value))}: "
+                f"expected two values, the old and the new"
+            )
+        return ("cas", *words), True
+    raise BadInput(
+        f"{where}: line {line.number}: a register has no operation :{line.f}; "
+        f"there are: read, write, cas"
+    )
+
+
+def _transaction(line: _Line, where: str) -> tuple[Any, Any]:
+    """(request, what it has read) of ``txn [[:r x nil] [:w y 1] [:append z 2]]``."""
+    rows = line.value if line.f == "txn" and isinstance(line.value, tuple) else (None,)
+    parts = [
+        (written(row[0]).strip(':"'), written(row[1]), row[2]) for row in rows if _is_row(row, 3)
+    ]
+    if len(parts) < len(rows) or any(kind not in ("r", "w", "append") for kind, _, _ in parts):
+        raise BadInput(
+            f"{where}: line {line.number}: {line.f} {shortened(written(line.value))}: "
+            "expected txn [[:r key nil] [:w key value] [:append key value]]"
+        )
+    found = tuple(value or None for kind, _, value in parts if kind == "r")
+    return ("txn", *(part[:2] if part[0] == "r" else part for part in parts)), found or True
+
+
+def _text(line: _Line, where: str) -> tuple[Any, Any]:
+    """(request, result) of a line about a text."""
+    at = f"{where}: line {line.number}"
+    if line.f not in ("get", "put", "append"):
+        raise BadInput(f"{at}: a text has no operation :{line.f}; there are: get, put, append")
+    text = '""' if line.value is None else written(line.value)
+    if not text.startswith('"'):
+        raise BadInput(f"{at}: {line.f} {shortened(text)}: expected a text in quotes")
+    value = text[1:-1]
+    return (("get",), value) if line.f == "get" else ((line.f, value), True)
+
+
+# -- drawn ----------------------------------------------------------------------------------------
+
+
+def sentence(operation: Operation) -> str:
+    """``process 3: cas 1 4 -> False``."""
+    words = " ".join(map(written, operation.request))
+    about = f" of {operation.key}" if operation.key else ""
+    result = "no answer" if operation.returned is None else operation.result
+    told = "" if result is True else f" -> {'nothing' if result in (None, '') else written(result)}"
+    return f"process {operation.client}: {words}{about}{told}"
+
+
+def drawn(operations: Sequence[Operation]) -> Iterator[str]:
+    """A line an operation, from its call to its answer: those that overlap ran at once."""
+    ends = sorted({t for each in operations for t in (each.called, each.returned) if t is not None})
+    place = {time: 3 * number for number, time in enumerate(ends)}
+    width = 3 * len(ends)
+    for each in sorted(operations, key=lambda each: each.called):
+        first = place[each.called]
+        last = width if each.returned is None else place[each.returned]
+        bar = (
+            f"{' ' * first}|{'-' * max(0, last - first - 1)}{'>' if each.returned is None else '|'}"
+        )
+        yield f"{bar:{width}} {sentence(each)}"
