@@ -1,7 +1,7 @@
-"""As much of EDN as Jepsen's histories need (github.com/edn-format/edn).
+"""Parser for the subset of EDN that Jepsen histories use (github.com/edn-format/edn).
 
-Rules of this file: an atom stays the text that it is written as, for values are only compared and
-shown; ``nil`` is None; a vector, list, set or map is the tuple of what is in it; tags are dropped.
+Atoms stay as their source text, because values are only compared and displayed. ``nil`` becomes
+None. A vector, list, set or map becomes a tuple of its elements. Tags are dropped.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ DEPTH_MOST = 100
 
 
 def forms(text: str) -> Iterator[Any]:
-    """The values in a text, in order. Raises ``ValueError`` where brackets do not fit."""
+    """Yield the top-level values in a text. Raises ``ValueError`` for unbalanced brackets."""
     inside: list[tuple[str, list[Any]]] = []
     for token in _TOKEN.findall(text):
         value = None if token in ("nil", "null") else token
@@ -41,7 +41,7 @@ def forms(text: str) -> Iterator[Any]:
 
 
 def written(value: Any) -> str:
-    """``[1 nil]``."""
+    """Format a parsed value as EDN, for example ``[1 nil]``."""
     if isinstance(value, tuple):
         return f"[{' '.join(map(written, value))}]"
     return "nil" if value is None else str(value)

@@ -1,8 +1,8 @@
-"""Recorded histories, read and drawn: Jepsen's log lines, EDN maps, the same as JSON.
+"""Reader and text timeline for Jepsen histories: log lines, EDN maps or JSON objects.
 
-``:invoke`` begins an operation of a process; ``:ok`` ends it; ``:fail`` says that it was not done
-(a compare-and-set: that the comparison did not hold); after ``:info``, or nothing at all, the
-outcome is unknown. Rules of this file: a line that is neither is bad input, with its number.
+``:invoke`` starts an operation and ``:ok`` completes it. ``:fail`` means that it had no effect (for
+compare-and-set, that the comparison failed). After ``:info``, or with no completion, the outcome is
+unknown. Any other line is reported as bad input, with its number.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ TYPES = ("invoke", "ok", "fail", "info")
 
 @frozen
 class History:
-    """Operations in the order of their calls, and what they are checked against."""
+    """Operations in invocation order, and the sequential specification to check them against."""
 
     operations: tuple[Operation, ...]
     specification: Specification
@@ -38,7 +38,7 @@ class History:
 
 @frozen
 class _Line:
-    """One line of any format. ``value``: as ``edn.py`` has it. ``error``: it tells one."""
+    """One event in any format. ``value`` is parsed EDN; ``error`` is set if it reports an error."""
 
     number: int
     process: str
@@ -50,12 +50,12 @@ class _Line:
 
 
 def read_history(path: Path) -> History:
-    """The history in a file. Raises ``BadInput`` naming file and line where it is none."""
+    """Read a history file. Raises ``BadInput`` with the file and line if it is invalid."""
     return history_of(text_of(path), str(path))
 
 
 def text_of(path: Path) -> str:
-    """What is in a file. Raises ``BadInput`` where it is no text."""
+    """Return the text of a file. Raises ``BadInput`` if it cannot be read as UTF-8."""
     try:
         return path.read_text(encoding="utf-8-sig")
     except (OSError, UnicodeDecodeError) as error:
@@ -63,7 +63,7 @@ def text_of(path: Path) -> str:
 
 
 def history_of(text: str, where: str) -> History:
-    """The history in a text; ``where`` names it in errors."""
+    """Parse a history. ``where`` names its source in error messages."""
     lines = list(_lines(text, where))
     if not lines:
         raise BadInput(
@@ -85,7 +85,7 @@ def _is_row(value: Any, length: int) -> bool:
 
 
 def _must_be_keyed(call: _Line) -> bool:
-    """Whether a call is one of ``jepsen.independent``: ``read [k nil]``, ``cas [k [old new]]``."""
+    """Return whether a call has the key of ``jepsen.independent``, as in ``read [k nil]``."""
     if call.key or not _is_row(call.value, 2):
         return False
     key, value = call.value
@@ -106,7 +106,7 @@ def _keyed(line: _Line, where: str) -> _Line:
 
 
 def _elements(text: str, where: str) -> list[str]:
-    """Those of a JSON array, which count as its lines."""
+    """Return the elements of a JSON array, each as one line of JSON."""
     try:
         return [json.dumps(each) for each in json.loads(text)]
     except (ValueError, RecursionError) as error:
@@ -134,7 +134,7 @@ def _line(line: str, number: int) -> _Line | None:
         return _from_edn(found[1], number)
     if found := LOG_LINE.match(line):
         process, kind, f, rest = found.groups()
-        if process == ":nemesis":  # what it has done to the system may be said in any form
+        if process == ":nemesis":  # nemesis events have no fixed format
             return None
         value, _, error = rest.partition("\t")
         return _Line(number, process, kind, f, "", next(forms(value), None), bool(error))
@@ -145,7 +145,7 @@ def _line(line: str, number: int) -> _Line | None:
 
 
 def _from_edn(text: str, number: int) -> _Line:
-    """``{:type :invoke, :f :write, :value 3, :process 0, :time 12}``; other fields are not read."""
+    """Parse ``{:type :invoke, :f :write, :value 3, :process 0}``, ignoring unknown fields."""
     row, *more = forms(text)
     if more or len(row) % 2:
         raise ValueError("expected one EDN map a line, with a value for each field")
@@ -165,30 +165,32 @@ def _as_edn(value: Any) -> Any:
 
 
 def _from_json(line: str, number: int) -> _Line:
-    """``{"process": 0, "type": "invoke", "f": "cas", "value": [1, 2]}``, with a key or without."""
+    """Parse ``{"process": 0, "type": "invoke", "f": "cas", "value": [1, 2]}``; ``key`` is
+    optional.
+    """
     try:
-        said = json.loads(line)
+        event = json.loads(line)
     except (ValueError, RecursionError) as error:
         raise ValueError(f"no JSON: {error}") from None
     for name in ("process", "type", "f"):
-        if not isinstance(said.get(name), str | int):
+        if not isinstance(event.get(name), str | int):
             raise ValueError(f"{name}: expected a text or a number")
-    process, kind, f = (str(said[name]) for name in ("process", "type", "f"))
+    process, kind, f = (str(event[name]) for name in ("process", "type", "f"))
     return _Line(
         number,
         process,
         kind,
         f,
-        str(said.get("key", "")),
-        _as_edn(said.get("value")),
-        bool(said.get("error")),
+        str(event.get("key", "")),
+        _as_edn(event.get("value")),
+        bool(event.get("error")),
     )
 
 
 def _paired(lines: list[_Line], where: str, read: Any) -> list[Operation]:
-    """Each call with its end, by process; a failed write or read is left out."""
+    """Pair each invocation with its completion, by process. Failed reads and writes are dropped."""
     operations: list[Operation | None] = []
-    under_way: dict[str, int] = {}
+    pending: dict[str, int] = {}
     for line in lines:
         if line.type not in TYPES:
             known = ", ".join(TYPES)
@@ -196,35 +198,35 @@ def _paired(lines: list[_Line], where: str, read: Any) -> list[Operation]:
                 f"{where}: line {line.number}: unknown type :{line.type}; there are: {known}"
             )
         if line.type == "invoke":
-            if line.process in under_way:
+            if line.process in pending:
                 raise BadInput(f"{where}: line {line.number}: process {line.process} is busy")
-            under_way[line.process] = len(operations)
+            pending[line.process] = len(operations)
             request, _ = read(line, where)
             operations.append(Operation(line.process, line.number, None, request, key=line.key))
             continue
-        position = under_way.pop(line.process, None)
+        position = pending.pop(line.process, None)
         if position is None:
             if line.type == "info":
                 continue
             raise BadInput(f"{where}: line {line.number}: process {line.process} asked nothing")
-        asked = operations[position]
-        assert asked is not None
-        if line.type != "info" and line.f != asked.request[0]:
+        invocation = operations[position]
+        assert invocation is not None
+        if line.type != "info" and line.f != invocation.request[0]:
             raise BadInput(
-                f"{where}: line {line.number}: process {line.process} asked :{asked.request[0]} "
-                f"in line {asked.called}, and is answered :{line.f}"
+                f"{where}: line {line.number}: process {line.process} asked :{invocation.request[0]} "
+                f"in line {invocation.called}, and is answered :{line.f}"
             )
         if line.type == "ok":
             _, result = read(line, where)
-            operations[position] = evolve(asked, returned=line.number, result=result)
+            operations[position] = evolve(invocation, returned=line.number, result=result)
         elif line.type == "fail":
-            refused = evolve(asked, returned=line.number, result=False)
-            operations[position] = refused if line.f == "cas" and not line.error else None
+            failed = evolve(invocation, returned=line.number, result=False)
+            operations[position] = failed if line.f == "cas" and not line.error else None
     return [operation for operation in operations if operation is not None]
 
 
 def _register(line: _Line, where: str) -> tuple[Any, Any]:
-    """(request, result) of a line about a register."""
+    """Return the request and result of a register operation."""
     if line.f == "read":
         return ("read",), line.value
     if line.f == "write":
@@ -244,7 +246,7 @@ def _register(line: _Line, where: str) -> tuple[Any, Any]:
 
 
 def _transaction(line: _Line, where: str) -> tuple[Any, Any]:
-    """(request, what it has read) of ``txn [[:r x nil] [:w y 1] [:append z 2]]``."""
+    """Return the request and the values read of ``txn [[:r x nil] [:w y 1] [:append z 2]]``."""
     rows = line.value if line.f == "txn" and isinstance(line.value, tuple) else (None,)
     parts = [
         (written(row[0]).strip(':"'), written(row[1]), row[2]) for row in rows if _is_row(row, 3)
@@ -259,7 +261,7 @@ def _transaction(line: _Line, where: str) -> tuple[Any, Any]:
 
 
 def _text(line: _Line, where: str) -> tuple[Any, Any]:
-    """(request, result) of a line about a text."""
+    """Return the request and result of a string operation (get, put or append)."""
     at = f"{where}: line {line.number}"
     if line.f not in ("get", "put", "append"):
         raise BadInput(f"{at}: a text has no operation :{line.f}; there are: get, put, append")
@@ -270,20 +272,19 @@ def _text(line: _Line, where: str) -> tuple[Any, Any]:
     return (("get",), value) if line.f == "get" else ((line.f, value), True)
 
 
-# -- drawn ----------------------------------------------------------------------------------------
-
-
 def sentence(operation: Operation) -> str:
-    """``process 3: cas 1 4 -> False``."""
+    """Describe an operation, for example ``process 3: cas 1 4 -> False``."""
     words = " ".join(map(written, operation.request))
     about = f" of {operation.key}" if operation.key else ""
     result = "no answer" if operation.returned is None else operation.result
-    told = "" if result is True else f" -> {'nothing' if result in (None, '') else written(result)}"
-    return f"process {operation.client}: {words}{about}{told}"
+    suffix = (
+        "" if result is True else f" -> {'nothing' if result in (None, '') else written(result)}"
+    )
+    return f"process {operation.client}: {words}{about}{suffix}"
 
 
 def drawn(operations: Sequence[Operation]) -> Iterator[str]:
-    """A line an operation, from its call to its answer: those that overlap ran at once."""
+    """Yield a timeline with one bar per operation, from invocation to response."""
     ends = sorted({t for each in operations for t in (each.called, each.returned) if t is not None})
     place = {time: 3 * number for number, time in enumerate(ends)}
     width = 3 * len(ends)
