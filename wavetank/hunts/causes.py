@@ -1,4 +1,7 @@
-"""Findings by their cause: the invariant that breaks, and what it takes in the canonical trace."""
+"""Groups findings by cause: the violated invariant and the action types in the trace.
+
+Traces are compared in their canonical form.
+"""
 
 from __future__ import annotations
 
@@ -12,9 +15,11 @@ from wavetank.traces.trace import Trace
 
 @frozen
 class Cause:
-    """The shortest ``trace`` of findings that are alike, and how many ``times`` one was made.
+    """A group of similar findings.
 
-    ``variant``: the name of the variant of the world in which that was found, "" for none.
+    - ``trace``: the shortest counterexample in the group.
+    - ``variant``: the name of the variant in which it was found, or "".
+    - ``times``: the number of findings in the group.
     """
 
     trace: Trace
@@ -23,28 +28,33 @@ class Cause:
 
     @property
     def pattern(self) -> tuple[str, ...]:
-        """The kinds of action that it takes, whoever acts, how often, and in which order."""
+        """The action types in the trace, regardless of actor, count and order."""
         return tuple(sorted({type(action).kind() for action in self.trace.actions}))
 
     def is_like(self, other: Cause) -> bool:
-        """With the same pattern; or the same is said of both, and one only takes further kinds."""
-        ours, theirs = set(self.pattern), set(other.pattern)
-        is_same = unnumbered(self.trace.evidence) == unnumbered(other.trace.evidence)
+        """Return whether two findings violate the same invariant for the same cause.
+
+        Their patterns must be equal, or their messages must match (ignoring numbers) and one
+        pattern must be a subset of the other.
+        """
+        own_types, other_types = set(self.pattern), set(other.pattern)
+        is_same_message = unnumbered(self.trace.evidence) == unnumbered(other.trace.evidence)
         return self.trace.invariant == other.trace.invariant and (
-            ours == theirs or (is_same and (ours < theirs or theirs < ours))
+            own_types == other_types
+            or (is_same_message and (own_types < other_types or other_types < own_types))
         )
 
 
 def grouped(found: Iterable[Cause]) -> tuple[Cause, ...]:
-    """One for all that are alike, in the order in which they were first found."""
+    """Merge similar findings into one cause each, in the order in which they were first found."""
     groups: list[Cause] = []
     for cause in found:
         at = next((at for at, known in enumerate(groups) if known.is_like(cause)), None)
         if at is None:
             groups.append(cause)
         else:
-            plainer = min(
+            simpler = min(
                 groups[at], cause, key=lambda it: (len(it.pattern), len(it.trace.actions))
             )
-            groups[at] = evolve(plainer, times=groups[at].times + cause.times)
+            groups[at] = evolve(simpler, times=groups[at].times + cause.times)
     return tuple(groups)

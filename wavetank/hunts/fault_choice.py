@@ -1,4 +1,4 @@
-"""Faults that are left out of a hunt, because what they lead to is known."""
+"""Disables selected faults in a hunt, for when their consequences are already known."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from wavetank.support.errors import BadInput, nearest
 
 
 def _parts(config: Any) -> Iterator[tuple[str, Any]]:
-    """The configurations within one, by field: a world over another has both."""
+    """Yield the nested configurations by field name. A model built on another has both."""
     for each in attrs.fields(type(config)):
         part = getattr(config, each.name)
         if attrs.has(type(part)) and hasattr(part, "faults"):
@@ -20,19 +20,19 @@ def _parts(config: Any) -> Iterator[tuple[str, Any]]:
 
 
 def faults_of(config: Any) -> tuple[str, ...]:
-    """The names of all faults that have a budget in this configuration."""
+    """Return the names of all faults that have a limit in this configuration."""
     own = tuple(getattr(config, "faults", ()))
     return tuple(dict.fromkeys((*own, *(n for _, part in _parts(config) for n in faults_of(part)))))
 
 
 def striking(config: Any) -> set[str]:
-    """The names of those whose budget is not 0."""
+    """Return the names of the faults whose limit is above 0."""
     own = {name for name, budget in dict(getattr(config, "faults", ())).items() if budget}
     return own.union(*(striking(part) for _, part in _parts(config)))
 
 
 def check_faults(config: Any, names: Sequence[str]) -> None:
-    """Raises ``BadInput`` unless these are names of faults in this configuration."""
+    """Raise ``BadInput`` unless every name is a fault of this configuration."""
     known = faults_of(config)
     for name in names:
         if name not in known:
@@ -43,7 +43,7 @@ def check_faults(config: Any, names: Sequence[str]) -> None:
 
 
 def spared(config: Any, names: Sequence[str]) -> Any:
-    """The configuration in which these faults never strike; those that it has not are no news."""
+    """Return the configuration with these faults disabled. Unknown names are ignored."""
     if not names:
         return config
     changed = {name: spared(part, names) for name, part in _parts(config)}

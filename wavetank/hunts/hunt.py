@@ -1,8 +1,8 @@
-"""A hunt: random runs of a layer within a budget, until something breaks.
+"""Random search (a hunt): runs a model until an invariant is violated or the budget ends.
 
-Deterministic from its seed: the same seed makes the same runs in the same order; a budget in
-seconds only decides where they stop, shrinking included. What was found is shrunk and returned as
-traces. An interrupt (Ctrl-C) ends the hunt and keeps what it has.
+A hunt is deterministic: the same seed produces the same runs in the same order. A time budget only
+decides where the runs, and shrinking, stop. Counterexamples are shrunk and returned as traces. An
+interrupt (Ctrl-C) ends the hunt and keeps the results so far.
 """
 
 from __future__ import annotations
@@ -37,31 +37,36 @@ from wavetank.traces.record import trace_of
 from wavetank.traces.trace import Trace
 
 EARLY = 4000
-"""During so many steps a hunt has twice its share of calm phases."""
+"""Number of initial steps during which a hunt runs twice the usual share of calm phases."""
 
 POLISH_STEPS = 10_000
 POLISH_STEPS_EACH = 500
 POLISH_SHRINKS = 6
-"""How long to look for a shorter counterexample of the same invariant, once one is shrunk: so many
-steps at most, in all and for each step that it still has."""
+"""Limits on the search for a shorter counterexample of the same invariant after shrinking: total
+steps, steps per action of the shrunk trace, and further counterexamples to shrink.
+"""
 
 LEARN_EVERY = 30.0
-"""Seconds between two reports of what there is for the corpus."""
+"""Seconds between reports of new corpus entries."""
 
 SHRINK_LEAST = 3.0
 CANONICAL_LEAST = 1.0
-"""Seconds to shrink, and to make canonical, also where the budget is spent by then."""
+"""Minimum seconds for shrinking and for canonicalizing, even if the budget is already spent."""
 
 HANG_SHRINK_MOST = 8.0
-"""Seconds to shrink a run that ends in a step that hangs: each look at it takes seconds."""
+"""Maximum seconds to shrink a run that ends in a hanging step; each attempt takes seconds."""
 
 
 @frozen
 class Progress:
-    """Where a hunt stands: runs and steps made, seconds gone, and what it is doing.
+    """A progress report of a hunt.
 
-    ``found``: a counterexample that is new, or ``is_raw``: yet to be shrunk; ``learned``: ways for
-    the corpus, now and then. Who keeps them at once loses nothing when the process is killed.
+    - ``episodes``, ``steps``, ``seconds``: runs, steps and elapsed time so far.
+    - ``doing``: the current activity.
+    - ``found``: a new counterexample; ``is_raw`` if it has not been shrunk yet.
+    - ``learned``: action sequences for the corpus, reported periodically.
+
+    A caller that saves these immediately loses nothing if the process is killed.
     """
 
     episodes: int
@@ -75,16 +80,18 @@ class Progress:
 
 @frozen
 class HuntResult:
-    """What a hunt did and found.
+    """Statistics and findings of a hunt.
 
-    ``traces``: one for each cause, shrunk; ``counts``: of each the variant of the world, and how
-    often it was found. ``unreached``: the situations
-    (``sometimes`` invariants) that no run came to. ``kinds``: steps by kind of action.
-    ``found_after``: steps and seconds until the first finding, before shrinking.
-    ``long``: invariants whose counterexample may be longer than need be, for the time was up.
-    ``manifests``: what the world was made of, as the user named it; ``left_out``: sentences about
-    what of them was not run. ``learned``: ways for the corpus, where there was one.
-    ``unchanged``: fields of what users' controllers are for that no user has changed.
+    - ``traces``: one shrunk counterexample per cause.
+    - ``counts``: for each trace, its variant and how often it was found.
+    - ``unreached``: coverage targets (``sometimes`` invariants) that no run reached.
+    - ``kinds``: step counts by action type.
+    - ``found_after``: steps and seconds until the first finding, before shrinking.
+    - ``long``: invariants whose counterexample may not be minimal because time ran out.
+    - ``manifests``: the manifest paths, as the user gave them.
+    - ``left_out``: messages about the parts of the manifests that were not simulated.
+    - ``learned``: action sequences for the corpus, if the hunt had one.
+    - ``unchanged``: spec fields of the user controllers' resources that no user operation changed.
     """
 
     layer: str
@@ -109,31 +116,33 @@ class HuntResult:
 
     @property
     def causes(self) -> tuple[Cause, ...]:
-        """The traces with their counts."""
+        """The traces with their variants and counts."""
         counts = self.counts or (("", 1),) * len(self.traces)
         return tuple(Cause(trace, *count) for trace, count in zip(self.traces, counts, strict=True))
 
     @property
     def is_missed(self) -> bool:
-        """Whether a defect was put back, and nothing of it was found."""
+        """Whether a defect was injected but no counterexample was found."""
         return self.defect is not None and not self.traces
 
     @property
     def steps_a_second(self) -> float:
-        """Steps a second over the whole hunt, shrinking included."""
+        """Steps per second over the whole hunt, including shrinking."""
         return self.steps / self.seconds if self.seconds else 0.0
 
 
 @frozen
 class Ground:
-    """Where a hunt goes besides its configuration.
+    """Options of a hunt, in addition to its main configuration.
 
-    ``variants``: further configurations, to hunt in by turns; ``names``: of the first of them.
-    ``swarm``: draws still others. ``first``: runs to begin with, before the random ones.
-    ``corpus``: ways that earlier hunts have come; None: none are read, and none are told.
-    ``driver``: who chooses; all but the random walk stay in the one configuration.
-    ``polishes``: what was easy to find is looked for again, for a shorter counterexample.
-    ``shrinks``: false leaves a counterexample as it was found. ``on_run``: is shown each run.
+    - ``variants``: more configurations to alternate between; ``names`` names the leading ones.
+    - ``swarm``: generates random configurations in addition.
+    - ``first``: yields runs to execute before the random ones.
+    - ``corpus``: action sequences from earlier hunts. With None, none are read or reported.
+    - ``driver``: chooses the steps. Only the random walk uses more than the main configuration.
+    - ``polishes``: if a counterexample was found quickly, search again for a shorter one.
+    - ``shrinks``: if False, counterexamples are left as found.
+    - ``on_run``: called with each run.
     """
 
     variants: Sequence[Any] = ()
@@ -160,11 +169,11 @@ def hunt(
     ground: Ground | None = None,
     samples: int = 1,
 ) -> HuntResult:
-    """Hunt until ``findings_max`` different invariants have broken or the budget is spent.
+    """Search until ``findings_max`` different invariants are violated or the budget is spent.
 
-    An invariant that has broken ``samples`` times is not asked again, so that others get their
-    turn; its findings are grouped by cause. A step that hangs ends the hunt: it would hang again,
-    for seconds each time.
+    An invariant that has been violated ``samples`` times is no longer checked, so that others can
+    be found; its findings are grouped by cause. A hanging step ends the hunt, because it would hang
+    again for seconds each time.
     """
     with put_back(defect), watched():
         return _Hunt(layer, ground or Ground(), budget, seed, defect, on_progress).go(
@@ -173,7 +182,7 @@ def hunt(
 
 
 class _Hunt:
-    """The book-keeping of one hunt."""
+    """Mutable state of one hunt."""
 
     def __init__(
         self,
@@ -214,18 +223,25 @@ class _Hunt:
         return Budget(seconds and seconds - self.seconds, steps and steps - self.steps)
 
     def go(self, config: Any, checker: Checker[Any], findings_max: int, samples: int) -> HuntResult:
-        """Run episodes; the result says what came of them, also when interrupted."""
-        asked, ground, random = checker.invariants, self.ground, Random(self.seed)
+        """Run episodes and return the result, even after an interrupt."""
+        invariants, ground, random = checker.invariants, self.ground, Random(self.seed)
         configs = (config, *ground.variants)
         try:
             for _ in range(findings_max):
                 walks = Walks(checker, configs, random, ground.swarm, ground.corpus)
-                done = self._until_broken(
+                violated = self._until_broken(
                     self._runs(checker, config, walks, random), walks, samples
                 )
-                if done is None or done is NO_STEP_HANGS or self.interrupted or self.spent():
+                if (
+                    violated is None
+                    or violated is NO_STEP_HANGS
+                    or self.interrupted
+                    or self.spent()
+                ):
                     break
-                checker = Checker.of(self.layer, [i for i in checker.invariants if i is not done])
+                checker = Checker.of(
+                    self.layer, [i for i in checker.invariants if i is not violated]
+                )
         except KeyboardInterrupt:
             self.interrupted = True
         return HuntResult(
@@ -236,7 +252,7 @@ class _Hunt:
             episodes=self.episodes,
             steps=self.steps,
             seconds=self.seconds,
-            invariants=asked,
+            invariants=invariants,
             traces=tuple(cause.trace for cause in self.causes),
             counts=tuple((cause.variant, cause.times) for cause in self.causes),
             unreached=tuple(inv.name for inv, reached in self.reached.items() if not reached),
@@ -254,64 +270,66 @@ class _Hunt:
             drive = DRIVERS[self.ground.driver]
             yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
             return
-        calmed, share = 0, pace_of(self.layer).calm
+        calm_steps, share = 0, pace_of(self.layer).calm
         for run in chain(self.ground.first(checker), walks):
             self.count(run)
-            is_due = calmed <= share * (self.steps + min(self.steps, EARLY))
+            is_due = calm_steps <= share * (self.steps + min(self.steps, EARLY))
             if is_due and not run.findings and run.calm is None:
                 run.settle()
-                calmed += len(run.calm.actions) if run.calm else 0
+                calm_steps += len(run.calm.actions) if run.calm else 0
             self._tick_off(run)
             yield run
 
     def _until_broken(
         self, runs: Iterator[Run[Any]], walks: Walks[Any], samples: int
     ) -> Invariant | None:
-        """The first invariant that has broken often enough; None when the budget ends before."""
-        told = self.seconds
-        ways: Corpus = {}
+        """Return the first invariant violated ``samples`` times, or None if the budget ends
+        first.
+        """
+        last_report = self.seconds
+        corpus: Corpus = {}
         try:
             for run in runs:
-                # What is asked of every world is asked by making the step: it breaks again.
+                # Built-in checks run with every step and cannot be removed, so they can recur.
                 if (
                     run.findings
-                    and self.broken[(broke := run.findings[0].invariant).name] < samples
+                    and self.broken[(violated := run.findings[0].invariant).name] < samples
                 ):
-                    self.broken[broke.name] += 1
+                    self.broken[violated.name] += 1
                     if self.ground.corpus is not None:
-                        way = {broke.name: [way_of(self.layer, run.actions)]}
-                        ways = merged(ways, {shelf_of(self.layer, run.config): way})
+                        entry = {violated.name: [way_of(self.layer, run.actions)]}
+                        corpus = merged(corpus, {shelf_of(self.layer, run.config): entry})
                     is_easy = self.ground.driver == WALK and self.steps < POLISH_STEPS
                     self._keep(run, polished=samples == 1 and is_easy and self.ground.polishes)
-                    if self.broken[broke.name] == samples or broke is NO_STEP_HANGS:
-                        return broke
+                    if self.broken[violated.name] == samples or violated is NO_STEP_HANGS:
+                        return violated
                 if self.spent() or self.interrupted:
                     break
-                if self.seconds > told + LEARN_EVERY:
-                    told = self.seconds
-                    self._learn(walks, ways)
+                if self.seconds > last_report + LEARN_EVERY:
+                    last_report = self.seconds
+                    self._learn(walks, corpus)
             return None
         finally:
-            self._learn(walks, ways)
+            self._learn(walks, corpus)
 
-    def _learn(self, walks: Walks[Any], ways: Corpus) -> None:
+    def _learn(self, walks: Walks[Any], corpus: Corpus) -> None:
         if self.ground.corpus is not None:
-            self.learned = merged(merged(self.learned, walks.learned()), ways)
+            self.learned = merged(merged(self.learned, walks.learned()), corpus)
             self._tell(learned=self.learned)
 
-    def _tell(self, **news: Any) -> None:
-        self.on_progress(Progress(self.episodes, self.steps, self.seconds, **news))
+    def _tell(self, **updates: Any) -> None:
+        self.on_progress(Progress(self.episodes, self.steps, self.seconds, **updates))
 
     def _tick_off(self, run: Run[Any]) -> None:
-        """Of the situations that are possible in the run's configuration, those it has come to."""
+        """Record which of the coverage targets possible in the run's configuration it reached."""
         if id(run.config) not in self.possible:
             if len(self.possible) > len(self.ground.variants) + 1:
-                self.possible.popitem()  # one that was drawn
+                self.possible.popitem()  # evict a randomly generated configuration
             start = Run(self.layer, run.config, run.checker)
             self.possible[id(run.config)] = run.config, start.readings.unreached
-        for situation in self.possible[id(run.config)][1]:
-            if not self.reached.get(situation):
-                self.reached[situation] = situation not in run.readings.unreached
+        for target in self.possible[id(run.config)][1]:
+            if not self.reached.get(target):
+                self.reached[target] = target not in run.readings.unreached
 
     def count(self, run: Run[Any], more: int = 0) -> None:
         self.ground.on_run(run)
@@ -345,7 +363,7 @@ class _Hunt:
             best, self.interrupted = shrunk.run, shrunk.interrupted
             if self.interrupted or (shrunk.out_of_time and len(best.actions) > 1):
                 self.long.append(best.findings[0].invariant.name)
-            elif not hangs:  # that would hang for seconds again
+            elif not hangs:  # these passes would hang for seconds again
                 best = self._polish(best, shrinking, enough) if polished else best
                 until = max(until, self.seconds + CANONICAL_LEAST)
                 if not self.interrupted:
@@ -361,27 +379,27 @@ class _Hunt:
     def _polish(
         self, best: Run[Any], shrinking: Callable[[int], None], enough: Callable[[], bool]
     ) -> Run[Any]:
-        """The shortest of a few counterexamples: taking steps away cannot leave a valley.
+        """Return the shortest of a few counterexamples; shrinking cannot escape a local minimum.
 
-        Bounded in steps, so that it is deterministic for a budget of steps; an interrupt ends it,
-        and the end of a budget of seconds.
+        The search is bounded in steps, so it is deterministic under a step budget. An interrupt or
+        the end of a time budget also stops it.
         """
         invariant = best.findings[0].invariant
         checker = Checker.of(self.layer, (invariant,))
-        steps, left = 0, POLISH_SHRINKS
-        most = min(POLISH_STEPS, POLISH_STEPS_EACH * len(best.actions))
+        steps, shrinks_left = 0, POLISH_SHRINKS
+        max_steps = min(POLISH_STEPS, POLISH_STEPS_EACH * len(best.actions))
         try:
             for run in episodes(self.layer, best.config, checker, Random(self.seed + 1)):
                 steps += len(run.actions) - run.inherited
                 if run.findings:
-                    left -= 1
+                    shrinks_left -= 1
                     shorter = shrink(run, enough=enough)
                     if len(shorter.run.actions) < len(best.actions):
                         best = shorter.run
                         shrinking(len(best.actions))
                     if shorter.interrupted:
                         raise KeyboardInterrupt
-                if steps >= most or not left or enough():
+                if steps >= max_steps or not shrinks_left or enough():
                     break
         except KeyboardInterrupt:
             self.interrupted = True

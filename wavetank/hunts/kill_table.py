@@ -1,4 +1,7 @@
-"""How soon each driver finds each defect: hunt by hunt, each kept as soon as it is over."""
+"""Bug detection benchmark: measures how quickly each driver finds each defect.
+
+Each hunt's result is saved as soon as the hunt ends.
+"""
 
 from __future__ import annotations
 
@@ -27,10 +30,13 @@ from wavetank.worlds import variants_of
 
 @frozen
 class Shot:
-    """One hunt: ``steps`` and ``seconds`` of CPU time until its finding, or until its end.
+    """The result of one hunt.
 
-    ``invariant``: what broke, "" for nothing; ``length``: of the shrunk trace. ``false_alarm``:
-    what broke instead, and does so without the entry of the bank too.
+    - ``steps``, ``seconds``: steps and CPU time until the finding, or until the hunt ended.
+    - ``invariant``: the violated invariant, or "".
+    - ``length``: the number of steps in the shrunk trace.
+    - ``false_alarm``: an invariant that was violated instead, and is also violated without the
+      defect.
     """
 
     steps: int = field(validator=instance_of(int))
@@ -41,7 +47,7 @@ class Shot:
 
     @classmethod
     def of(cls, order: Order, result: HuntResult) -> Shot:
-        """What the table wants to know of a hunt."""
+        """Extract the benchmark's measurements from a hunt's result."""
         if not result.traces or result.found_after is None:
             return cls(result.steps, result.seconds)
         trace = result.traces[0]
@@ -51,10 +57,10 @@ class Shot:
 
 
 def clean(order: Order) -> Order:
-    """The same hunt without the entry.
+    """Return the same hunt without the defect.
 
-    An anomaly is in the clean model: what it names is not asked, and the faults that no other hunt
-    has do not strike.
+    An anomaly is part of the unmodified model. For an anomaly, the invariants that it violates are
+    skipped, and faults that no other configuration enables are disabled.
     """
     if not isinstance(order.defect, Anomaly):
         return evolve(order, defect=None)
@@ -64,62 +70,68 @@ def clean(order: Order) -> Order:
 
 
 def _breaks_without(order: Order, trace: Trace) -> bool:
-    """Whether those of its steps that the clean model can take break the same invariant."""
-    without = clean(order)
-    asked = [inv for inv in without.asked if inv.name == trace.invariant]
-    if not asked:
+    """Return whether the trace's steps, as far as possible without the defect, violate the same
+    invariant.
+    """
+    baseline = clean(order)
+    invariants = [inv for inv in baseline.asked if inv.name == trace.invariant]
+    if not invariants:
         return False
     with watched():
-        return bool(as_far_as_possible(trace, without.config, asked).findings)
+        return bool(as_far_as_possible(trace, baseline.config, invariants).findings)
 
 
 class Shots:
-    """The hunts that are ``known``, by name; with a ``path``, also those of earlier commands.
+    """Hunt results by name (``known``). With a ``path``, they persist between commands.
 
-    Raises ``BadInput`` for a file of something else, or of other code.
+    Raises ``BadInput`` if the file has another format or was written by different code.
     """
 
     def __init__(self, path: Path | None) -> None:
         self._path = path
-        self._code = kept_of = code_digest(OF_HUNTS, own_files()) if path else ""
+        self._code = stored_digest = code_digest(OF_HUNTS, own_files()) if path else ""
         self.known: dict[str, Shot] = {}
         try:
             if path is not None and path.exists():
                 data = json.loads(path.read_text(encoding="utf-8"))
                 self.known = {name: Shot(**shot) for name, shot in data["hunts"].items()}
-                kept_of = data["code"]
+                stored_digest = data["code"]
         except (OSError, ValueError, LookupError, TypeError, AttributeError):
             raise BadInput(
                 f"--keep {path}: expected a new file, or one that `wavetank bench defects` wrote"
             ) from None
-        if kept_of != self._code:
+        if stored_digest != self._code:
             raise BadInput(
                 f"--keep {path}: its hunts were made with other code, of wavetank or your own; "
                 "expected a new file"
             )
 
     def add(self, name: str, shot: Shot) -> None:
-        """One more is known. Raises ``BadInput`` when the file cannot be written."""
+        """Store a result. Raises ``BadInput`` if the file cannot be written."""
         self.known[name] = shot
         if self._path is not None:
             hunts = {name: asdict(shot) for name, shot in self.known.items()}
-            kept = {"code": self._code, "hunts": hunts}
-            replace_file(self._path, json.dumps(kept, indent=1) + "\n")
+            data = {"code": self._code, "hunts": hunts}
+            replace_file(self._path, json.dumps(data, indent=1) + "\n")
 
 
 def order_for(defect: str, driver: str, budget: str) -> Order:
-    """The hunt of a defect, with seconds of CPU time: the same on a crowded machine."""
+    """Return the hunt for a defect, with its budget in CPU time so that load has no effect."""
     order = Order.of(defect=defect, budget=budget, driver=driver)
     return evolve(order, budget=evolve(order.budget, of_cpu=True))
 
 
 def figures(shots: list[Shot]) -> dict[str, Any]:
-    """One row. Medians are of all seeds, a miss counting as never: None unless most have found."""
+    """Summarize the results of several seeds as one table row.
+
+    Medians include all seeds, with a miss counted as infinite; they are None unless most seeds
+    found the defect.
+    """
     found = [shot for shot in shots if shot.invariant]
-    never = [float("inf")] * (len(shots) - len(found))
+    misses = [float("inf")] * (len(shots) - len(found))
 
     def middle(values: list[float]) -> float | None:
-        return round(median(values + never), 3) if len(found) > len(never) else None
+        return round(median(values + misses), 3) if len(found) > len(misses) else None
 
     return {
         "found": len(found),

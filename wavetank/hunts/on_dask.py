@@ -1,7 +1,7 @@
-"""The tasks of a hunt on a Dask cluster that is there already (``wavetank[dask]``).
+"""Runs the tasks of a hunt on an existing Dask cluster (``wavetank[dask]``).
 
-Dask does a task again whose worker is lost; a task is a function of its words, so nothing changes
-by that. Workers need this release of wavetank, and the user's own files under the same paths.
+Dask reruns a task whose worker is lost. A task is a function of its arguments, so this does not
+change the result. Workers need the same wavetank release, and the user's files at the same paths.
 """
 
 from __future__ import annotations
@@ -25,37 +25,38 @@ from wavetank.support.errors import BadInput, shortened
 from wavetank.version import __version__
 
 CONNECT_WITHIN = 10
-"""Seconds that the scheduler has to answer."""
+"""Timeout for connecting to the Dask scheduler, in seconds."""
 
 
 def _on_a_worker(task: Task, folder: str, version: str, topic: str) -> Part | None:
-    """In a new process: the worker's own would keep the user's files for the next hunt.
+    """Run a task in a new process, so that the user's files do not leak into the next hunt.
 
-    What is found on the way goes to the scheduler's log of the ``topic``. None: the time is up.
+    Intermediate findings go to the scheduler's event log under ``topic``. Returns None if the
+    deadline has already passed.
     """
     if version != __version__:
         raise BadInput(f"--dask: a worker has wavetank {__version__}; expected {version}, as here")
     if task.until is not None and time.time() >= task.until:
         return None
-    ours, theirs = Pipe()
-    with theirs:  # a worker is a daemon, of which multiprocessing starts no child
+    parent_pipe, child_pipe = Pipe()
+    with child_pipe:  # a Dask worker is a daemon, so multiprocessing cannot start a child
         process = subprocess.Popen(
-            [sys.executable, "-P", "-m", workers.__name__, str(theirs.fileno())],
-            pass_fds=[theirs.fileno()],
+            [sys.executable, "-P", "-m", workers.__name__, str(child_pipe.fileno())],
+            pass_fds=[child_pipe.fileno()],
             cwd=folder if Path(folder).is_dir() else None,
             env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
         )
-    with process, ours:
-        ours.send(task)
-        while isinstance(news := workers.heard(ours), Found):
-            import_module("distributed").get_worker().log_event(topic, astuple(news))
-    if news is None or news.result.interrupted:
+    with process, parent_pipe:
+        parent_pipe.send(task)
+        while isinstance(message := workers.heard(parent_pipe), Found):
+            import_module("distributed").get_worker().log_event(topic, astuple(message))
+    if message is None or message.result.interrupted:
         raise RuntimeError(f"the process of task {task.number} has died")
-    return news
+    return message
 
 
 class OnDask:
-    """The workers of the scheduler at ``address``. Raises ``BadInput`` where there is none."""
+    """Task pool backed by the Dask scheduler at ``address``. Raises ``BadInput`` if unreachable."""
 
     def __init__(self, address: str) -> None:
         try:
@@ -75,16 +76,20 @@ class OnDask:
         self._until: float | None = None
 
     def give(self, task: Task) -> None:
-        """Somebody will do it, the earlier tasks first."""
-        asked = (task, str(Path.cwd()), __version__, self._topic)
+        """Submit a task. Tasks with lower numbers have priority."""
+        arguments = (task, str(Path.cwd()), __version__, self._topic)
         future = self._client.submit(
-            _on_a_worker, *asked, pure=False, priority=-task.number, retries=workers.DEATHS_MOST - 1
+            _on_a_worker,
+            *arguments,
+            pure=False,
+            priority=-task.number,
+            retries=workers.DEATHS_MOST - 1,
         )
         self._futures.append(future)
         self._until = task.until
 
     def wait(self, seconds: float) -> Part | Found | None:
-        """The next news; None when none comes in so many seconds."""
+        """Return the next result or finding, or None if none arrives within ``seconds``."""
         if found := next(self._found(), None):
             return found
         with suppress(TimeoutError):
@@ -97,13 +102,15 @@ class OnDask:
         return None
 
     def _found(self) -> Iterator[Found]:
-        for _, told in self._client.get_events(self._topic):
-            if (found := Found(*told)) not in self._told:
+        for _, event in self._client.get_events(self._topic):
+            if (found := Found(*event)) not in self._told:
                 self._told.add(found)
                 yield found
 
     def stop(self) -> Iterator[Part | Found]:
-        """What is done or found. Tasks cannot be interrupted, but know when the time is up."""
+        """Yield the results and findings so far. Tasks cannot be interrupted, but have a
+        deadline.
+        """
         if self._until is not None and time.time() >= self._until:
             with suppress(TimeoutError):
                 self._dask.wait(self._futures, timeout=LAST_WORDS)
@@ -111,5 +118,5 @@ class OnDask:
         yield from self._found()
 
     def close(self) -> None:
-        """Our tasks are forgotten; the cluster stays."""
+        """Release this hunt's tasks and disconnect. The cluster keeps running."""
         self._client.close()

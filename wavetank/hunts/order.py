@@ -1,7 +1,8 @@
-"""A hunt as a user words it, on the command line or as pytest options.
+"""Hunt request: validates command-line or pytest options and runs the hunt they describe.
 
-``world`` is the name of a layer, or the path of manifests from which a ``kube`` world is built.
-Everything is checked before the hunt starts; what is wrong is one ``BadInput``.
+``world`` is the name of a model, or the path of manifests from which a ``kube`` configuration is
+built. All options are validated before the hunt starts; any problem is reported as one
+``BadInput``.
 """
 
 from __future__ import annotations
@@ -44,15 +45,19 @@ if TYPE_CHECKING:
 
 @frozen
 class Order:
-    """What to hunt: world, defect, invariant (by name, None for all), budget and seed.
+    """A validated hunt request: model, configuration, budget, seed and defect.
 
-    ``manifests``: of which the world was made. ``made_up``: what was made up for them;
-    ``left_out``: what of them is not run. ``variants``: further configurations, hunted in by turns;
-    ``own``: those of them that are for controllers of the user's own. ``but``: invariants that are
-    not asked, by name. ``names``: of the variants. ``swarm``: draws further configurations.
-    ``samples``: findings of each invariant, to be grouped by cause. ``corpus``: ways of earlier
-    hunts, None for a hunt that keeps none. ``driver``: who chooses the steps.
-    ``polishes``, ``shrinks``: as in :class:`Ground`.
+    - ``invariant``: the name of the only invariant to check, or None for all.
+    - ``but``: names of invariants to skip.
+    - ``manifests``: the paths from which the configuration was built.
+    - ``made_up``: descriptions of what was generated to complete the manifests.
+    - ``left_out``: descriptions of the parts of the manifests that are not simulated.
+    - ``variants``, ``names``: more configurations to alternate between, and their names.
+    - ``own``: the variants that are for the user's controllers.
+    - ``swarm``: generates random configurations in addition.
+    - ``samples``: the number of findings to collect per invariant and group by cause.
+    - ``corpus``: action sequences from earlier hunts, or None to keep no corpus.
+    - ``driver``, ``polishes``, ``shrinks``: as in :class:`Ground`.
     """
 
     layer: Layer[Any]
@@ -89,21 +94,21 @@ class Order:
         samples: int = 1,
         driver: str = WALK,
     ) -> Order:
-        """The order in the user's words. Raises ``BadInput``.
+        """Build a request from the user's options. Raises ``BadInput``.
 
-        ``plain``: in no variant of the world; a defect is not hunted there either. ``without``:
-        faults that never strike, by name.
+        With ``plain``, no variants are used; neither are they with a defect. ``without`` names
+        faults to disable.
         """
         bug = None if defect is None else defect_named(defect)
         path = world is not None and world not in world_names() and world
         if path and _looks_like_a_path(path) and not is_there(path):
             raise BadInput(f"{shortened(path)}: no such file or directory; expected manifests")
         if world is not None and path and is_there(path):
-            layer, of_manifests = layer_named(MANIFESTS), _from_manifests(world)
+            layer, loaded = layer_named(MANIFESTS), _from_manifests(world)
             config, made_up, left_out = (
-                of_manifests.config,
-                of_manifests.made_up,
-                of_manifests.left_out,
+                loaded.config,
+                loaded.made_up,
+                loaded.left_out,
             )
             manifests: tuple[str, ...] = (world,)
         else:
@@ -123,12 +128,12 @@ class Order:
         kind = None if invariant is None else invariant_named(layer, invariant).kind
         if driver == "explore" and kind is Kind.EVENTUALLY:
             raise BadInput(f"--driver explore does not ask {invariant}; `wavetank explore` does")
-        knows_where = bug is not None and (bug.config is not None or not is_own(bug))
-        alone = plain or knows_where or bool(manifests)
+        has_fixed_config = bug is not None and (bug.config is not None or not is_own(bug))
+        skip_variants = plain or has_fixed_config or bool(manifests)
         own = _left_to_themselves(layer, config)
         own = () if plain else tuple(spared(each, without) for each in own)
-        variants = {} if alone else variants_of(layer.name)
-        swarm = None if alone else swarm_of(layer.name)
+        variants = {} if skip_variants else variants_of(layer.name)
+        swarm = None if skip_variants else swarm_of(layer.name)
         return cls(
             layer,
             config,
@@ -149,32 +154,33 @@ class Order:
 
     @property
     def name(self) -> str:
-        """``raft`` or ``raft-R1`` or ``kube-examples/port``."""
+        """A label such as ``raft``, ``raft-R1`` or ``kube-examples/port``."""
         parts = [self.layer.name, *([self.defect.id] if self.defect else []), *self.manifests]
         return "-".join(parts)
 
     @property
     def asked(self) -> tuple[Invariant, ...]:
-        """The invariants that are asked.
+        """The invariants to check.
 
-        A defect of the bank is to show what it costs, a stale read say: the invariants of single
-        inputs, which would stop at the mistake itself, are left out.
+        A defect from the bug catalogue should be detected by its consequences, such as a stale
+        read. Invariants on single inputs would stop the run at the faulty step itself, so they are
+        omitted.
         """
         if self.invariant is not None:
             return (invariant_named(self.layer, self.invariant),)
-        every = invariants_for(self.layer, self.defect.id if self.defect else "")
+        invariants = invariants_for(self.layer, self.defect.id if self.defect else "")
         if self.defect is not None and not is_own(self.defect):
-            every = tuple(inv for inv in every if inv.sees != (Handled,))
+            invariants = tuple(inv for inv in invariants if inv.sees != (Handled,))
         if self.driver == "explore":
-            every = tuple(inv for inv in every if inv.kind is not Kind.EVENTUALLY)
-        return tuple(inv for inv in every if inv.name not in self.but)
+            invariants = tuple(inv for inv in invariants if inv.kind is not Kind.EVENTUALLY)
+        return tuple(inv for inv in invariants if inv.name not in self.but)
 
     def carry_out(
         self,
         findings_max: int = 1,
         on_progress: Callable[[Progress], None] = lambda progress: None,
     ) -> HuntResult:
-        """Hunt, until ``findings_max`` invariants have broken or the budget is spent."""
+        """Run the hunt until ``findings_max`` invariants are violated or the budget is spent."""
 
         def sourced(trace: Trace) -> Trace:
             return evolve(trace, manifests=self.manifests)
@@ -214,18 +220,22 @@ class Order:
         )
 
     def _fields_to_change(self) -> tuple[set[str], Callable[[Run[Any]], None]]:
-        """The fields of what users' controllers are for, and who strikes out those of a run."""
+        """Return the spec fields that user controllers reconcile, and a callback that removes those
+        that a run changed.
+        """
         if self.layer.name != MANIFESTS or not own_controllers():
             return set(), lambda run: None
         from wavetank.hunts.unchanged import changed_in, spec_fields
 
-        left = set(spec_fields(self.config))
-        return left, lambda run: left.difference_update(changed_in(run) if left else ())
+        unchanged = set(spec_fields(self.config))
+        return unchanged, lambda run: unchanged.difference_update(
+            changed_in(run) if unchanged else ()
+        )
 
     def _first(self, checker: Checker[Any]) -> Iterator[Run[Any]]:
-        """The runs to begin with: those in which one thing goes wrong for a user's controller.
+        """Yield the initial runs, each of which injects one fault into a user's controller.
 
-        Faults strike in the first of its worlds only: the other has too many edits for that.
+        Faults are injected in the first configuration only, because the second has too many edits.
         """
         if self.own:
             from wavetank.hunts.single_faults import single_faults
@@ -237,7 +247,7 @@ class Order:
 
 
 def _left_to_themselves(layer: Layer[Any], config: Any) -> tuple[Any, ...]:
-    """A small world for the controllers that the user has brought, where there are any."""
+    """Return small configurations for the user's controllers, if there are any."""
     if layer.name != MANIFESTS or not own_controllers():
         return ()
     from wavetank.hunts.own_variants import left_to_themselves, without_work
@@ -250,11 +260,11 @@ def _left_to_themselves(layer: Layer[Any], config: Any) -> tuple[Any, ...]:
 
 
 def _world_for(defect: Defect | None, invariant: str | None) -> str:
-    """The world of the defect, else the smallest that has the invariant, else the smallest."""
+    """Return the defect's model, else the smallest with the invariant, else the smallest model."""
     if defect is not None:
         return defect.layer
-    having = (name for name in world_names() if invariant is not None and has(name, invariant))
-    return next(having, SMALLEST)
+    candidates = (name for name in world_names() if invariant is not None and has(name, invariant))
+    return next(candidates, SMALLEST)
 
 
 def _looks_like_a_path(world: str) -> bool:

@@ -1,7 +1,7 @@
-"""Who can drive a hunt besides random walks: exhaustive searches, and Hypothesis in three ways.
+"""Hunt drivers other than the random walk: exhaustive search, and three Hypothesis modes.
 
-Each looks until something breaks and gives that run; None when the budget ends before, or when
-there is nothing more to look at.
+Each driver searches until an invariant is violated and returns that run. It returns None if the
+budget ends first or there is nothing left to explore.
 """
 
 from __future__ import annotations
@@ -21,63 +21,69 @@ from wavetank.runs.run import Run
 
 
 class Meter(Protocol):
-    """The budget of a hunt, as a driver sees it."""
+    """A driver's interface to the hunt's budget."""
 
     def count(self, run: Run[Any], more: int = 0) -> None:
-        """A run was made, and so many steps besides."""
+        """Account for a run, plus ``more`` additional steps."""
 
     def spent(self) -> bool:
-        """Whether nothing is left."""
+        """Return whether the budget is exhausted."""
 
     def left(self) -> Budget:
-        """What is."""
+        """Return the remaining budget."""
 
 
 Driver = Callable[[Checker[Any], Any, int, Meter], Run[Any] | None]
-"""Of checker, configuration, seed and budget."""
+"""A driver function; it takes a checker, a configuration, a seed and a budget meter."""
 
 REQUESTS = ("proposals", "reads", "changes", "transfers", "snapshots", "forgets")
 WISHES = ("requests", "watches", "wishes")
-"""Fields of configurations that bound what is asked for: of Raft, and of the worlds above it."""
+"""Configuration fields that bound client requests, in Raft and in the models built on it."""
 
 WORLDS = 2000
-"""Of each search of the first size; those of each further size may have four times as many."""
+"""State limit of each search of the first size. It quadruples with each further size."""
 
 
-def _within(config: Any, size: int, asked: int, fault: str) -> Any:
-    """The configuration with ``size`` terms, so much ``asked`` for, and one kind of fault."""
-    most = {"terms": size, "link_capacity": 2 + asked} | dict.fromkeys(REQUESTS + WISHES, asked)
-    less: dict[str, Any] = {}
+def _within(config: Any, size: int, requests: int, fault: str) -> Any:
+    """Restrict a configuration to ``size`` terms, ``requests`` of each type, and one fault type."""
+    limits = {"terms": size, "link_capacity": 2 + requests} | dict.fromkeys(
+        REQUESTS + WISHES, requests
+    )
+    changes: dict[str, Any] = {}
     for name, value in attrs.asdict(config, recurse=False).items():
-        if name in most and type(value) is int:
-            less[name] = min(value, most[name])
+        if name in limits and type(value) is int:
+            changes[name] = min(value, limits[name])
         elif name == "faults" and isinstance(value, FrozenMap):
-            less[name] = FrozenMap({f: min(n, asked or 1) for f, n in value.items() if f == fault})
+            changes[name] = FrozenMap(
+                {f: min(n, requests or 1) for f, n in value.items() if f == fault}
+            )
         elif hasattr(value, "faults"):
-            less[name] = _within(value, size, asked, fault)
-    if "spares" in vars(type(config)) and less.get("changes") == 0:
-        less["spares"] = 0
-    return attrs.evolve(config, **less)
+            changes[name] = _within(value, size, requests, fault)
+    if "spares" in vars(type(config)) and changes.get("changes") == 0:
+        changes["spares"] = 0
+    return attrs.evolve(config, **changes)
 
 
 def _growing(config: Any, size: int) -> Iterator[Any]:
-    """The configurations up to a size, the smaller first; at last the whole of it."""
+    """Yield restricted configurations up to ``size``, smallest first, and then ``config``
+    itself.
+    """
     faults = ("", *faults_of(config))
-    for terms, asked, fault in product(range(1, size + 1), range(size + 1), faults):
-        if terms + asked + bool(fault) <= size + 1:
-            yield _within(config, terms, asked, fault)
+    for terms, requests, fault in product(range(1, size + 1), range(size + 1), faults):
+        if terms + requests + bool(fault) <= size + 1:
+            yield _within(config, terms, requests, fault)
     yield config
 
 
 def searches(checker: Checker[Any], config: Any, _seed: int, meter: Meter) -> Run[Any] | None:
-    """Breadth first within bounds that grow; a search that was cut is made again with more room."""
+    """Search breadth first with growing bounds, repeating a cut-off search with a higher limit."""
     from wavetank.explore.bounds import UNBOUNDED
     from wavetank.explore.explore import explore
     from wavetank.explore.search import Limits
     from wavetank.explore.space import ASKED, Question
 
     layer = checker.layer
-    asked = tuple(inv for inv in checker.invariants if inv.kind in ASKED)
+    invariants = tuple(inv for inv in checker.invariants if inv.kind in ASKED)
     complete: set[Any] = set()
     for size in count(1):
         for small in dict.fromkeys(_growing(config, size)):
@@ -85,10 +91,10 @@ def searches(checker: Checker[Any], config: Any, _seed: int, meter: Meter) -> Ru
                 return None
             if small in complete:
                 continue
-            room, left = WORLDS * 4 ** (size - 1), meter.left()
-            limits = Limits(None, min(room, left.steps or room), left.seconds)
+            max_states, left = WORLDS * 4 ** (size - 1), meter.left()
+            limits = Limits(None, min(max_states, left.steps or max_states), left.seconds)
             explored = explore(
-                Question(layer, small, asked, UNBOUNDED), limits=limits, how="spot checks"
+                Question(layer, small, invariants, UNBOUNDED), limits=limits, how="spot checks"
             )
             run = Run(layer, small, checker)
             run.follow(() if explored.trace is None else explored.trace.actions)
@@ -103,7 +109,7 @@ def searches(checker: Checker[Any], config: Any, _seed: int, meter: Meter) -> Ru
 
 
 class _Over(BaseException):
-    """Ends a test of Hypothesis without being a failure that it would look into."""
+    """Raised to end a Hypothesis test without a failure that Hypothesis would investigate."""
 
 
 def _by_hypothesis(
@@ -145,4 +151,4 @@ DRIVERS: dict[str, Driver] = {
     "explore": searches,
     **{kind: partial(_by_hypothesis, kind) for kind in ("machine", "backend", "binary")},
 }
-"""By name."""
+"""The drivers, by name."""

@@ -1,7 +1,7 @@
-"""A small world for the controllers that users bring: little else happens in it.
+"""Small configurations that focus a hunt on the user's controllers.
 
-In a whole cluster most steps are of kubelets and Deployments. Here each is about the user's
-controller: its events, its requests, its crashes.
+In a full cluster, most steps belong to kubelets and Deployments. Here every step concerns the
+user's controller: its events, its requests and its crashes.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ FAULTS = FrozenMap(
         "slow answer": 4,
     }
 )
-"""What goes wrong for a controller; its node, if it needs one, stays well."""
+"""Fault limits for a controller. Its node, if it needs one, stays healthy."""
 
 
 _OF_PODS = ("scheduler",)
@@ -53,29 +53,32 @@ LOOKED_AFTER_BY = {
     "PodDisruptionBudget": ("disruption-controller",),
     "Namespace": ("namespace-controller",),
 }
-"""Who has to run so that an object of a kind does what a controller makes it for."""
+"""The built-in controllers that must run for an object of each kind to take effect."""
 
 STRANGER = "of-somebody-else"
 
 
 def without_work(controller: Controller, config: KubeConfig) -> str:
-    """Why a controller has nothing to do in this world, "" where it may have.
+    """Return why a controller has nothing to reconcile in this configuration, or "".
 
-    Only custom kinds are asked about: of the others anybody may make objects.
+    Only custom kinds are checked, because any component may create objects of built-in kinds.
     """
     kind = controller.reconciles
-    there = {obj.kind for obj in (*config.objects, *config.edits)}
-    if not kind or kind in KINDS or kind in there:
+    present_kinds = {obj.kind for obj in (*config.objects, *config.edits)}
+    if not kind or kind in KINDS or kind in present_kinds:
         return ""
     return (
         f"{controller.name} is for objects of the kind {kind}, and there are none in this world"
-        f"{nearest(kind, there)}; give manifests that have some: --world PATH"
+        f"{nearest(kind, present_kinds)}; give manifests that have some: --world PATH"
     )
 
 
 def left_to_themselves(config: KubeConfig) -> tuple[KubeConfig, ...]:
-    """The world with the users' controllers, and those that look after what these make; () where
-    there is nothing in it for them. For custom resources a second one, in which users do more."""
+    """Return a configuration with the user's controllers and the built-in ones they depend on.
+
+    For custom resources, a second configuration with more user edits follows. The result is empty
+    if ``config`` has no objects for the user's controllers.
+    """
     controllers = brought()
     kinds = {kind for each in controllers.values() for kind in each.kinds}
     objects = tuple(obj for obj in config.objects if obj.kind in kinds)
@@ -84,12 +87,16 @@ def left_to_themselves(config: KubeConfig) -> tuple[KubeConfig, ...]:
     definitions = tuple(o for o in config.objects if isinstance(o, CustomResourceDefinition))
     needed = sorted({name for kind in kinds for name in LOOKED_AFTER_BY.get(kind, ())})
     names = (*controllers, GARBAGE_COLLECTOR.name, *needed)
-    made = kinds - {obj.kind for obj in objects}
-    strangers = _strangers(objects[0].metadata.namespace or "default")
+    created_kinds = kinds - {obj.kind for obj in objects}
+    unrelated = _strangers(objects[0].metadata.namespace or "default")
     small = evolve(
         config,
         nodes=config.nodes[:1] if "scheduler" in needed else (),
-        objects=(*definitions, *objects, *(each for each in strangers if each.kind in made)),
+        objects=(
+            *definitions,
+            *objects,
+            *(each for each in unrelated if each.kind in created_kinds),
+        ),
         controllers=names,
         wishes=WISHES,
         faults=FAULTS,
@@ -98,13 +105,13 @@ def left_to_themselves(config: KubeConfig) -> tuple[KubeConfig, ...]:
 
 
 def reconciled(config: KubeConfig) -> list[CustomResource]:
-    """The custom resources that the users' controllers are for."""
+    """Return the custom resources that the user's controllers reconcile."""
     kinds = {each.reconciles for each in brought().values()}
     return [o for o in config.objects if isinstance(o, CustomResource) and o.kind in kinds]
 
 
 def _with_every_edit(small: KubeConfig, whole: KubeConfig) -> KubeConfig:
-    """Users edit each field of a spec, and make a second object where a kind has only one."""
+    """Add user edits of each spec field, and a second object for a kind that has only one."""
     objects = {(obj.kind, key_of(obj)): obj for obj in small.objects}
     kinds = [obj.kind for obj in small.objects]
     versions: list[CustomResource] = []
@@ -112,16 +119,16 @@ def _with_every_edit(small: KubeConfig, whole: KubeConfig) -> KubeConfig:
         edits = Edits(obj, whole.objects)
         is_alone = kinds.count(obj.kind) == 1 and not is_singleton(obj.kind)
         second = edits.second() if is_alone else None
-        its = [*([second] if second else []), *edits.versions()]
-        versions += its
-        for named in edits.named_by(its):
+        edited = [*([second] if second else []), *edits.versions()]
+        versions += edited
+        for named in edits.named_by(edited):
             if named.kind in (*kinds, ConfigMap.kind, Secret.kind):
                 objects.setdefault((named.kind, key_of(named)), named)
     return evolve(small, objects=tuple(objects.values()), edits=tuple(versions))
 
 
 def _strangers(namespace: str) -> tuple[KubeObject, ...]:
-    """Objects that are none of a controller's business, for one that tidies up to find."""
+    """Return objects that no controller owns, to catch one that cleans up too much."""
     meta, web = ObjectMeta(STRANGER, namespace), web_deployment(0)
     return (
         ConfigMap(meta),

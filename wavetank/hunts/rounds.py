@@ -1,8 +1,8 @@
-"""One hunt by several processes: the same findings from the same seed, however many there are.
+"""Parallel hunt: the same seed gives the same findings with any number of processes.
 
-A hunt is cut into tasks of a fixed number of steps, each with a seed of its own that follows from
-the hunt's. A task is plain data, and so is what comes of it, so that any engine could run it. The
-results are merged in the order of the tasks; who has run them, and when, makes no difference.
+A hunt is split into tasks with a fixed number of steps, each with its own seed derived from the
+hunt's seed. Tasks and their results are plain data, so any execution engine can run them. Results
+are merged in task order, so it does not matter which worker ran a task, or when.
 """
 
 from __future__ import annotations
@@ -28,27 +28,32 @@ from wavetank.traces.trace_file import dump_trace, load_trace
 SOURCE = "a process of the hunt"
 
 LOOK_EVERY = 0.5
-"""Seconds between two looks at the clock."""
+"""Seconds between deadline checks."""
 
 LAST_WORDS = 10.0
-"""Seconds that workers have to give back what they have when the hunt ends."""
+"""Seconds that workers get to return their results when the hunt ends."""
 
 TASK_STEPS = 20_000
-"""Steps of one task at most."""
+"""Maximum number of steps in one task."""
 
 ROUND = 16
 ROUND_MOST = 1024
-"""Tasks of the first round; each has twice as many as the last, up to so many. What has broken in
-one round is not asked again in the next, which goes on from the ways that it has come."""
+"""Number of tasks in the first round, and the maximum; each round doubles the count. An invariant
+violated in one round is not checked in the next, which also inherits its corpus.
+"""
 
 
 @frozen
 class Task:
-    """A part of a hunt, in the words of :meth:`Order.of`.
+    """One part of a hunt.
 
-    ``number``: its place among all; ``extensions``: the user's own files; ``but``: invariants that
-    are not asked any more. ``findings``: it ends after so many. ``ways``: the corpus. ``until``:
-    when the time of the hunt is up, in seconds since the epoch.
+    - ``number``: its position among all tasks.
+    - ``words``: keyword arguments for :meth:`Order.of`.
+    - ``extensions``: the user's extension files.
+    - ``findings``: the task ends after this many findings.
+    - ``but``: invariants that are no longer checked.
+    - ``ways``: the corpus.
+    - ``until``: the hunt's deadline, in seconds since the epoch.
     """
 
     number: int
@@ -62,7 +67,7 @@ class Task:
 
 @frozen
 class Part:
-    """What came of a task: the result without its traces and invariants, and the traces as text."""
+    """A task's outcome: its ``result`` without traces and invariants, and serialized ``traces``."""
 
     number: int
     result: HuntResult
@@ -71,9 +76,9 @@ class Part:
 
 @frozen
 class Found:
-    """A ``trace``, as text, of the task of this ``number``, which is not over yet.
+    """A serialized ``trace`` from task ``number``, reported while the task is still running.
 
-    One that ``is_raw`` is not shrunk, and counts only if nothing follows it.
+    A trace with ``is_raw`` is not shrunk, and counts only if nothing supersedes it.
     """
 
     number: int
@@ -82,29 +87,29 @@ class Found:
 
 
 class Crew(Protocol):
-    """Who does tasks: processes of this machine, or the workers of a cluster."""
+    """An executor of tasks: local processes, or the workers of a cluster."""
 
     def give(self, task: Task) -> None:
-        """Somebody will do it."""
+        """Submit a task."""
 
     def wait(self, seconds: float) -> Part | Found | None:
-        """The next news; None when none comes in so many seconds."""
+        """Return the next result or finding, or None if none arrives within ``seconds``."""
 
     def stop(self) -> Iterator[Part | Found]:
-        """Everybody ends; what they have until then."""
+        """Stop all workers, and yield their results and findings so far."""
 
     def close(self) -> None:
-        """Nothing is left of the hunt."""
+        """Release all resources of the hunt."""
 
 
 @cache
 def _with(extensions: tuple[str, ...]) -> None:
-    """The user's own files are loaded, once in each process."""
+    """Load the user's extensions, once per process."""
     load_extensions(extensions)
 
 
 def carry_out(task: Task, on_progress: Callable[[Progress], None] = lambda now: None) -> Part:
-    """Run one task, wherever it is."""
+    """Run one task in the current process."""
     _with(task.extensions)
     order: Order = evolve(Order.of(**task.words), but=task.but, corpus=task.ways)
     if task.until is not None:
@@ -117,7 +122,7 @@ def carry_out(task: Task, on_progress: Callable[[Progress], None] = lambda now: 
 
 
 def tasks_of(whole: Whole, first: int, but: tuple[str, ...]) -> Iterator[Task]:
-    """The tasks of a round that begins with the ``first``; fewer where the budget ends in it."""
+    """Yield the tasks of the round that starts at task ``first``; fewer if the budget ends."""
     steps = whole.order.budget.steps
     for number in range(first, first + min(first + ROUND, ROUND_MOST)):
         left = TASK_STEPS if steps is None else steps - number * TASK_STEPS
@@ -130,7 +135,9 @@ def tasks_of(whole: Whole, first: int, but: tuple[str, ...]) -> Iterator[Task]:
 
 @frozen
 class Whole:
-    """A hunt: the ``words`` of its ``order``, the user's own files, and how much is to be found."""
+    """A whole hunt: its ``order``, the ``words`` that built it, extensions and the finding
+    limit.
+    """
 
     order: Order
     words: dict[str, Any]
@@ -141,7 +148,7 @@ class Whole:
 def hunt_by(
     crew: Crew, whole: Whole, on_progress: Callable[[Progress], None] = lambda progress: None
 ) -> HuntResult:
-    """Hunt with this crew, until enough is found or the budget is spent."""
+    """Run a hunt on a task pool, until the finding limit is reached or the budget is spent."""
     merged = _Merged(whole, on_progress)
     seconds = whole.order.budget.seconds
     until = None if seconds is None else time.time() + seconds
@@ -172,7 +179,7 @@ def hunt_by(
 
 
 class _Merged:
-    """What is known of the whole: parts count in the order of their numbers."""
+    """Accumulated state of a parallel hunt. Results are merged in task order."""
 
     def __init__(self, whole: Whole, on_progress: Callable[[Progress], None]) -> None:
         self.whole = whole
@@ -197,37 +204,37 @@ class _Merged:
 
     @property
     def done(self) -> tuple[str, ...]:
-        """The invariants that have broken often enough."""
+        """The invariants that have been violated ``samples`` times."""
         return tuple(name for name, n in self.broken.items() if n >= self.whole.order.samples)
 
     @property
     def is_late(self) -> bool:
-        most = self.whole.order.budget.seconds
-        return most is not None and self.seconds >= most
+        limit = self.whole.order.budget.seconds
+        return limit is not None and self.seconds >= limit
 
     @property
     def is_over(self) -> bool:
         return len(self.done) >= self.whole.findings_max or self.is_late
 
     def take(self, news: Part | Found | None) -> None:
-        """A part waits until those before it are there; a trace is told at once, to be saved."""
+        """Buffer a result until its turn, or report a finding at once so that it can be saved."""
         if isinstance(news, Found):
             if news.number >= len(self.parts) and news.number not in self.waiting:
-                left = (e for e in self.early if e.number != news.number or not e.is_raw)
-                self.early = [*left, news]
+                remaining = (e for e in self.early if e.number != news.number or not e.is_raw)
+                self.early = [*remaining, news]
                 self._tell(found=load_trace(news.trace, SOURCE))
         elif news is not None:
             self.waiting[news.number] = news
             self.early = [each for each in self.early if each.number != news.number]
         self._tell()
 
-    def _tell(self, **news: Any) -> None:
-        there = (*self.parts, *(each.result for each in self.waiting.values()))
-        runs, steps = sum(each.episodes for each in there), sum(each.steps for each in there)
-        self.on_progress(Progress(runs, steps, self.seconds, **news))
+    def _tell(self, **updates: Any) -> None:
+        results = (*self.parts, *(each.result for each in self.waiting.values()))
+        runs, steps = sum(each.episodes for each in results), sum(each.steps for each in results)
+        self.on_progress(Progress(runs, steps, self.seconds, **updates))
 
     def merge(self, number: int) -> None:
-        """Count a part, if it has come and anything more is wanted."""
+        """Merge a task's result, if it has arrived and the finding limit is not yet reached."""
         part = self.waiting.pop(number, None)
         if part is None or len(self.done) >= self.whole.findings_max:
             return
@@ -241,7 +248,7 @@ class _Merged:
             self.add(text, variant, times)
 
     def add(self, text: str, variant: str = "", times: int = 1) -> None:
-        """Count a trace, if more of its invariant are wanted."""
+        """Record a trace, unless its invariant already has enough findings."""
         trace = load_trace(text, SOURCE)
         if trace.invariant not in self.done and len(self.done) < self.whole.findings_max:
             self.broken[trace.invariant] += times
@@ -250,7 +257,7 @@ class _Merged:
                 self._tell(found=trace)
 
     def result(self) -> HuntResult:
-        """All of it as the result of one hunt."""
+        """Return everything merged so far as the result of a single hunt."""
         order, parts = self.whole.order, self.parts
         kinds = sum((Counter(part.kinds) for part in parts), Counter[str]())
         first = parts[0].unreached if parts else ()

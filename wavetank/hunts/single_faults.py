@@ -1,8 +1,8 @@
-"""One thing goes wrong in each run: how the hunt for the bugs of a user's controller begins.
+"""Systematic single-fault runs, which start a hunt for bugs in a user's controller.
 
-Users create, change and delete what the controller is for, and each of its requests goes otherwise
-once. Most bugs of controllers need no more (Sieve, OSDI 2022), and such a run is short. What takes
-two faults, or a long lag, is left to the random runs that follow.
+Users create, change and delete the controller's resources, and each of its requests is disrupted
+once. Most controller bugs need no more than that (Sieve, OSDI 2022), and such runs are short. Bugs
+that need two faults or a long delay are left to the random runs that follow.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ from wavetank.model.world import Action, Layer
 from wavetank.runs.run import Run
 
 Fault = Callable[[ControlPlane, ProcessName], tuple[Action, ...]]
-"""What happens in place of the next request of a process."""
+"""Returns the actions that replace the next request of a process."""
 
 
 def _replaced(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
-    """What it is about to delete is deleted and made anew by a user first."""
+    """Have a user delete and recreate the object that the controller is about to delete."""
     for running in plane.processes[name].running.values():
-        asked = running.request
-        if isinstance(asked, Delete) and (obj := f"{asked.kind} {asked.key}") in configured(
+        request = running.request
+        if isinstance(request, Delete) and (obj := f"{request.kind} {request.key}") in configured(
             plane.config
         ):
             return DeleteObject(obj), Apply(obj)
@@ -44,13 +44,16 @@ def _replaced(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
 
 
 def _too_late(plane: ControlPlane, name: ProcessName) -> tuple[Action, ...]:
-    """A user deletes what it is making something for, and of that it hears first."""
+    """Have a user delete the resource for which the controller is about to create an object.
+
+    The controller receives the deletion event first.
+    """
     kind = brought()[name].reconciles
     for running in plane.processes[name].running.values():
         obj = f"{kind} {running.key}"
         if isinstance(running.request, Create) and obj in configured(plane.config):
-            news = (ServerReceives(plane.connections[name]), Receive(f"{name}/{kind}"))
-            return DeleteObject(obj), Send(name), *news * TURNS_MOST
+            deliveries = (ServerReceives(plane.connections[name]), Receive(f"{name}/{kind}"))
+            return DeleteObject(obj), Send(name), *deliveries * TURNS_MOST
     return ()
 
 
@@ -63,113 +66,117 @@ FAULTS: tuple[Fault, ...] = (
 )
 
 Life = tuple[Action | None, ...]
-"""What happens, step by step, None where the controller has time to work."""
+"""A scenario: a sequence of actions, with None wherever the controller gets time to work."""
 
 REQUESTS_MOST = 12
-"""So many requests of a controller go wrong by turns in the life of one object."""
+"""Maximum number of a controller's requests that are disrupted, one at a time, per scenario."""
 
 TURNS_MOST = 8
-"""So often a controller works through what there is to do after each step of the users."""
+"""Maximum number of times that a controller processes its work after each user operation."""
 
 
 def single_faults(
     layer: Layer[Any], config: KubeConfig, checker: Checker[Any], *, strike: bool = True
 ) -> Iterator[Run[Any]]:
-    """For each controller, each life and each request: a run in which that goes wrong; settled.
+    """Yield a run for each controller, scenario and disrupted request, ending in the calm phase.
 
-    Each life is lived without a fault first; unless faults ``strike``, only so.
+    Each scenario first runs without a fault. If ``strike`` is False, only those runs are made.
     """
     for controller in brought().values():
         first = _lived(Run(layer, config, checker), controller, (None,), 0, None)[0]
         yield first
-        lives = tuple(_lives(controller, config))
-        for life in (*lives, *_losses(controller, first.world), *_undone(lives)):
-            yield _lived(Run(layer, config, checker), controller, life, 0, None)[0]
-        at_first = sum(isinstance(action, Send) for action in first.actions)
-        for life in ((None,), *lives) if strike else ():
-            begins = at_first if life[0] is None and len(life) > 1 else 0
-            for number in range(begins + 1, begins + REQUESTS_MOST + 1):
+        scenarios = tuple(_lives(controller, config))
+        for scenario in (*scenarios, *_losses(controller, first.world), *_undone(scenarios)):
+            yield _lived(Run(layer, config, checker), controller, scenario, 0, None)[0]
+        initial_requests = sum(isinstance(action, Send) for action in first.actions)
+        for scenario in ((None,), *scenarios) if strike else ():
+            skipped = initial_requests if scenario[0] is None and len(scenario) > 1 else 0
+            for number in range(skipped + 1, skipped + REQUESTS_MOST + 1):
                 runs = [
-                    _lived(Run(layer, config, checker), controller, life, number, fault)
+                    _lived(Run(layer, config, checker), controller, scenario, number, fault)
                     for fault in FAULTS
                 ]
-                yield from (run for run, struck in runs if struck)
-                if not any(struck for _, struck in runs):
+                yield from (run for run, fired in runs if fired)
+                if not any(fired for _, fired in runs):
                     break
 
 
 def _lives(controller: Controller, config: KubeConfig) -> Iterator[Life]:
-    """What users do with what the controller is for, then with what else it looks at."""
+    """Yield scenarios that change the controller's own resources, then other watched objects."""
     objects = configured(config)
-    looked_at = [name for name, obj in objects.items() if obj.kind in controller.kinds]
-    there = {f"{obj.kind} {key_of(obj)}" for obj in config.objects}
-    first = [name for name in looked_at if name in there]
-    its = [name for name in looked_at if objects[name].kind == controller.reconciles]
-    for second in (name for name in its if name not in there and "#" not in name):
+    watched = [name for name, obj in objects.items() if obj.kind in controller.kinds]
+    existing = {f"{obj.kind} {key_of(obj)}" for obj in config.objects}
+    initial = [name for name in watched if name in existing]
+    primary = [name for name in watched if objects[name].kind == controller.reconciles]
+    for second in (name for name in primary if name not in existing and "#" not in name):
         yield None, Apply(second), None
-        yield from ((None, Apply(second), None, DeleteObject(n), None) for n in (its[0], second))
-    for name in first:
+        yield from (
+            (None, Apply(second), None, DeleteObject(n), None) for n in (primary[0], second)
+        )
+    for name in initial:
         if objects[name].kind == controller.reconciles:
-            yield from ((None, Apply(v), None) for v in looked_at if v.startswith(f"{name}#"))
+            yield from ((None, Apply(v), None) for v in watched if v.startswith(f"{name}#"))
             yield None, Crash(controller.name), DeleteObject(name)
             yield None, DeleteObject(name), None, Apply(name), None
             yield None, DeleteObject(name), Apply(name), None
-    for name in first:
+    for name in initial:
         if objects[name].kind != controller.reconciles and not name.endswith(STRANGER):
             yield DeleteObject(name), None, Apply(name), None
 
 
-def _undone(lives: tuple[Life, ...]) -> Iterator[Life]:
-    """A user takes an edit back: what it has added goes again."""
-    for life in lives:
-        if isinstance(edit := life[1], Apply) and "#" in edit.obj:
-            yield *life, Apply(edit.obj.partition("#")[0]), None
+def _undone(scenarios: tuple[Life, ...]) -> Iterator[Life]:
+    """Yield scenarios in which a user reverts an edit, so that what it added must be removed."""
+    for scenario in scenarios:
+        if isinstance(edit := scenario[1], Apply) and "#" in edit.obj:
+            yield *scenario, Apply(edit.obj.partition("#")[0]), None
 
 
 def _losses(controller: Controller, plane: ControlPlane) -> Iterator[Life]:
-    """A user deletes something that the controller has made: one of each kind."""
+    """Yield scenarios in which a user deletes an object that the controller created, one per
+    kind.
+    """
     for kind in controller.kinds:
-        its = [obj for obj in plane.objects(kind) if key_of_owner(controller.reconciles, obj)]
-        yield from ((None, DeleteObject(f"{kind} {key_of(obj)}"), None) for obj in its[:1])
+        children = [obj for obj in plane.objects(kind) if key_of_owner(controller.reconciles, obj)]
+        yield from ((None, DeleteObject(f"{kind} {key_of(obj)}"), None) for obj in children[:1])
 
 
 def _lived(
     run: Run[Any],
     controller: Controller,
-    life: Life,
+    scenario: Life,
     number: int,
     fault: Fault | None,
 ) -> tuple[Run[Any], bool]:
-    """The run of one life, and whether its fault has struck: at the request of this number."""
+    """Run a scenario with ``fault`` at request ``number``; return the run and whether it fired."""
     requests = count(1)
-    struck = False
-    for errand in life:
+    fired = False
+    for operation in scenario:
         if run.findings:
             break
-        if errand is not None:
-            run.try_step(errand)
+        if operation is not None:
+            run.try_step(operation)
             for server in run.world.servers:
                 while not run.findings and run.try_step(ServerReceives(server)):
                     pass
             continue
         for action in _work(run, controller):
-            goes_wrong = isinstance(action, Send) and next(requests) == number
-            if goes_wrong and fault is not None:
-                struck = sum(map(run.try_step, fault(run.world, controller.name))) > 0
-                if not struck:
+            is_target = isinstance(action, Send) and next(requests) == number
+            if is_target and fault is not None:
+                fired = sum(map(run.try_step, fault(run.world, controller.name))) > 0
+                if not fired:
                     return run, False
-                run.try_step(Reconcile(controller.name))  # before its cache shows anything
+                run.try_step(Reconcile(controller.name))  # before its cache sees any change
             else:
                 run.try_step(action)
             if run.findings:
                 break
-    if not run.findings and (struck or fault is None):
+    if not run.findings and (fired or fault is None):
         run.settle()
-    return run, struck
+    return run, fired
 
 
 def _work(run: Run[Any], controller: Controller) -> Iterator[Action]:
-    """The controller and all others by turns, until these change nothing more."""
+    """Alternate between the controller and the other components until those change nothing more."""
     for _ in range(TURNS_MOST):
         yield from _its_work(run, controller)
         revision = run.world.store.revision
@@ -180,19 +187,19 @@ def _work(run: Run[Any], controller: Controller) -> Iterator[Action]:
 
 
 def _its_work(run: Run[Any], controller: Controller) -> Iterator[Action]:
-    """What the controller does next, step by step, until it has nothing to do."""
-    name, can = controller.name, run.layer.why_not
+    """Yield the controller's next actions, one at a time, until it is idle."""
+    name, why_not = controller.name, run.layer.why_not
     server = ServerReceives(run.world.connections[name])
     for _ in range(TURNS_MOST):
-        while can(run.world, send := Send(name)) is None:
+        while why_not(run.world, send := Send(name)) is None:
             yield send
-        if can(run.world, answer := ReceiveAnswer(name)) is None:
+        if why_not(run.world, answer := ReceiveAnswer(name)) is None:
             yield answer
-        while can(run.world, server) is None:
+        while why_not(run.world, server) is None:
             yield server
         for stream in controller.watches:
-            while can(run.world, receive := Receive(f"{name}/{stream}")) is None:
+            while why_not(run.world, receive := Receive(f"{name}/{stream}")) is None:
                 yield receive
-        if can(run.world, Reconcile(name)) is not None:
+        if why_not(run.world, Reconcile(name)) is not None:
             break
         yield Reconcile(name)

@@ -1,4 +1,7 @@
-"""The fields of custom resources that no user has changed in a hunt: its verdict is not of them."""
+"""Tracks the custom resource fields that no user operation changed during a hunt.
+
+The hunt's result says nothing about those fields.
+"""
 
 from __future__ import annotations
 
@@ -15,15 +18,15 @@ from wavetank.runs.run import Run
 
 
 def spec_fields(config: KubeConfig) -> Iterator[str]:
-    """Those of what the users' controllers are for: ``App spec.ports[].name``."""
+    """Yield the leaf spec fields that user controllers reconcile, as ``App spec.ports[].name``."""
     for obj in reconciled(config):
         paths = Edits(obj, config.objects).fields
-        above = {path[:-1] for path in paths}
-        yield from (_called(obj, path) for path in paths if path not in above)
+        parents = {path[:-1] for path in paths}
+        yield from (_called(obj, path) for path in paths if path not in parents)
 
 
 def changed_in(run: Run[Any]) -> Iterator[str]:
-    """Those in which a user has applied something else than the manifest before."""
+    """Yield the fields that a user's apply changed from the previous manifest during a run."""
     last = {f"{obj.kind} {key_of(obj)}": obj for obj in reconciled(run.config)}
     for action in run.actions:
         if isinstance(action, OfObject):
@@ -44,8 +47,8 @@ def _differing(old: Any, new: Any, path: Path = ()) -> Iterator[Path]:
         for name in {**old, **new}:
             yield from _differing(old.get(name), new.get(name), (*path, name))
     elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
-        for one, other in zip(old, new, strict=True):
-            yield from _differing(one, other, (*path, 0))
+        for old_item, new_item in zip(old, new, strict=True):
+            yield from _differing(old_item, new_item, (*path, 0))
 
 
 def _called(obj: Any, path: Path) -> str:

@@ -1,7 +1,7 @@
-"""Processes that work for a hunt: they are given tasks, and give back parts.
+"""Pool of local worker processes that run the tasks of a parallel hunt.
 
-Each has a pipe of its own and one task at a time, so one that is killed takes nothing with it:
-another is started, and does that task again.
+Each process has its own pipe and runs one task at a time, so killing one loses nothing else: a new
+process starts and reruns that task.
 """
 
 from __future__ import annotations
@@ -24,30 +24,30 @@ from wavetank.support.errors import BadInput
 from wavetank.traces.trace_file import dump_trace
 
 DEATHS_MOST = 3
-"""A task of which so many processes have died is not tried again."""
+"""Number of processes that may die on one task before it is no longer retried."""
 
 
 def _tell(pipe: Any, task: Task, now: Progress) -> None:
     if now.found is not None:
         pipe.send(Found(task.number, dump_trace(now.found), now.is_raw))
-    if pipe.poll():  # nothing is sent to who is busy: the other end is gone
+    if pipe.poll():  # a busy worker is sent nothing, so the other end has closed
         raise EOFError
 
 
 def heard(pipe: Any) -> Part | Found | None:
-    """What a process says next; None if it has died. Raises its ``BadInput``."""
+    """Return a worker's next message, or None if it has died. Re-raises its ``BadInput``."""
     try:
-        said: Part | Found | str = pipe.recv()
+        message: Part | Found | str = pipe.recv()
     except (EOFError, OSError):
         return None
-    if isinstance(said, str):
-        raise BadInput(said)
-    return said
+    if isinstance(message, str):
+        raise BadInput(message)
+    return message
 
 
 def _work(pipe: Any) -> None:
-    """What a process does: task by task. Told to end, it gives back what it has and ends."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # a terminal tells everybody; one decides
+    """Run tasks in a worker process. On SIGTERM, return the partial result and exit."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # a terminal signals all; the parent decides
     with suppress(KeyboardInterrupt, EOFError, ConnectionError):
         while True:
             signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -64,7 +64,7 @@ def _work(pipe: Any) -> None:
 
 
 class Processes:
-    """At most so many ``jobs`` at work on this machine; each is started when there is work."""
+    """Task pool of at most ``jobs`` local processes, each started on demand."""
 
     def __init__(self, jobs: int) -> None:
         self._jobs = jobs
@@ -74,15 +74,15 @@ class Processes:
         self._deaths: Counter[int] = Counter()
 
     def give(self, task: Task) -> None:
-        """Somebody will do it."""
+        """Queue a task."""
         self._tasks.append(task)
 
     def wait(self, seconds: float) -> Part | Found | None:
-        """The next news; None when none comes in so many seconds."""
+        """Return the next result or finding, or None if none arrives within ``seconds``."""
         while self._tasks and len(self._busy) < self._jobs:
             pipe = next((p for p in self._processes if p not in self._busy), None) or self._start()
             self._busy[pipe] = self._tasks.popleft()
-            with suppress(OSError):  # it has died, which is heard below
+            with suppress(OSError):  # the process has died, which is handled below
                 pipe.send(self._busy[pipe])
         for pipe in wait(list(self._busy), seconds):
             if isinstance(part := heard(pipe), Found):
@@ -98,30 +98,30 @@ class Processes:
         return None
 
     def stop(self) -> Iterator[Part | Found]:
-        """Everybody ends; what they have until then."""
+        """Stop all workers, and yield their results and findings so far."""
         for process in self._processes.values():
             process.terminate()
         until = time.monotonic() + LAST_WORDS
         for pipe in self._busy:
-            while pipe.poll(max(until - time.monotonic(), 0)) and (news := heard(pipe)):
-                yield news
-                if isinstance(news, Part):
+            while pipe.poll(max(until - time.monotonic(), 0)) and (message := heard(pipe)):
+                yield message
+                if isinstance(message, Part):
                     break
 
     def close(self) -> None:
-        """Nobody is left."""
+        """Kill all worker processes."""
         for process in self._processes.values():
             process.kill()
             process.join()
 
     def _start(self) -> Any:
-        context = multiprocessing.get_context("spawn")  # what a fork copies of threads may be stuck
-        ours, theirs = context.Pipe()
-        process = context.Process(target=_work, args=(theirs,), daemon=True)
+        context = multiprocessing.get_context("spawn")  # forking with threads can deadlock
+        parent_pipe, child_pipe = context.Pipe()
+        process = context.Process(target=_work, args=(child_pipe,), daemon=True)
         process.start()
-        self._processes[ours] = process
-        theirs.close()
-        return ours
+        self._processes[parent_pipe] = process
+        child_pipe.close()
+        return parent_pipe
 
 
 if __name__ == "__main__":

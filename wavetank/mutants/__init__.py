@@ -1,1 +1,1 @@
-"""Small mistakes put into the model one at a time, to see who notices: mutation testing."""
+"""Mutation testing: injects one small change at a time into the model to see what detects it."""

@@ -1,4 +1,7 @@
-"""A judge in a process of its own: asked on standard input, it tells on the descriptor named."""
+"""Subprocess entry point that tests mutants with one oracle.
+
+Reads the request from standard input, and writes results to the file descriptor given as argument.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +13,6 @@ from wavetank.mutants.forks import send
 from wavetank.mutants.judges import judge
 
 if __name__ == "__main__":
-    for number in (signal.SIGINT, signal.SIGPIPE):  # it ends silently with who has asked
+    for number in (signal.SIGINT, signal.SIGPIPE):  # exit silently together with the parent
         signal.signal(number, signal.SIG_DFL)
     send(lambda: judge(pickle.load(sys.stdin.buffer)), int(sys.argv[1]))

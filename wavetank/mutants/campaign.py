@@ -1,8 +1,8 @@
-"""Many mistakes, one after the other, each in a process of its own; what came of them is kept.
+"""Mutation testing campaign: tests mutants in turn, each in its own process, with a cache.
 
-Rules of this file: the same files, sample and seed give the same mistakes in the same order, and a
-larger sample begins with the smaller one. Each verdict is written as soon as it is there, a line of
-JSON, so that an interrupted campaign goes on where it stood.
+The same files, sample size and seed give the same mutants in the same order, and a larger sample
+includes the smaller one. Each verdict is appended as a line of JSON as soon as it is known, so an
+interrupted campaign resumes where it stopped.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from wavetank.support.code_digest import OF_HUNTS, code_digest
 from wavetank.support.errors import BadInput, nearest, shortened
 
 MODEL = Path(wavetank.model.__path__[0])
-"""The folder of the model's sources."""
+"""The directory of the model's sources."""
 
 WORLDS = {
     "model/raft/": ("raft", "etcd"),
@@ -44,92 +44,98 @@ WORLDS = {
     "model/services/": ("network",),
     "model/machines/forwarding.py": ("network",),
 }
-"""Where to hunt for mistakes in which files; the longest beginning counts."""
+"""The models in which to test the mutants of a file, by path prefix. The longest prefix wins."""
 
 ELSE = ("kube",)
-"""Where to hunt for those in all other files."""
+"""The models in which to test the mutants of all other files."""
 
 
 @frozen
 class Looked:
-    """A mistake and what each judge has said, by its name."""
+    """A mutant and its verdicts, by oracle name."""
 
     mutation: Mutation
     verdicts: dict[str, Verdict]
 
     @property
     def loads(self) -> bool:
-        """Whether the model can be imported with it at all; else it is no mistake to look for."""
+        """Whether the mutated model can be imported. If not, the mutant is invalid."""
         return all(verdict.loads for verdict in self.verdicts.values())
 
     @property
     def is_noticed(self) -> bool:
-        """Whether any judge has noticed it."""
+        """Whether any oracle killed the mutant."""
         return any(verdict.noticed for verdict in self.verdicts.values())
 
     def is_noticed_by(self, judge: str) -> bool:
-        """Whether this one has noticed it; not, where it was not asked."""
+        """Return whether this oracle killed the mutant; False if the oracle did not run."""
         return judge in self.verdicts and bool(self.verdicts[judge].noticed)
 
     @property
     def ran(self) -> bool:
-        """Whether it ever gave another value before a judge."""
+        """Whether the mutant ever computed a different value than the original, under any
+        oracle.
+        """
         return any(verdict.ran for verdict in self.verdicts.values())
 
 
 def files_of_model(patterns: Sequence[str]) -> tuple[Path, ...]:
-    """The source files that are meant, as ``model/...``: files, folders, patterns. All for none.
+    """Return the ``model/...`` paths that match files, directories or globs; all if none is given.
 
-    Raises ``BadInput`` for a pattern that means none.
+    Raises ``BadInput`` for a pattern that matches nothing.
     """
-    every = [path.relative_to(MODEL.parent) for path in sorted(MODEL.rglob("*.py"))]
+    all_files = [path.relative_to(MODEL.parent) for path in sorted(MODEL.rglob("*.py"))]
     if not patterns:
-        return tuple(every)
+        return tuple(all_files)
     found: dict[Path, None] = {}
     for pattern in patterns:
         wanted = Path(pattern)
-        here = [path for path in every if wanted in (path, *path.parents) or path.match(pattern)]
-        if not here:
-            close = nearest(pattern, [path.as_posix() for path in every])
+        matches = [
+            path for path in all_files if wanted in (path, *path.parents) or path.match(pattern)
+        ]
+        if not matches:
+            close = nearest(pattern, [path.as_posix() for path in all_files])
             raise BadInput(
                 f"--files {shortened(pattern)}: no file of the model{close}; "
                 "expected model/scheduler, say, or 'model/*/endpoints.py'"
             )
-        found.update(dict.fromkeys(here))
+        found.update(dict.fromkeys(matches))
     return tuple(found)
 
 
 def drawn(files: Iterable[Path], sample: int | None, seed: int) -> tuple[Mutation, ...]:
-    """``sample`` of the mistakes that can be made in these files, all for None, by their place."""
-    every = [
+    """Return ``sample`` of the mutants of these files (all for None), sorted by location."""
+    mutations = [
         mutation
         for file in files
         for mutation in mutations_of(file.as_posix(), source_of(file.as_posix()))
     ]
-    chosen = sorted(every, key=lambda each: blake2b(f"{seed}{each.id}".encode()).digest())[:sample]
+    chosen = sorted(mutations, key=lambda each: blake2b(f"{seed}{each.id}".encode()).digest())[
+        :sample
+    ]
     return tuple(sorted(chosen, key=lambda each: (each.file, each.start, each.id)))
 
 
 def source_of(file: str) -> str:
-    """The text of a file of the model, named ``model/...``."""
+    """Return the text of the model file ``model/...``."""
     return (MODEL.parent / file).read_text(encoding="utf-8")
 
 
 def diff_of(mutation: Mutation) -> str:
-    """What the mistake changes, as a unified diff."""
+    """Return a mutation as a unified diff."""
     text = source_of(mutation.file)
     sides = (text.splitlines(keepends=True), mutation.applied_to(text).splitlines(keepends=True))
     return "".join(unified_diff(*sides, mutation.file, mutation.kind, n=1))
 
 
 def worlds_for(mutation: Mutation) -> tuple[str, ...]:
-    """Where to hunt for a mistake."""
-    fitting = [each for each in WORLDS if mutation.file.startswith(each)]
-    return WORLDS[max(fitting, key=len)] if fitting else ELSE
+    """Return the names of the models in which to test a mutant."""
+    prefixes = [each for each in WORLDS if mutation.file.startswith(each)]
+    return WORLDS[max(prefixes, key=len)] if prefixes else ELSE
 
 
 def look(case: Case) -> Told:
-    """Ask a judge, in a process that has not imported the model yet."""
+    """Run an oracle in a new process, which has not imported the model yet."""
     reading, writing = os.pipe()
     command = [sys.executable, "-m", "wavetank.mutants", str(writing)]
     with subprocess.Popen(
@@ -145,15 +151,15 @@ def look(case: Case) -> Told:
 
 
 ROW = '{"id": "'
-"""So each line of the kept verdicts begins, also one that was cut off."""
+"""The prefix of every line in the verdict file, including a truncated one."""
 
 
 class Results:
-    """Verdicts of earlier runs, in a file of JSON lines; new ones are added at its end.
+    """Verdicts of earlier runs, in an append-only file of JSON lines.
 
-    A line that was cut off, when a run was killed, counts as never written, and so does one of
-    other code: another model has other mistakes, and other invariants notice others. What
-    recordings and tests have said counts for those very files.
+    A line that was truncated when a run was killed is ignored. So is a line written by different
+    code, because another model has other mutants and other invariants kill different ones. Verdicts
+    from recordings and tests apply only to the same recording and test files.
     """
 
     def __init__(self, path: Path) -> None:
@@ -179,17 +185,17 @@ class Results:
                     ) from None
 
     def of(self, case: Case, mutation: Mutation) -> Verdict | None:
-        """What the judge has said, None where it has to be asked.
+        """Return the cached verdict, or None if the oracle has to run.
 
-        A mistake that was noticed stays noticed; one that was not is looked at again where more
-        time is given, or another seed.
+        A killed mutant stays killed. A survivor is tested again with a larger budget or another
+        seed.
         """
         seconds, seed, verdict = self.known.get(self._key(case, mutation), (0.0, 0, None))
         same = seconds >= case.seconds and seed == case.seed
         return verdict if verdict is not None and (same or verdict.noticed) else None
 
     def keep(self, case: Case, mutation: Mutation, verdict: Verdict) -> None:
-        """Write a verdict down."""
+        """Append a verdict to the file."""
         row = {"id": mutation.id, "judge": case.judge, "budget": case.seconds, "seed": case.seed}
         row |= {"file": mutation.file, "line": mutation.line, "verdict": asdict(verdict)}
         key = self._key(case, mutation)
@@ -201,7 +207,7 @@ class Results:
         self.known[key] = (case.seconds, case.seed, verdict)
 
     def _key(self, case: Case, mutation: Mutation) -> tuple[str, str, str]:
-        """The mistake, the judge, and a digest of the files that the judge goes by."""
+        """Return the mutant's id, the oracle, and a digest of the files that the oracle uses."""
         read = {"recordings": case.recordings, "tests": case.tests or (Path("tests"),)}
         paths = read.get(case.judge, ())
         if paths not in self._digests:
@@ -214,29 +220,31 @@ class Results:
 def campaign(
     case: Case, judges: Sequence[str], results: Results, until_noticed: bool = False
 ) -> Iterator[Looked | str]:
-    """The mistakes of the case before one judge after the other; in between, what is being done.
+    """Test the mutants with each oracle in turn, yielding results and progress messages.
 
-    A mistake comes again with each further verdict. ``until_noticed``: those after the first judge
-    who notices it are not asked.
+    A mutant is yielded again with each new verdict. With ``until_noticed``, the remaining oracles
+    are skipped once one kills it.
     """
-    looked = {each.id: Looked(each, {}) for each in case.mutations}
+    by_id = {each.id: Looked(each, {}) for each in case.mutations}
     for judge in judges:
-        asked, new = evolve(case, judge=judge), []
-        for each in looked.values():
+        request, untested = evolve(case, judge=judge), []
+        for each in by_id.values():
             if not each.loads or (until_noticed and each.is_noticed):
                 continue
-            if known := results.of(asked, each.mutation):
+            if known := results.of(request, each.mutation):
                 each.verdicts[judge] = known
                 yield each
             else:
-                new.append(each.mutation)
-        worlds = sorted({name for each in new for name in worlds_for(each)})
-        asked = evolve(asked, mutations=tuple(new), worlds=tuple(worlds) * (judge == "invariants"))
-        for told in look(asked) if new else ():
-            if isinstance(told, str):
-                yield told
+                untested.append(each.mutation)
+        worlds = sorted({name for each in untested for name in worlds_for(each)})
+        request = evolve(
+            request, mutations=tuple(untested), worlds=tuple(worlds) * (judge == "invariants")
+        )
+        for message in look(request) if untested else ():
+            if isinstance(message, str):
+                yield message
                 continue
-            each = looked[told[0]]
-            each.verdicts[judge] = told[1]
-            results.keep(asked, each.mutation, told[1])
+            each = by_id[message[0]]
+            each.verdicts[judge] = message[1]
+            results.keep(request, each.mutation, message[1])
             yield each

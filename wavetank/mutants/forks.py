@@ -1,4 +1,4 @@
-"""Work in a copy of this process, which leaves nothing behind in it: no import, no cache."""
+"""Runs work in a forked process, so that it leaves no imports or caches in the parent."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from typing import TypeVar
 T = TypeVar("T")
 
 MEMORY = 4 << 30
-"""Bytes of data that a copy with a limit may have: a mistake can make a list without end."""
+"""Data limit in bytes for a fork with a time limit, because a mutant may grow a list forever."""
 
 
 def forked(work: Callable[[], Iterable[T]], seconds: float | None = None) -> Iterator[T]:
-    """What ``work`` yields in a copy of this process; what it raises is raised here.
+    """Run ``work`` in a fork, yield its items, and re-raise its exception.
 
-    Raises ``ChildProcessError`` if the copy dies, as it does after ``seconds`` of computing time.
+    Raises ``ChildProcessError`` if the fork dies, which it does after ``seconds`` of CPU time.
     """
     reading, writing = os.pipe()
     child = os.fork()
@@ -42,7 +42,7 @@ def forked(work: Callable[[], Iterable[T]], seconds: float | None = None) -> Ite
 
 
 def send(work: Callable[[], Iterable[object]], descriptor: int) -> None:
-    """Write what ``work`` yields, and what it raises, for ``received``."""
+    """Write the items that ``work`` yields, and its exception, for :func:`received` to read."""
     with open(descriptor, "wb") as pipe:
         try:
             for each in work():
@@ -53,7 +53,7 @@ def send(work: Callable[[], Iterable[object]], descriptor: int) -> None:
 
 
 def received(descriptor: int) -> Iterator[T]:
-    """What ``send`` has written."""
+    """Yield the items that :func:`send` wrote, and re-raise an exception."""
     with open(descriptor, "rb") as pipe:
         while pipe.peek(1):
             each = pickle.load(pipe)

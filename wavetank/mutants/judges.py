@@ -1,7 +1,7 @@
-"""Who may notice a mistake: the invariants alone, what was recorded of the real thing, the tests.
+"""Mutation testing oracles: the invariants, recordings of real components, and the tests.
 
-Rules of this file: the process in which it is called never imports the model. A trial has noticed a
-mistake only if it passes without it.
+An oracle is called a *judge* in the code. The calling process never imports the model. A trial
+kills a mutant only if it passes on the unmodified model.
 """
 
 from __future__ import annotations
@@ -26,33 +26,34 @@ from wavetank.mutants.survey import Seen, forget, load, module_of, survey, trial
 from wavetank.support.errors import BadInput
 
 Told = Iterator[tuple[str, Verdict] | str]
-"""The id of each mistake with its verdict; in between, what is being done."""
+"""A stream of (mutant id, verdict) pairs, interleaved with progress messages."""
 
 LEFT_OUT = "left out, for it fails without any mistake: "
-"""So it is told of such a trial."""
+"""Message prefix for a trial that is skipped because it fails on the unmodified model."""
 
 PATIENCE = 12
-"""Seconds of computing time beyond the budget, after which a trial is one that never ends."""
+"""CPU seconds beyond the budget after which a trial counts as non-terminating."""
 
 
 def judge(case: Case) -> Told:
-    """Look at all mistakes of the case."""
+    """Test all mutants of a request with its oracle."""
     if case.judge == "tests":
         yield from _by_tests(case)
         return
     surveyed: list[Seen] = []
-    for seen in forked(partial(survey, case)):
-        if not surveyed or seen.source != surveyed[-1].source:
-            yield f"the model as it is: {seen.source}"
-        if seen.alarm and not seen.source.endswith(" traces"):  # those of anomalies break by right
-            yield f"{LEFT_OUT}{seen.source}: {seen.alarm}"
-        surveyed.append(evolve(seen, infected=frozenset(map(sys.intern, seen.infected))))
+    for record in forked(partial(survey, case)):
+        if not surveyed or record.source != surveyed[-1].source:
+            yield f"the model as it is: {record.source}"
+        # anomaly traces are expected to fail
+        if record.alarm and not record.source.endswith(" traces"):
+            yield f"{LEFT_OUT}{record.source}: {record.alarm}"
+        surveyed.append(evolve(record, infected=frozenset(map(sys.intern, record.infected))))
     gc.freeze()
     yield from by_trials(case, surveyed)
 
 
 def by_trials(case: Case, surveyed: Sequence[Seen]) -> Told:
-    """Each mistake before the trials that it infects."""
+    """Test each mutant with the trials that it infects."""
     at_import = surveyed[0].infected
 
     def switched() -> Told:
@@ -78,17 +79,17 @@ def by_trials(case: Case, surveyed: Sequence[Seen]) -> Told:
 
 
 def _verdict(case: Case, make: Callable[[], None], trials: list[Seen]) -> Verdict:
-    """``make`` puts the mistake into a process."""
+    """Run trials until one kills the mutant. ``make`` injects the mutant into a process."""
     spent, ran = 0.0, bool(trials)
     while trials and spent < case.seconds:
-        passed, said, seconds = _until_one_fails(make, trials, case.seconds - spent)
+        passed, failure, seconds = _until_one_fails(make, trials, case.seconds - spent)
         spent += seconds
         if passed < 0:
-            return Verdict(said, loads=False)
-        if not said:
+            return Verdict(failure, loads=False)
+        if not failure:
             break
         if not _until_one_fails(lambda: None, [trials[passed]], 0)[1]:
-            return Verdict(said, seconds=round(spent, 2))
+            return Verdict(failure, seconds=round(spent, 2))
         trials = trials[passed + 1 :]
     return Verdict("", ran, round(spent, 2))
 
@@ -96,29 +97,33 @@ def _verdict(case: Case, make: Callable[[], None], trials: list[Seen]) -> Verdic
 def _until_one_fails(
     make: Callable[[], None], trials: Sequence[Seen], seconds: float
 ) -> tuple[int, str, float]:
-    """How many have passed (-1: ``make`` has failed), what the next has said, seconds so far."""
+    """Run trials in a fork until one fails.
+
+    Returns the number that passed (-1 if ``make`` failed), the failure message, and the CPU seconds
+    used.
+    """
 
     def work() -> Iterator[tuple[str, float]]:
         try:
             make()
             yield "", (began := time.process_time())
             for each in trials:
-                yield (said := pickle.loads(each.trial)()), time.process_time()
-                if said or time.process_time() - began > seconds:
+                yield (failure := pickle.loads(each.trial)()), time.process_time()
+                if failure or time.process_time() - began > seconds:
                     return
         except Exception as error:
             yield f"{type(error).__name__}: {error}", time.process_time()
 
-    told: list[tuple[str, float]] = []
+    outcomes: list[tuple[str, float]] = []
     try:
-        told.extend(forked(work, seconds + PATIENCE))
+        outcomes.extend(forked(work, seconds + PATIENCE))
     except ChildProcessError as error:
-        told.append((str(error), seconds + PATIENCE))
-    return sum(not said for said, _ in told) - 1, *told[-1]
+        outcomes.append((str(error), seconds + PATIENCE))
+    return sum(not failure for failure, _ in outcomes) - 1, *outcomes[-1]
 
 
 def files_that_test(file: str, folder: Path = Path("tests")) -> tuple[Path, ...]:
-    """The test files that import this file, else those that import others of its folder."""
+    """Return the test files that import this file, else those that import from its package."""
     module = module_of(file)
     texts = {path: path.read_text(encoding="utf-8") for path in sorted(folder.rglob("test_*.py"))}
     for name in (module, module.rpartition(".")[0] + "."):
@@ -129,16 +134,16 @@ def files_that_test(file: str, folder: Path = Path("tests")) -> tuple[Path, ...]
 
 
 def _by_tests(case: Case) -> Told:
-    """Raises ``BadInput`` where a test fails without any mistake."""
-    clean: dict[tuple[Path, ...], Verdict] = {}
+    """Test each mutant with pytest. Raises ``BadInput`` if a test fails on the unmodified model."""
+    baseline: dict[tuple[Path, ...], Verdict] = {}
     for each in case.mutations:
         files = case.tests or files_that_test(each.file)
-        if files not in clean:
-            (clean[files],) = forked(partial(_tested, case, files, None))
-        if failing := clean[files].noticed:
+        if files not in baseline:
+            (baseline[files],) = forked(partial(_tested, case, files, None))
+        if failing := baseline[files].noticed:
             raise BadInput(f"the model as it is does not pass {failing}, mend that first")
         try:
-            limit = 3 * clean[files].seconds + PATIENCE
+            limit = 3 * baseline[files].seconds + PATIENCE
             (verdict,) = forked(partial(_tested, case, files, each), limit)
         except ChildProcessError as error:
             verdict = Verdict(str(error))
@@ -146,7 +151,7 @@ def _by_tests(case: Case) -> Told:
 
 
 def _tested(case: Case, files: Sequence[Path], mutation: Mutation | None) -> Iterator[Verdict]:
-    """Run the test files, until one fails."""
+    """Run the test files until a test fails."""
     if mutation is not None:
         put_in(mutation, case.root / mutation.file)
     import pytest
@@ -164,7 +169,7 @@ def _tested(case: Case, files: Sequence[Path], mutation: Mutation | None) -> Ite
 
     failures = Failures()
     try:
-        if mutation is not None:  # before pytest, which compiles the modules of plugins itself
+        if mutation is not None:  # import before pytest, which compiles plugin modules itself
             import_module(module_of(mutation.file))
         if files:
             pytest.main(["-x", "-q", "-p", "no:cacheprovider", *map(str, files)], [failures])

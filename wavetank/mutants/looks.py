@@ -1,4 +1,4 @@
-"""What a look at mistakes is asked, and what it tells."""
+"""Request and result types for mutation tests."""
 
 from __future__ import annotations
 
@@ -11,11 +11,13 @@ from wavetank.mutants.mutations import Mutation
 
 @frozen
 class Case:
-    """Whether ``judge`` notices each of ``mutations``, whose files are below ``root``.
+    """A request to test ``mutations``, whose files are under ``root``, with the oracle ``judge``.
 
-    ``seconds``: of computing time for a mistake, and for the survey of a configuration. ``seed``:
-    of all that is random. ``recordings``: files of what was recorded. ``tests``: test files, none
-    for those that import the mistaken one. ``worlds``: where the invariants look.
+    - ``seconds``: CPU time per mutant, and per configuration in the baseline run.
+    - ``seed``: the seed for all randomness.
+    - ``recordings``: the recording files.
+    - ``tests``: the test files; empty for those that import the mutated file.
+    - ``worlds``: the models in which the invariants are checked.
     """
 
     judge: str
@@ -30,10 +32,12 @@ class Case:
 
 @frozen
 class Verdict:
-    """What a judge says: ``noticed`` is what it has noticed, "" for nothing.
+    """An oracle's verdict on a mutant.
 
-    ``ran``: whether the mistake ever gave another value than the right code; ``seconds``: of
-    computing time; ``loads``: False where the model cannot even be imported with the mistake.
+    - ``noticed``: the failure that killed the mutant, or "" if it survived.
+    - ``ran``: whether the mutant ever computed a different value than the original code.
+    - ``seconds``: the CPU time used.
+    - ``loads``: False if the mutated model cannot be imported.
     """
 
     noticed: str

@@ -1,8 +1,8 @@
-"""The small mistakes that can be made in a source file, each an edit of its text.
+"""Mutation operators: generates the mutants of a source file, each as a text edit.
 
-Rules of this file: an edit is found in the syntax tree and made in the text, so that the rest of
-the file stays as it was written and a survivor can be shown as a diff. Left alone are annotations,
-texts for people, and what only says why (``note``, ``message``).
+An edit is located in the syntax tree but applied to the text, so the rest of the file is unchanged
+and a surviving mutant can be shown as a diff. Annotations, user-facing strings and explanatory
+arguments (``note``, ``message``) are not mutated.
 """
 
 from __future__ import annotations
@@ -26,24 +26,27 @@ COMPARISONS = {
     "not in": "in",
     "in": "not in",
 }
-"""Each comparison, and what is written in its place; the longer ones are looked for first."""
+"""The replacement for each comparison operator. Longer operators are matched first."""
 
 SWAPPED = {"min": "max", "max": "min", "any": "all", "all": "any"}
-"""Functions that are taken for one another."""
+"""Pairs of functions that are swapped for each other."""
 
 TEXTS = ("note", "message", "reason", "why")
-"""Arguments that only tell something."""
+"""Keyword arguments that only carry explanatory text."""
 
 LEAVES = (ast.Return, ast.Continue, ast.Break, ast.Raise)
-"""What a guard ends with."""
+"""Statements that end a guard clause."""
 
 
 @frozen
 class Mutation:
-    """One mistake: in ``file`` (``model/...``) the text from ``start`` to ``end`` is ``instead``.
+    """A mutant: in ``file`` (``model/...``), ``instead`` replaces the text from ``start`` to
+    ``end``.
 
-    ``kind``: what kind of mistake, in words; ``line``: where it begins, from 1; ``source``: that
-    line as it is; ``id``: the same as long as this line and those like it stay as they are.
+    - ``kind``: a description of the mutation operator.
+    - ``line``: the line where the edit begins, counted from 1.
+    - ``source``: the original text of that line.
+    - ``id``: stable as long as this line and identical lines are unchanged.
     """
 
     file: str
@@ -56,12 +59,12 @@ class Mutation:
     id: str
 
     def applied_to(self, text: str) -> str:
-        """The file with the mistake."""
+        """Return the file's text with the mutation applied."""
         return text[: self.start] + self.instead + text[self.end :]
 
 
 class Text:
-    """A source text, and where the nodes of its tree stand in it."""
+    """Source text, with conversion from syntax tree positions to character offsets."""
 
     def __init__(self, text: str) -> None:
         self.text = text
@@ -71,7 +74,7 @@ class Text:
             self.begins.append(self.begins[-1] + len(line))
 
     def at(self, line: int, column: int) -> int:
-        """The offset of a place; the tree counts columns in bytes."""
+        """Return the character offset of a position. The syntax tree counts columns in bytes."""
         before = self.lines[line - 1].encode()[:column].decode()
         return self.begins[line - 1] + len(before)
 
@@ -87,27 +90,27 @@ class Text:
 
 
 _Edit = tuple[str, int, int, str]
-"""Kind, start, end, and what stands there instead."""
+"""A text edit: kind, start offset, end offset and replacement."""
 
 
 def mutations_of(file: str, text: str) -> tuple[Mutation, ...]:
-    """All of them, from the top of the file to its end."""
+    """Return all mutants of a file, in source order."""
     source = Text(text)
     edits = sorted(set(_within(ast.parse(text), source)), key=lambda edit: (edit[1], edit))
     seen: Counter[str] = Counter()
-    found = []
+    mutations = []
     for kind, start, end, instead in edits:
         line = text.count("\n", 0, start) + 1
-        shown = source.lines[line - 1].strip()
-        what = "\0".join((file, kind, shown, text[start:end], instead))
-        seen[what] += 1
-        name = blake2b(f"{what}\0{seen[what]}".encode(), digest_size=4).hexdigest()
-        found.append(Mutation(file, kind, line, shown, start, end, instead, name))
-    return tuple(found)
+        line_text = source.lines[line - 1].strip()
+        identity = "\0".join((file, kind, line_text, text[start:end], instead))
+        seen[identity] += 1
+        name = blake2b(f"{identity}\0{seen[identity]}".encode(), digest_size=4).hexdigest()
+        mutations.append(Mutation(file, kind, line, line_text, start, end, instead, name))
+    return tuple(mutations)
 
 
 def _within(node: ast.AST, source: Text) -> Iterator[_Edit]:
-    """The edits of a node and of all below it that does something."""
+    """Yield the edits of a node and of all its descendants that affect behaviour."""
     yield from _of(node, source)
     for name, value in ast.iter_fields(node):
         if name in ("annotation", "returns", "decorator_list", "type_params", "keywords"):
@@ -121,9 +124,9 @@ def _within(node: ast.AST, source: Text) -> Iterator[_Edit]:
 
 
 def _is_idle(node: ast.AST) -> bool:
-    """Texts for people, and what is only there for a type checker.
+    """Return whether a node only produces user-facing text or only serves the type checker.
 
-    Before Python 3.12 the places of what is in an f-string are wrong, too.
+    Before Python 3.12, positions inside f-strings are also wrong.
     """
     if isinstance(node, ast.If) and isinstance(node.test, ast.Name):
         return node.test.id == "TYPE_CHECKING"
@@ -150,8 +153,8 @@ def _of(node: ast.AST, source: Text) -> Iterator[_Edit]:
         case ast.UnaryOp(op=ast.Not()):
             yield "not is forgotten", *_span(node, source), _bracketed(node.operand, source)
         case ast.BinOp(op=ast.Add() | ast.Sub()) if not _is_sequence(node):
-            others = {"+": "-"} if isinstance(node.op, ast.Add) else {"-": "+"}
-            yield from _between(node.left, node.right, others, source)
+            replacements = {"+": "-"} if isinstance(node.op, ast.Add) else {"-": "+"}
+            yield from _between(node.left, node.right, replacements, source)
         case ast.Constant(value=bool(said)):
             yield "true and false", *_span(node, source), str(not said)
         case ast.Constant(value=int(said)):
@@ -178,43 +181,43 @@ def _comparisons(node: ast.Compare, source: Text) -> Iterator[_Edit]:
 
 
 def _between(
-    left: ast.expr, right: ast.expr, others: dict[str, str], source: Text
+    left: ast.expr, right: ast.expr, replacements: dict[str, str], source: Text
 ) -> Iterator[_Edit]:
-    """Another operator between two operands; there may be brackets around them."""
+    """Replace the operator between two operands, which may be in parentheses."""
     begin, end = source.end(left), source.start(right)
     between = source.text[begin:end]
-    for operator in sorted(others, key=len, reverse=True):
-        place = between.find(operator)
-        if place >= 0:
-            start = begin + place
-            yield "another operator", start, start + len(operator), others[operator]
+    for operator in sorted(replacements, key=len, reverse=True):
+        offset = between.find(operator)
+        if offset >= 0:
+            start = begin + offset
+            yield "another operator", start, start + len(operator), replacements[operator]
             return
 
 
 def _connected(node: ast.BoolOp, source: Text) -> Iterator[_Edit]:
-    """``and`` for ``or``, and each operand forgotten."""
+    """Swap ``and`` with ``or``, and drop each operand in turn."""
     word, other = ("and", "or") if isinstance(node.op, ast.And) else ("or", "and")
     operands = [_bracketed(value, source) for value in node.values]
     yield f"{word} is {other}", *_span(node, source), f" {other} ".join(operands)
-    for place in range(len(operands)):
-        rest = operands[:place] + operands[place + 1 :]
+    for index in range(len(operands)):
+        rest = operands[:index] + operands[index + 1 :]
         yield "a condition is forgotten", *_span(node, source), f" {word} ".join(rest)
 
 
 def _bracketed(node: ast.expr, source: Text) -> str:
-    """An operand as it can stand beside any other operator."""
+    """Return an operand's text, in parentheses if it binds more loosely than ``and`` or ``or``."""
     loose = (ast.BoolOp, ast.IfExp, ast.Lambda, ast.NamedExpr, ast.Yield, ast.YieldFrom)
     return f"({source.of(node)})" if isinstance(node, loose) else source.of(node)
 
 
 def _condition(test: ast.expr, source: Text) -> Iterator[_Edit]:
-    """The opposite; comparisons and ``not`` have theirs already."""
+    """Negate a condition. Comparisons and ``not`` have their own mutations."""
     if not isinstance(test, ast.Compare | ast.UnaryOp | ast.Constant):
         yield "the opposite", *_span(test, source), f"(not ({source.of(test)}))"
 
 
 def _with_comma(keyword: ast.keyword, source: Text) -> tuple[int, int]:
-    """An argument with the comma after it, if there is one."""
+    """Return the span of a keyword argument, including a trailing comma."""
     end = source.end(keyword)
     rest = source.text[end:]
     comma = len(rest) - len(rest.lstrip())
@@ -222,7 +225,7 @@ def _with_comma(keyword: ast.keyword, source: Text) -> tuple[int, int]:
 
 
 def _is_sequence(node: ast.BinOp) -> bool:
-    """Whether texts or tuples are put together, as far as can be seen."""
+    """Return whether an operation visibly concatenates strings, tuples or lists."""
     kinds = (ast.Tuple, ast.List, ast.JoinedStr, ast.ListComp)
     return any(
         isinstance(each, kinds) or (isinstance(each, ast.Constant) and isinstance(each.value, str))

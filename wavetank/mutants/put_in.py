@@ -1,6 +1,7 @@
-"""Has files of the model compiled otherwise than they are written, before the model is imported.
+"""Import hook that compiles modified source for model files, before the model is imported.
 
-Compiled in place of the file, a mistake is also where a table or a default has caught a function.
+Because the mutated source replaces the file, the mutant also takes effect where a table or a
+default argument has captured a function.
 """
 
 from __future__ import annotations
@@ -14,19 +15,21 @@ from types import CodeType
 from wavetank.mutants.mutations import Mutation
 
 Rewrite = Callable[[str], str | ast.Module]
-"""From the text of a file to what is compiled."""
+"""A function from a file's text to the source or syntax tree to compile instead."""
 
 
 def rewrite_imports(rewrites: Mapping[Path, Rewrite]) -> None:
-    """From now on an import of one of these files gives what its function makes of it."""
+    """Make all later imports of these files compile the result of their rewrite function."""
     by_path = {path.resolve(): rewrite for path, rewrite in rewrites.items()}
     names = {path.name for path in by_path}
-    plain: Callable[[SourceFileLoader, str], CodeType | None] = SourceFileLoader.get_code
+    original_get_code: Callable[[SourceFileLoader, str], CodeType | None] = (
+        SourceFileLoader.get_code
+    )
 
     def get_code(loader: SourceFileLoader, name: str) -> CodeType | None:
         file = Path(loader.get_filename(name))
         if file.name not in names or file.resolve() not in by_path:
-            return plain(loader, name)
+            return original_get_code(loader, name)
         source = by_path[file.resolve()](file.read_text(encoding="utf-8"))
         code: CodeType = compile(source, str(file), "exec", dont_inherit=True)
         return code
@@ -35,5 +38,5 @@ def rewrite_imports(rewrites: Mapping[Path, Rewrite]) -> None:
 
 
 def put_in(mutation: Mutation, path: Path) -> None:
-    """From now on an import of ``path`` gives the file with the mistake."""
+    """Make all later imports of ``path`` load the mutated file."""
     rewrite_imports({path: mutation.applied_to})

@@ -1,9 +1,9 @@
-"""Many mistakes in one compiled file: each behind a switch, or each tried beside the right code.
+"""Mutant schemata: many mutants in one compiled file, switched or probed at run time.
 
 Sources: Untch, Offutt, Harrold, "Mutation analysis using mutant schemata", ISSTA 1993; Just, Ernst,
 Fraser, "Efficient mutation analysis by propagating and partitioning infected execution states",
-ISSTA 2014. A mistake *infects* a run where its expression gives another value than the right one;
-no other run can tell. The model is pure, so both values can be computed side by side.
+ISSTA 2014. A mutant *infects* a run if its expression yields a different value than the original;
+no other run can kill it. The model is pure, so both values can be computed side by side.
 """
 
 from __future__ import annotations
@@ -20,10 +20,12 @@ from attrs import frozen
 from wavetank.mutants.mutations import Mutation, Text
 
 SWITCH = "_the_mistake"
-"""The built-in name that holds the id of the mistake that is on."""
+"""The name in ``builtins`` that holds the id of the active mutant."""
 
 TRIES = 150
-"""So often in a run both values of an expression are computed; from then on every tenth time."""
+"""Number of times per run that both values of an expression are computed; after that, only every
+tenth time.
+"""
 
 _OPERATORS = (ast.BoolOp, ast.Compare, ast.BinOp, ast.UnaryOp, ast.IfExp)
 _EFFECTS = re.compile(r"\byield\b|:=|\bnext\(|\.(pop\w*|add|append|extend|setdefault|remove)\(")
@@ -31,9 +33,10 @@ _EFFECTS = re.compile(r"\byield\b|:=|\bnext\(|\.(pop\w*|add|append|extend|setdef
 
 @frozen
 class _Site:
-    """The ``node`` in which a mistake is, and what stands there ``instead`` (None: nothing).
+    """The ``node`` that contains a mutation, and its replacement ``instead`` (None to remove it).
 
-    ``is_test``: only its truth counts. ``is_pure``: it may be computed twice.
+    ``is_test`` means that only its truth value matters, and ``is_pure`` that it may be evaluated
+    twice.
     """
 
     id: str
@@ -44,16 +47,16 @@ class _Site:
 
 
 def _sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> Iterator[_Site]:
-    """Where each is; those in patterns and those outside of functions have no site."""
+    """Yield the site of each mutation. Those in match patterns or outside functions have none."""
     source = Text(text)
     iterators: dict[ast.AST, set[str]] = {}
     for mutation in mutations:
-        way = _way_to(tree, mutation, source)
-        if not _is_in_a_body(way) or any(isinstance(each, ast.pattern) for each in way):
+        ancestors = _way_to(tree, mutation, source)
+        if not _is_in_a_body(ancestors) or any(isinstance(each, ast.pattern) for each in ancestors):
             continue
-        while not isinstance(way[-1], ast.stmt if mutation.instead == "pass" else ast.expr):
-            way.pop()
-        node = way.pop()
+        while not isinstance(ancestors[-1], ast.stmt if mutation.instead == "pass" else ast.expr):
+            ancestors.pop()
+        node = ancestors.pop()
         if isinstance(node, ast.Assign):
             instead = source.of(node.targets[0])
             node = node.value
@@ -61,31 +64,33 @@ def _sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> Iterat
             yield _Site(mutation.id, node, None)
             continue
         else:
-            while getattr(way[-1], "func", None) is node or (
-                isinstance(way[-1], _OPERATORS) and not _EFFECTS.search(source.of(way[-1]))
+            while getattr(ancestors[-1], "func", None) is node or (
+                isinstance(ancestors[-1], _OPERATORS)
+                and not _EFFECTS.search(source.of(ancestors[-1]))
             ):
-                node = way.pop()
+                node = ancestors.pop()
             instead = text[source.start(node) : mutation.start] + mutation.instead
             instead += text[mutation.end : source.end(node)]
-        if way[1] not in iterators:
-            iterators[way[1]] = set(_iterators_in(way[1]))
-        said = f"{source.of(node)} {instead}"
+        if ancestors[1] not in iterators:
+            iterators[ancestors[1]] = set(_iterators_in(ancestors[1]))
+        both_texts = f"{source.of(node)} {instead}"
         yield _Site(
             mutation.id,
             node,
             ast.parse(f"({instead})", mode="eval").body,
-            node in (getattr(way[-1], "test", None), *getattr(way[-1], "ifs", ())),
-            not _EFFECTS.search(said) and iterators[way[1]].isdisjoint(re.findall(r"\w+", said)),
+            node in (getattr(ancestors[-1], "test", None), *getattr(ancestors[-1], "ifs", ())),
+            not _EFFECTS.search(both_texts)
+            and iterators[ancestors[1]].isdisjoint(re.findall(r"\w+", both_texts)),
         )
 
 
 def _way_to(node: ast.AST, mutation: Mutation, source: Text) -> list[Any]:
-    """The nodes from this one down to the smallest that has all of the mistake."""
+    """Return the nodes from ``node`` down to the smallest one that contains the whole mutation."""
     for child in ast.iter_child_nodes(node):
         placed: Any = child
         if not hasattr(child, "lineno"):
-            if len(further := _way_to(child, mutation, source)) > 1:
-                return [node, *further]
+            if len(descendants := _way_to(child, mutation, source)) > 1:
+                return [node, *descendants]
         elif (
             placed.lineno <= mutation.line <= placed.end_lineno
             and source.start(placed) <= mutation.start
@@ -95,15 +100,15 @@ def _way_to(node: ast.AST, mutation: Mutation, source: Text) -> list[Any]:
     return [node]
 
 
-def _is_in_a_body(way: list[Any]) -> bool:
+def _is_in_a_body(ancestors: list[Any]) -> bool:
     return any(
         isinstance(outer, ast.FunctionDef | ast.Lambda) and not isinstance(inner, ast.arguments)
-        for outer, inner in zip(way, way[1:], strict=False)  # noqa: RUF007
+        for outer, inner in zip(ancestors, ancestors[1:], strict=False)  # noqa: RUF007
     )
 
 
 def _iterators_in(definition: ast.AST) -> Iterator[str]:
-    """Names of what may be used up by looking at it."""
+    """Yield the names of variables that may be consumed by reading them."""
     for node in ast.walk(definition):
         match node:
             case ast.Assign(
@@ -114,7 +119,7 @@ def _iterators_in(definition: ast.AST) -> Iterator[str]:
 
 
 def _filled(template: str, *holes: ast.expr) -> ast.expr:
-    """The expression, with these in the places of ``_0``, ``_1`` and so on."""
+    """Parse an expression template, substituting ``holes`` for ``_0``, ``_1`` and so on."""
 
     class Filling(ast.NodeTransformer):
         def visit_Name(self, node: ast.Name) -> ast.expr:
@@ -142,7 +147,7 @@ def _rewritten(
 
 
 def with_switches(mutations: Sequence[Mutation], text: str) -> ast.Module:
-    """The file, which makes the mistake that ``switch_on`` has named."""
+    """Return the module with every mutant behind a switch that :func:`switch_on` selects."""
 
     def wrap(node: Any, sites: list[_Site]) -> Any:
         for site in sites:
@@ -156,12 +161,14 @@ def with_switches(mutations: Sequence[Mutation], text: str) -> ast.Module:
 
 
 def switch_on(mistake: str) -> None:
-    """The mistake of this id is made from now on; none for ""."""
+    """Activate the mutant with this id, or none for ""."""
     setattr(builtins, SWITCH, mistake)
 
 
 class Probes:
-    """Tells which mistakes would have infected what has run; ``placed``: of which it can."""
+    """Detects which mutants would have infected the code that ran. ``placed`` has the probed
+    ids.
+    """
 
     def __init__(self) -> None:
         self.placed: set[str] = set()
@@ -171,7 +178,7 @@ class Probes:
         vars(builtins).update(_compared=self._compared, _reached=self._infected.update)
 
     def put_into(self, mutations: Sequence[Mutation], text: str) -> ast.Module:
-        """The file, which does what is right and tries each mistake beside it."""
+        """Return the module with its original behaviour, and each mutant evaluated alongside."""
 
         def wrap(node: Any, sites: list[_Site]) -> Any:
             ids = tuple(site.id for site in sites)
@@ -187,7 +194,7 @@ class Probes:
         return _rewritten(mutations, text, wrap)
 
     def take(self) -> frozenset[str]:
-        """The ids of those that would have infected what ran since this was asked last."""
+        """Return the ids of the mutants that would have infected anything since the last call."""
         found = frozenset(self._infected)
         self._infected.clear()
         self._tries.clear()
@@ -196,7 +203,10 @@ class Probes:
     def _compared(
         self, right: Any, ids: tuple[str, ...], is_test: bool, wrong: Callable[[str], Any]
     ) -> Any:
-        """What a wrong form calls is probed too: a cache may keep its answer for later."""
+        """Evaluate the mutants of an expression, record those that differ, and return ``right``.
+
+        Code that a mutated expression calls is probed too, because a cache may keep its result.
+        """
         if ids[0] in self._trying or self._infected.issuperset(ids):
             return right
         site = ids[0], bool(self._trying)

@@ -1,6 +1,6 @@
-"""One pass of the model as it is through all trials: which of them would each mistake infect?
+"""Baseline run: executes all trials unmutated, and records which mutants would infect each.
 
-Rules of this file: the model is imported only after the probes are in.
+The model must be imported only after the probes are installed.
 """
 
 from __future__ import annotations
@@ -30,23 +30,30 @@ from wavetank.mutants.put_in import rewrite_imports
 from wavetank.mutants.schemata import Probes
 
 AT_IMPORT = "import"
-"""The source of the first that is seen, which is no trial: the mistakes that need an import."""
+"""The ``source`` of the first record. It is not a trial, but lists the mutants that need a fresh
+import.
+"""
 
 NEAR = 8
-"""Lines from a mistake at which another one counts half as much as one in the same line."""
+"""Distance in lines at which a nearby mutant has half the weight of one on the same line."""
 
 START = 0.02
-"""Seconds that a trial takes beside its own: its world is made, and the way to its beginning."""
+"""Fixed cost of a trial in seconds: building its initial state and reaching its starting point."""
 
 CHOSEN = 60
-"""So many trials of a mistake are chosen with care; the others follow as they come."""
+"""Number of trials per mutant that are ranked individually. The rest follow in bulk."""
 
 
 @frozen
 class Seen:
-    """A pickled ``trial``, the file or configuration that is its ``source``, the ids of the
-    mistakes that would have ``infected`` it; ``alarm``: what it says without any; ``seconds``: of
-    computing time."""
+    """A trial's record in the baseline run.
+
+    - ``source``: the file or configuration that the trial comes from.
+    - ``trial``: the pickled trial.
+    - ``infected``: the ids of the mutants that would have infected it.
+    - ``alarm``: its failure message on the unmodified model, or "".
+    - ``seconds``: its CPU time.
+    """
 
     source: str
     trial: bytes
@@ -56,11 +63,16 @@ class Seen:
 
 
 def load(case: Case, mutations: Iterable[Mutation], rewrite: Callable[..., Any]) -> list[Any]:
-    """Import all that the judge needs; gives the modules of the mistakes, which are rewritten."""
+    """Import everything that the oracle needs, and return the rewritten modules of the mutants."""
     by_file: dict[str, list[Mutation]] = {}
     for each in mutations:
         by_file.setdefault(each.file, []).append(each)
-    rewrite_imports({case.root / file: partial(rewrite, here) for file, here in by_file.items()})
+    rewrite_imports(
+        {
+            case.root / file: partial(rewrite, file_mutations)
+            for file, file_mutations in by_file.items()
+        }
+    )
     from wavetank.mutants.trials import checker_of
     from wavetank.worlds import swarm_of, variants_of
 
@@ -77,22 +89,24 @@ def load(case: Case, mutations: Iterable[Mutation], rewrite: Callable[..., Any])
 
 
 def module_of(file: str) -> str:
-    """As what a file of the model is imported."""
+    """Return the module name of a model file."""
     return "wavetank." + file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
 
 
 @cache
 def all_of(file: str, root: Path) -> tuple[Mutation, ...]:
-    """The mistakes that can be made in a file."""
+    """Return all mutants of a file."""
     return mutations_of(file, (root / file).read_text(encoding="utf-8"))
 
 
 def survey(case: Case, only: Callable[[str], bool] = bool) -> Iterator[Seen]:
-    """Run each trial of the judge once, of ``only`` these sources. Call it in a fork."""
+    """Run each of the oracle's trials once, for the sources that ``only`` accepts. Call in a
+    fork.
+    """
     probes = Probes()
     files = dict.fromkeys(each.file for each in case.mutations)
-    around = (each for file in files for each in all_of(file, case.root))
-    modules = load(case, dict.fromkeys((*case.mutations, *around)), probes.put_into)
+    neighbours = (each for file in files for each in all_of(file, case.root))
+    modules = load(case, dict.fromkeys((*case.mutations, *neighbours)), probes.put_into)
     unplaced = {each.id for each in case.mutations} - probes.placed
     yield Seen(AT_IMPORT, b"", probes.take() | unplaced)
     for source, tried in _sources(case):
@@ -105,7 +119,7 @@ def survey(case: Case, only: Callable[[str], bool] = bool) -> Iterator[Seen]:
 
 
 def forget(modules: Iterable[Any]) -> None:
-    """What functions of these modules have cached is computed anew."""
+    """Clear the function caches of these modules."""
     for module in modules:
         for each in _cached_in(module.__name__):
             each.cache_clear()
@@ -132,12 +146,14 @@ def _sources(case: Case) -> Iterator[tuple[str, Iterator[tuple[Any, str]]]]:
 
 
 def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list[Seen]:
-    """The trials that pass and that it would infect; for one in a table, all that use its file.
+    """Return the passing trials that a mutant would infect, the most promising first.
 
-    Many a mistake infects all and shows in few. So first come those in which the code around it
-    goes rare ways, and other ones than in the trials before; the mistakes nearby tell the ways.
-    Another configuration or file counts as another way: it has other numbers. These share half of
-    the time equally, so that none waits behind the rare ways, or the slow trials, of the rest.
+    For a mutant in a module-level table, these are all trials that use its file. Many mutants
+    infect every trial but are killed by few. Trials therefore rank higher if the surrounding code
+    takes rare paths, and other paths than in earlier trials; the infection of nearby mutants
+    identifies the paths. A different configuration or file counts as a different path, because it
+    has different values. These sources share half of the time equally, so that none waits behind
+    the rare paths or slow trials of the others.
     """
     is_in_a_table = mutation.id in surveyed[0].infected
     lines = _uses(mutation, root) if is_in_a_table else [mutation.line]
@@ -149,46 +165,46 @@ def trials_for(mutation: Mutation, surveyed: Sequence[Seen], root: Path) -> list
         weights |= dict.fromkeys(_where_it_is_read(mutation, root), 1.0)
     passing = [each for each in surveyed[1:] if not each.alarm]
     trials = [each for each in passing if is_in_a_table or mutation.id in each.infected]
-    by_ways: dict[frozenset[str], list[Seen]] = {}
+    by_paths: dict[frozenset[str], list[Seen]] = {}
     for each in sorted(trials, key=lambda each: crc32(each.trial[-200:])):
-        ways = each.infected.intersection(weights)
-        by_ways.setdefault(ways and ways | {each.source}, []).append(each)
+        paths = each.infected.intersection(weights)
+        by_paths.setdefault(paths and paths | {each.source}, []).append(each)
     weights |= {each.source: 1 / NEAR for each in trials}
-    for id, count in Counter(id for ways in by_ways for id in ways).items():
+    for id, count in Counter(id for paths in by_paths for id in paths).items():
         weights[id] /= count**0.5
-    if len(by_ways) > 1:
-        by_ways.pop(frozenset(), None)
+    if len(by_paths) > 1:
+        by_paths.pop(frozenset(), None)
 
-    def worth(ways: frozenset[str]) -> float:
-        return fsum(map(weights.__getitem__, ways)) / sqrt(by_ways[ways][-1].seconds + START)
+    def worth(paths: frozenset[str]) -> float:
+        return fsum(map(weights.__getitem__, paths)) / sqrt(by_paths[paths][-1].seconds + START)
 
     chosen: list[Seen] = []
-    best = [(-worth(ways), place, ways) for place, ways in enumerate(by_ways)]
+    best = [(-worth(paths), position, paths) for position, paths in enumerate(by_paths)]
     heapify(best)
     while best and len(chosen) < CHOSEN:
-        was, place, ways = heappop(best)
-        if -was == worth(ways):
-            chosen.append(by_ways[ways].pop())
-            weights.update({id: weights[id] / 3 for id in ways})
-        if by_ways[ways]:
-            heappush(best, (-worth(ways), place, ways))
+        old_priority, position, paths = heappop(best)
+        if -old_priority == worth(paths):
+            chosen.append(by_paths[paths].pop())
+            weights.update({id: weights[id] / 3 for id in paths})
+        if by_paths[paths]:
+            heappush(best, (-worth(paths), position, paths))
     by_source: dict[str, list[Seen]] = {}
-    for ways in sorted((ways for ways in by_ways if by_ways[ways]), key=worth, reverse=True):
-        for each in by_ways[ways]:
+    for paths in sorted((paths for paths in by_paths if by_paths[paths]), key=worth, reverse=True):
+        for each in by_paths[paths]:
             by_source.setdefault(each.source, []).append(each)
     rows = [_timed(chosen, 1), *(_timed(row, len(by_source)) for row in by_source.values())]
     return [each for _, each in merge(*rows, key=itemgetter(0))]
 
 
 def _timed(trials: Iterable[Seen], sharers: int) -> Iterator[tuple[float, Seen]]:
-    """Each with the time at which it ends, when so many rows share the time."""
+    """Yield each trial with its finish time, when ``sharers`` queues share the time equally."""
     ends = 0.0
     for each in trials:
         yield (ends := ends + sharers * (each.seconds + START)), each
 
 
 def _uses(mutation: Mutation, root: Path) -> list[int]:
-    """The lines with the name that the statement of the mistake defines."""
+    """Return the lines that mention the name that the mutated statement defines."""
     text = (root / mutation.file).read_text(encoding="utf-8")
     names = re.findall(r"^(?:def |class )?(\w+)", text[: mutation.start], re.MULTILINE)
     lines = enumerate(text.splitlines(), 1)
@@ -196,11 +212,13 @@ def _uses(mutation: Mutation, root: Path) -> list[int]:
 
 
 def _where_it_is_read(mutation: Mutation, root: Path) -> Iterator[str]:
-    """For a mistake in a field's value: the mistakes on the lines of its folder that read that."""
+    """For a mutant of a field's value, yield the mutants on lines in its package that read the
+    field.
+    """
     path = root / mutation.file
     before = path.read_text(encoding="utf-8")[: mutation.start].rpartition("\n")[2]
     field = re.search(r"(\w+)(: [\w |]+ )?= ?$", before)
     for other in sorted(path.parent.glob("*.py")) if field else ():
         if field and f".{field[1]}" in other.read_text(encoding="utf-8"):
-            there = all_of(str(other.relative_to(root)), root)
-            yield from (each.id for each in there if f".{field[1]}" in each.source)
+            mutations = all_of(str(other.relative_to(root)), root)
+            yield from (each.id for each in mutations if f".{field[1]}" in each.source)

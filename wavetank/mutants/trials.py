@@ -1,4 +1,4 @@
-"""Runs of the model before the invariants, each of which can be made again with a mistake in it."""
+"""Trials for the invariants oracle: model runs that can be repeated with a mutant active."""
 
 from __future__ import annotations
 
@@ -21,27 +21,29 @@ from wavetank.traces.trace_file import read_trace
 from wavetank.worlds import layer_named, swarm_of, variants_of
 
 Trial = Callable[[], str]
-"""Runs something, and says what is wrong with it, "" for nothing. It can be pickled."""
+"""A picklable callable that runs a check and returns a failure message, or ""."""
 
 Tried = Iterator[tuple[Trial, str]]
-"""Trials, each just after it has run, with what it has said."""
+"""Trials with their failure messages, each yielded just after it has run."""
 
 ROUNDS = 8
-"""Of an undisturbed run, before its calm."""
+"""Number of fair rounds in a fault-free run, before its calm phase."""
 
 DRAWN, BRIEFLY = 15, 0.4
-"""Drawn configurations together get the time of so many others, each so many seconds."""
+"""Random configurations together get the time of this many variants, and each gets this many
+seconds.
+"""
 
 CALM_EVERY = 8
-"""Every so many runs end with a calm phase."""
+"""One in this many runs ends with a calm phase."""
 
 PLAIN = ""
-"""In the place of a variant: the world as it is by default."""
+"""The variant name that stands for the default configuration."""
 
 
 @cache
 def checker_of(world: str) -> Checker[Any]:
-    """All that a hunt asks there."""
+    """Return a checker with all invariants that a hunt checks in this model."""
     layer = layer_named(world)
     return Checker.of(layer, invariants_for(layer))
 
@@ -51,7 +53,9 @@ def _found(run: Run[Any]) -> str:
 
 
 def _followed(world: str, config: Any, actions: tuple[Action, ...], calm: bool = True) -> str:
-    """Take those of the actions that are possible. Where one is not, there is a ``calm`` anyway."""
+    """Run the actions that are enabled. If one is not, the calm phase runs even without
+    ``calm``.
+    """
     run = Run(layer_named(world), config, checker_of(world))
     if not run.findings and not run.follow(actions) and (calm or len(run.actions) < len(actions)):
         run.settle()
@@ -59,7 +63,7 @@ def _followed(world: str, config: Any, actions: tuple[Action, ...], calm: bool =
 
 
 def _config(world: str, which: str | int) -> Any:
-    """A variant by its name, or what the world's swarm draws from a seed."""
+    """Return the variant with this name, or the random configuration for this seed."""
     if isinstance(which, str):
         return variants_of(world)[which] if which else layer_named(world).config()
     draw = swarm_of(world)
@@ -72,7 +76,7 @@ def _walked(world: str, which: str | int, actions: tuple[Action, ...], calm: boo
 
 
 def _undisturbed(world: str, which: str | int) -> str:
-    """Fair rounds from the very start: no invariant looks while a world warms up."""
+    """Run fair rounds from the very start, because invariants are not checked during warm-up."""
     config = _config(world, which)
     config = evolve(config, warm_up=0) if hasattr(config, "warm_up") else config
     run = Run(layer_named(world), config, checker_of(world))
@@ -84,7 +88,7 @@ def _undisturbed(world: str, which: str | int) -> str:
 
 
 def walks(world: str, which: str | int, seed: int, seconds: float) -> Tried:
-    """The runs of a hunt in one configuration, for so many seconds of computing time."""
+    """Yield the runs of a hunt in one configuration, for ``seconds`` of CPU time."""
     until, random = time.process_time() + seconds, Random(seed)
     yield partial(_undisturbed, world, which), _undisturbed(world, which)
     runs = walk(checker_of(world), _config(world, which), random, Pool(random))
@@ -98,7 +102,7 @@ def walks(world: str, which: str | int, seed: int, seconds: float) -> Tried:
 
 
 def drawn_walks(world: str, seed: int, seconds: float) -> Tried:
-    """The same in configurations that are drawn, for a short time in each."""
+    """Yield the runs of short hunts in random configurations."""
     random = Random(seed)
     for _ in range(round(seconds * DRAWN / BRIEFLY) if swarm_of(world) else 0):
         which = random.getrandbits(32)
@@ -111,6 +115,8 @@ def _replayed(path: Path) -> str:
 
 
 def saved_ways(world: str) -> Tried:
-    """The ways of the saved counterexamples, without their defects: each to a rare situation."""
+    """Yield the saved counterexamples, replayed without their defects. Each reaches a rare
+    state.
+    """
     for path in sorted(shipped(Path("traces")).glob(f"{world}-*.json")):
         yield partial(_replayed, path), _replayed(path)

@@ -1,4 +1,4 @@
-"""Small ``kube`` worlds for one bug each, and what they are made of."""
+"""Helpers for building small ``kube`` configurations that each target one bug."""
 
 from __future__ import annotations
 
@@ -21,17 +21,18 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Uid
 
 ROLLING = ("deployment-controller", "replicaset-controller", "scheduler")
-"""Who it takes to run a Deployment."""
+"""The components needed to run a Deployment."""
 
 
 def quiet(
     *objects: Any, nodes: int = 2, faults: Mapping[str, int] = FrozenMap(), **said: Any
 ) -> KubeConfig:
-    """These objects at rest on so many nodes, one a zone; one wish, and no fault but those named.
+    """Return a converged cluster with these objects on ``nodes`` nodes, one per zone.
 
-    ``said``: further fields of the configuration.
+    It allows one user operation and only the given ``faults``. ``said`` sets other configuration
+    fields.
     """
-    usual = KubeConfig(
+    base = KubeConfig(
         nodes=KubeConfig().nodes[:nodes],
         objects=objects,
         images=(),
@@ -40,51 +41,51 @@ def quiet(
         faults=FrozenMap(faults),
         warm_up=4,
     )
-    return evolve(usual, **said)
+    return evolve(base, **said)
 
 
 def with_spec(obj: Any, **said: Any) -> Any:
-    """The object with these fields of its spec."""
+    """Return the object with these spec fields replaced."""
     return evolve(obj, spec=evolve(obj.spec, **said))
 
 
 def with_metadata(obj: Any, **said: Any) -> Any:
-    """The object with these fields of its metadata."""
+    """Return the object with these metadata fields replaced."""
     return evolve(obj, metadata=evolve(obj.metadata, **said))
 
 
 def with_template(owner: Any, notes: Mapping[str, str] = FrozenMap(), **said: Any) -> Any:
-    """The workload, its pods with these annotations and these fields of their spec."""
+    """Return the workload with these pod annotations (``notes``) and pod spec fields."""
     template = with_metadata(owner.spec.template, annotations=FrozenMap(notes))
     return with_spec(owner, template=with_spec(template, **said))
 
 
 def web_replica_set(replicas: int, name: str = "web") -> ReplicaSet:
-    """A ReplicaSet of the pods of ``web``, without a Deployment."""
+    """Return a standalone ReplicaSet with the pod template of the ``web`` Deployment."""
     web = web_deployment().spec
     return ReplicaSet(ObjectMeta(name), ReplicaSetSpec(replicas, web.selector, web.template))
 
 
 def web_budget(**bound: Any) -> PodDisruptionBudget:
-    """A budget over the pods of ``web``."""
+    """Return a PodDisruptionBudget that selects the pods of ``web``."""
     spec = PodDisruptionBudgetSpec(web_deployment().spec.selector, **bound)
     return PodDisruptionBudget(ObjectMeta("web"), spec)
 
 
 def web_autoscaler(**said: Any) -> HorizontalPodAutoscaler:
-    """An autoscaler that gives ``web`` one to five pods."""
+    """Return a HorizontalPodAutoscaler that scales ``web`` between one and five replicas."""
     spec = HorizontalPodAutoscalerSpec(ScaleTarget("Deployment", "web"), 1, 5, **said)
     return HorizontalPodAutoscaler(ObjectMeta("web"), spec)
 
 
 def per_pod(metric: str, target: int) -> Any:
-    """The metric of an autoscaler that wants so much of it for each pod."""
+    """Return an autoscaler metric of type Pods with an average value of ``target``."""
     goal = {"type": "AverageValue", "averageValue": str(target)}
     return freeze({"type": "Pods", "pods": {"metric": {"name": metric}, "target": goal}})
 
 
 def owned(obj: Any, **owners: int) -> Any:
-    """The object as a dependent of ReplicaSets: by name, the number in the uid of each."""
+    """Return the object with ReplicaSet owner references. ``owners`` maps names to UID numbers."""
     references = tuple(
         OwnerReference("ReplicaSet", name, Uid(f"uid-{nth:04}"), False, api_version="apps/v1")
         for name, nth in owners.items()

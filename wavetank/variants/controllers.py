@@ -1,6 +1,6 @@
-"""Small ``kube`` worlds in which few controllers run, so that these come far in few steps.
+"""Small ``kube`` variants that run few controllers, so that each gets far in few steps.
 
-Rules of this file: as those of ``kube_variants.py``. Most are at rest when a run begins.
+They follow the conventions of ``kube.py``. Most have converged when a run begins.
 """
 
 from __future__ import annotations
@@ -52,20 +52,20 @@ FAULTS = {
 }
 
 
-def _busy(controllers: tuple[str, ...], *objects: Any, **said: Any) -> KubeConfig:
+def _busy(controllers: tuple[str, ...], *objects: Any, **fields: Any) -> KubeConfig:
     return quiet(
-        *objects, controllers=controllers, faults=FAULTS, wishes=8, rare_wishes=True, **said
+        *objects, controllers=controllers, faults=FAULTS, wishes=8, rare_wishes=True, **fields
     )
 
 
 def histories() -> KubeConfig:
-    """Versions come, come back and are forgotten, all pods at once or not, under a budget."""
+    """Rollouts, rollbacks and revision pruning, with both strategies and a PodDisruptionBudget."""
     web = with_spec(web_deployment(2), revision_history_limit=1)
-    why = FrozenMap({"kubernetes.io/change-cause": "a release"})
-    at_once = with_spec(web, strategy=DeploymentStrategy("Recreate"))
+    change_cause = FrozenMap({"kubernetes.io/change-cause": "a release"})
+    recreate = with_spec(web, strategy=DeploymentStrategy("Recreate"))
     return _busy(
         (*ROLLING, "garbage-collector", "disruption-controller"),
-        with_metadata(at_once, annotations=why),
+        with_metadata(recreate, annotations=change_cause),
         web_budget(max_unavailable="50%"),
         edits=(
             with_spec(web, revision_history_limit=0, min_ready_seconds=5),
@@ -77,26 +77,28 @@ def histories() -> KubeConfig:
 
 
 def leftovers() -> KubeConfig:
-    """A Deployment finds empty versions of another size, and its own name on a stranger."""
+    """A Deployment with empty old ReplicaSets from another size, and a ReplicaSet name
+    collision.
+    """
     web = web_deployment(2)
-    made = new_replica_set(with_spec(web, replicas=0), [], Strategy(0, 0, 0))
-    stranger = with_metadata(made, owner_references=(), labels=FrozenMap())
+    current = new_replica_set(with_spec(web, replicas=0), [], Strategy(0, 0, 0))
+    colliding = with_metadata(current, owner_references=(), labels=FrozenMap())
     older, old = (
         with_metadata(new_replica_set(version, [], Strategy(0, 0, 0)), owner_references=())
         for version in (_version(web, "a", 8), _version(web, "b", 9))
     )
-    return _busy((*ROLLING, "garbage-collector"), stranger, older, old, web, scales=(1, 3))
+    return _busy((*ROLLING, "garbage-collector"), colliding, older, old, web, scales=(1, 3))
 
 
 def _version(web: Any, name: str, collisions: int) -> Any:
-    """With another template, whose pods no other version selects."""
+    """Return the Deployment with another template, whose pods no other revision selects."""
     template = with_metadata(web.spec.template, annotations=FrozenMap({"version": name}))
     status = evolve(web.status, collision_count=collisions)
     return evolve(with_spec(web, template=template), status=status)
 
 
 def owners() -> KubeConfig:
-    """Objects have several owners, and those have theirs; they go in all ways, with a namespace."""
+    """Objects with multiple and nested owners, deleted in every way, including with a namespace."""
     stray = Pod(
         ObjectMeta("stray", labels=FrozenMap({"app": "web"})), web_replica_set(0).spec.template.spec
     )
@@ -118,7 +120,9 @@ def owners() -> KubeConfig:
 
 
 def rivals() -> KubeConfig:
-    """ReplicaSets select the same pods, and take in what another leaves; strangers run beside."""
+    """ReplicaSets that select the same pods and adopt each other's orphans, beside unrelated
+    pods.
+    """
     spec = web_replica_set(0).spec.template.spec
     return _busy(
         (*ROLLING, "garbage-collector"),
@@ -134,14 +138,14 @@ def rivals() -> KubeConfig:
 
 
 def leaders() -> KubeConfig:
-    """Each controller and the scheduler run twice, and the one that leads is slow or ends."""
+    """Two replicas of each controller and of the scheduler, with a leader that is slow or exits."""
     config = _busy(ROLLING, web_deployment(2), images=("web:2",), scales=(1, 3))
     faults = config.faults.update({"miss deadline": 1, "slow answer": 4})
     return evolve(config, controller_replicas=2, faults=faults)
 
 
 def ports() -> KubeConfig:
-    """A port has one name and two numbers; slices are small, and pods come and go."""
+    """A named port with two numbers, small EndpointSlices, and pods that are added and removed."""
     web = web_deployment(3)
     (container,) = web.spec.template.spec.containers
     old, new = (
@@ -165,7 +169,7 @@ def ports() -> KubeConfig:
 
 
 def metrics() -> KubeConfig:
-    """Pods use much, about enough, little, or do not tell; the pod of somebody else uses more."""
+    """Autoscaling on high, on-target, low and missing metrics, beside a busier unrelated pod."""
     web = web_deployment(2)
     enough, much, little, other = (
         with_template(web, {f"{USAGE}requests": use}) for use in ("105", "400", "40", "900")
@@ -187,7 +191,9 @@ def metrics() -> KubeConfig:
 
 
 def cleanups() -> KubeConfig:
-    """A Job is suspended, made smaller, deleted in all ways and made again; or cleared away."""
+    """A Job that is suspended, scaled down, deleted in every way and recreated, or expires by
+    TTL.
+    """
     job = batch_job(JobSpec(3, 4, ttl_seconds_after_finished=30))
     return _busy(
         ("job-controller", "scheduler", "ttl-after-finished-controller", "batch-garbage-collector"),
@@ -203,7 +209,7 @@ def cleanups() -> KubeConfig:
 
 
 def daemons() -> KubeConfig:
-    """A DaemonSet is updated node by node or with a surge, or a node turns its pods away."""
+    """A DaemonSet that is updated node by node or with a surge, or whose pods a node rejects."""
     web = web_deployment().spec
     log = DaemonSet(ObjectMeta("log"), DaemonSetSpec(web.selector, web.template))
     large = Container("web", "web:bad", ResourceRequirements(FrozenMap({"cpu": 9000})))
@@ -223,7 +229,9 @@ def daemons() -> KubeConfig:
 
 
 def pools() -> KubeConfig:
-    """Nodes join a pool and leave it; its pods are scaled by rules, and may go when unready."""
+    """Nodes that join and leave a pool whose pods have scaling policies and are evictable if
+    unready.
+    """
     pool = FrozenMap({"pool": "web"})
     web = with_template(web_deployment(2), node_selector=pool)
     own = FrozenMap({"app": "log"})
@@ -267,4 +275,4 @@ VARIANTS: Mapping[str, KubeConfig] = {
         pools,
     )
 }
-"""All of them, by name."""
+"""The variants, by name."""

@@ -1,4 +1,4 @@
-"""Small ``etcd`` worlds beside the plain one, each with something that a kind of bug needs."""
+"""Small ``etcd`` variants, each with the preconditions for one class of bugs."""
 
 from __future__ import annotations
 
@@ -21,12 +21,14 @@ _BEHIND = ServerConfig(works_behind=True)
 CUT_OFF = evolve(
     _RAFT, terms=2, snapshots=4, entries_max=8, faults=FrozenMap({"cut": 4, "crash": 1, "drop": 32})
 )
-"""A group whose members fall behind, and are sent snapshots."""
+"""A Raft group whose members fall behind and are sent snapshots."""
 
 CHANGING = evolve(
     _RAFT, terms=5, spares=1, changes=4, transfers=2, pre_vote=True, check_quorum=True
 )
-"""A group that an operator changes; as in etcd, who was removed unseats nobody."""
+"""A Raft group whose membership an operator changes. As in etcd, a removed member cannot depose the
+leader.
+"""
 
 _LEASES = EtcdConfig(
     requests=24, watches=1, servers=ServerConfig(counts_leases=True), raft=evolve(_RAFT, terms=4)
@@ -97,11 +99,11 @@ VARIANTS: Mapping[str, EtcdConfig] = {
         raft=evolve(_RAFT, members=1, stories=True),
     ),
 }
-"""All of them, by name."""
+"""The variants, by name."""
 
 
 def drawn_group(random: Random) -> RaftConfig:
-    """Any group that etcd runs on: its size, its switches, and which faults there are."""
+    """Return a random Raft configuration for etcd: size, options and faults."""
     any_group, is_guarded = raft.any_group(random), random.random() < 0.5
     return evolve(
         random.choice((_RAFT, _RAFT, CUT_OFF, _SOUND)),
@@ -115,21 +117,23 @@ def drawn_group(random: Random) -> RaftConfig:
 
 
 def drawn(random: Random) -> EtcdConfig:
-    """Any cluster: what two of the variants are about at once, for any clients, over any group."""
-    one, two = random.sample([EtcdConfig(), *VARIANTS.values()], 2)
-    subjects = tuple(dict.fromkeys((*one.operator.subjects, *two.operator.subjects)))
-    servers = ServerConfig(*map(max, astuple(one.servers), astuple(two.servers)))
+    """Return a random configuration that combines two variants, with random clients and Raft
+    group.
+    """
+    first, second = random.sample([EtcdConfig(), *VARIANTS.values()], 2)
+    subjects = tuple(dict.fromkeys((*first.operator.subjects, *second.operator.subjects)))
+    servers = ServerConfig(*map(max, astuple(first.servers), astuple(second.servers)))
     if servers.counts_leases:  # no lease expires under CORRUPT
         subjects = tuple(each for each in subjects if each != "corruption")
     group = CHANGING if "members" in subjects else drawn_group(random)
     return evolve(
-        one,
+        first,
         clients=random.randint(1, 3),
         at_once=random.choice((1, 1, 2)),
         keys=random.choice((("a",), ("a", "b"), ("a", "b", "c"))),
         watch_ids=random.choice((("w1",), ("w1", "w2"))),
         stream_capacity=random.choice((1, 2, 4)),
         servers=servers,
-        operator=evolve(one.operator, subjects=subjects),
-        raft=one.raft if one.raft.stories and group is not CHANGING else group,
+        operator=evolve(first.operator, subjects=subjects),
+        raft=first.raft if first.raft.stories and group is not CHANGING else group,
     )

@@ -1,4 +1,4 @@
-"""Small ``full`` worlds beside the plain one: an operator works on etcd below the control plane."""
+"""Small ``full`` variants, in which an operator maintains the etcd under the control plane."""
 
 from __future__ import annotations
 
@@ -23,7 +23,9 @@ _BARE = evolve(
     faults=FrozenMap(),
     wishes=24,
 )
-"""Objects come, change and go, and nothing fails but etcd: most steps are then etcd's."""
+"""A cluster in which objects are created, changed and deleted and only etcd fails, so that most
+steps are etcd's.
+"""
 
 VARIANTS: Mapping[str, FullConfig] = {
     "maintenance": FullConfig(
@@ -50,23 +52,23 @@ VARIANTS: Mapping[str, FullConfig] = {
     ),
     "members": FullConfig(_SMALL, CHANGING, operator=OperatorConfig(("members", "leader"), 12)),
 }
-"""All of them, by name."""
+"""The variants, by name."""
 
 
 def drawn(random: Random) -> FullConfig:
-    """Any of the variants with other sizes, switches and faults, above and below."""
-    one = random.choice(list(VARIANTS.values()))
+    """Return a random variant with random sizes, options and faults in both Kubernetes and etcd."""
+    base = random.choice(list(VARIANTS.values()))
     kube = evolve(
-        one.kube,
+        base.kube,
         objects=(web_deployment(random.randint(1, 3)),),
         api_servers=random.randint(1, 3),
-        watch_window=random.choice((8, one.kube.watch_window)),
+        watch_window=random.choice((8, base.kube.watch_window)),
         faults=FrozenMap({name: n for name, n in _SMALL.faults.items() if random.random() < 0.5}),
     )
     return evolve(
-        one,
+        base,
         kube=kube,
-        raft=one.raft if one.raft is CHANGING else drawn_group(random),
+        raft=base.raft if base.raft is CHANGING else drawn_group(random),
         works_behind=random.random() < 0.5,
         stream_capacity=random.choice((1, 2, 4)),
         slow_applies=random.random() < 0.3,

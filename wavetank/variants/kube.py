@@ -1,8 +1,8 @@
-"""Small ``kube`` worlds that have what the plain one lacks, and what bugs need.
+"""Small ``kube`` variants with the preconditions for bugs that the default one lacks.
 
-Rules of this file: one function a variant, with a sentence that says what can be met there; small
-enough that a few thousand steps come to it. What is rare in the plain world is frequent here:
-writes that are refused, answers that are lost, clocks that are wrong, names that come again.
+Each variant is one function, whose docstring says what it exercises, and is small enough that a few
+thousand steps reach that behaviour. Events that are rare by default are frequent here: rejected
+writes, lost responses, clock skew and reused names.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ ROUGH = FrozenMap(
         "unwell pod": 4,
     }
 )
-"""Faults that the plain world has once, or not at all."""
+"""Higher limits for faults that the default configuration allows once or not at all."""
 
 
 def _budget(name: str, **bound: Any) -> PodDisruptionBudget:
@@ -77,9 +77,9 @@ def _service(namespace: str = "default", **spec: Any) -> Service:
 
 
 def _small(name: str, zone: str, cpu: int, memory: int) -> Node:
-    room = FrozenMap({"cpu": cpu, "memory": memory, "pods": 10})
+    allocatable = FrozenMap({"cpu": cpu, "memory": memory, "pods": 10})
     node = example_node(name, zone)
-    return evolve(node, status=NodeStatus(room, node.status.conditions))
+    return evolve(node, status=NodeStatus(allocatable, node.status.conditions))
 
 
 def _with(deployment: Deployment, **spec: Any) -> Deployment:
@@ -87,14 +87,14 @@ def _with(deployment: Deployment, **spec: Any) -> Deployment:
 
 
 def _pod(name: str, cpu: int, memory: int = 0, **spec: Any) -> Pod:
-    asked = ResourceRequirements(FrozenMap({"cpu": cpu, "memory": memory}))
+    resources = ResourceRequirements(FrozenMap({"cpu": cpu, "memory": memory}))
     return Pod(
-        ObjectMeta(name, labels=WEB), evolve(PodSpec((Container("db", "db:1", asked),)), **spec)
+        ObjectMeta(name, labels=WEB), evolve(PodSpec((Container("db", "db:1", resources),)), **spec)
     )
 
 
 def budgets() -> KubeConfig:
-    """Pods that run are guarded by a budget, nodes are drained, the budget is changed."""
+    """Running pods under a PodDisruptionBudget that is edited, and node drains."""
     return KubeConfig(
         objects=(web_deployment(), _service(), _budget("web", min_available=2)),
         edits=(_budget("web", max_unavailable=1), _budget("web", min_available="50%")),
@@ -105,9 +105,9 @@ def budgets() -> KubeConfig:
 
 
 def namesakes() -> KubeConfig:
-    """Two namespaces have a Deployment and a Service of one name; they are deleted and made again.
+    """Two namespaces with a Deployment and a Service of the same name, deleted and recreated.
 
-    One replaces all its pods at once, and is paused; the other's have to be ready for a while.
+    One Deployment uses the Recreate strategy and is paused; the other sets minReadySeconds.
     """
     first = _with(web_deployment(2), strategy=DeploymentStrategy("Recreate"))
     other = _with(web_deployment(1), min_ready_seconds=15)
@@ -129,11 +129,11 @@ def namesakes() -> KubeConfig:
 
 
 def taints() -> KubeConfig:
-    """Some nodes are for some pods only, or for a time; nodes are lost, clocks are wrong."""
+    """Taints with permanent and time-limited tolerations, node failures and clock skew."""
     dedicated, leaking = Taint("dedicated", "db", "NoSchedule"), Taint("leaking", "", "NoExecute")
     noisy = Taint("noisy", "", "NoExecute")
     n1, n2, n3 = (example_node(f"n{number}", "zone-a") for number in (1, 2, 3))
-    stands = (
+    tolerations = (
         Toleration("dedicated", "Exists"),
         Toleration("leaking", "Exists", effect="NoExecute", toleration_seconds=100),
         Toleration("noisy", "Exists", effect="NoExecute", toleration_seconds=200),
@@ -151,10 +151,10 @@ def taints() -> KubeConfig:
             _pod(
                 "db",
                 500,
-                tolerations=stands,
+                tolerations=tolerations,
                 node_selector=FrozenMap({"kubernetes.io/hostname": "n1"}),
             ),
-            _pod("log", 100, tolerations=stands[1:]),
+            _pod("log", 100, tolerations=tolerations[1:]),
         ),
         faults=ROUGH.set("cut node", 4).set("crash node", 3).set("skew clock", 3),
         wishes=6,
@@ -163,10 +163,10 @@ def taints() -> KubeConfig:
 
 
 def names() -> KubeConfig:
-    """Pods with names of their own compete for memory, go and come again under the same name.
+    """Pods with fixed names that compete for memory, and are deleted and recreated.
 
-    Some are put on a node by hand, where they do not fit, and fail. Somebody collects the pods that
-    have ended, and those of nodes that are gone.
+    One is assigned directly to a node where it does not fit, and fails. The pod garbage collector
+    deletes terminated pods and the pods of deleted nodes.
     """
     return KubeConfig(
         controllers=(*(c.name for c in STOCK if not c.for_kinds), "pod-garbage-collector"),
@@ -181,9 +181,10 @@ def names() -> KubeConfig:
 
 
 def sets() -> KubeConfig:
-    """Pods with names and claims of their own, and one on each node that lets it in.
+    """A StatefulSet with volume claims, and a DaemonSet.
 
-    Both are rolled out to versions that may be bad; pods are deleted, nodes come and go.
+    Both are rolled out to images that may be broken. Pods are deleted, and nodes are added and
+    removed.
     """
     template = web_deployment().spec.template
     spread = TopologySpreadConstraint(ZONE, label_selector=LabelSelector(WEB))
@@ -219,7 +220,7 @@ def sets() -> KubeConfig:
 
 
 def jobs() -> KubeConfig:
-    """Pods come to their end, some of them badly; Jobs begin by the clock, and are cleaned up."""
+    """Jobs whose pods succeed or fail, a CronJob, and cleanup of finished Jobs."""
     twice = JobSpec(parallelism=2, completions=3, backoff_limit=2, ttl_seconds_after_finished=60)
     numbered = JobSpec(parallelism=2, completions=2, completion_mode="Indexed")
     tick = CronJobSpec(
@@ -237,10 +238,10 @@ def jobs() -> KubeConfig:
 
 
 def loads() -> KubeConfig:
-    """The load of a Deployment moves its size, within what a quota lets it have."""
+    """A Deployment that is autoscaled on its load, within a ResourceQuota."""
     web = web_deployment(2)
     load = FrozenMap({f"{LOAD}cpu": "1100m"})
-    most = FrozenMap({"hard": FrozenMap({"pods": "4", "requests.cpu": "2"})})
+    quota_spec = FrozenMap({"hard": FrozenMap({"pods": "4", "requests.cpu": "2"})})
     return KubeConfig(
         objects=(
             evolve(web, metadata=evolve(web.metadata, annotations=load)),
@@ -248,7 +249,7 @@ def loads() -> KubeConfig:
                 ObjectMeta("web"),
                 HorizontalPodAutoscalerSpec(ScaleTarget("Deployment", "web"), 1, 5),
             ),
-            ResourceQuota(ObjectMeta("all"), Unread(most)),
+            ResourceQuota(ObjectMeta("all"), Unread(quota_spec)),
             _service(),
         ),
         wishes=8,
@@ -259,7 +260,9 @@ def loads() -> KubeConfig:
 
 
 def priorities() -> KubeConfig:
-    """There is not room for all: who is more important drives others out, budgets or not."""
+    """A full cluster in which higher-priority pods preempt others, despite a
+    PodDisruptionBudget.
+    """
     classes = tuple(
         PriorityClass(ObjectMeta(name, ""), value) for name, value in (("high", 1000), ("mid", 100))
     )
@@ -280,11 +283,11 @@ def priorities() -> KubeConfig:
 
 
 def important(name: str, priority_class: str, cpu: int, replicas: int = 1) -> Deployment:
-    """A Deployment whose pods have this PriorityClass and ask for so much cpu."""
+    """Return a Deployment whose pods have this PriorityClass and request ``cpu`` millicores."""
     labels = FrozenMap({"app": name})
-    asked = ResourceRequirements(FrozenMap({"cpu": cpu}))
+    resources = ResourceRequirements(FrozenMap({"cpu": cpu}))
     spec = PodSpec(
-        (Container(name, f"{name}:1", asked),),
+        (Container(name, f"{name}:1", resources),),
         rest=Rest({"priorityClassName": priority_class}),
     )
     return evolve(
@@ -307,4 +310,4 @@ VARIANTS: Mapping[str, KubeConfig] = {
     **controllers.VARIANTS,
     **scheduler.VARIANTS,
 }
-"""All of them, by name."""
+"""The variants, by name."""

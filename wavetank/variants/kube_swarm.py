@@ -1,7 +1,7 @@
-"""``kube`` worlds that are drawn: few objects of one subject, with their fields left to chance.
+"""Random ``kube`` configurations: a few objects on one subject, with random field values.
 
-The variants have one value for each field; a mistake may need another. ``kube_swarm.yaml`` has the
-subjects.
+A variant has one value for each field, and detecting a mutant may need another. The subjects are
+defined in ``kube_swarm.yaml``.
 """
 
 from __future__ import annotations
@@ -21,31 +21,31 @@ from wavetank.variants.kubelet import MIB, object_of
 from wavetank.variants.random_yaml import chosen, with_choices
 
 ROOM = FrozenMap({"cpu": 2000, "memory": GIB, "pods": 10, "ephemeral-storage": GIB})
-"""Of each node."""
+"""Allocatable resources of each node."""
 
 _IN_MIB = ("memory", "leaks", "disk", "writes")
 
 
 @cache
 def subjects() -> dict[str, Any]:
-    """By name: the fields of a configuration, with choices."""
+    """Return the subjects by name. Each is a set of configuration fields with random choices."""
     data = with_choices(Path(__file__).with_suffix(".yaml"))
     return {name: subject for name, subject in data.items() if name != "parts"}
 
 
 def drawn(random: Random, subject: str = "") -> KubeConfig:
-    """A world of this subject, or of any."""
-    said = chosen(subjects()[subject or random.choice(sorted(subjects()))], random)
-    nodes = (example_node(f"n{n}", f"zone-{zone}") for n, zone in enumerate(said.pop("zones"), 1))
-    said["nodes"] = [evolve(each, status=evolve(each.status, allocatable=ROOM)) for each in nodes]
-    if "taints" in said:
-        said["taints"] = [Taint(key, "", effect) for key, effect in said["taints"].items()]
+    """Return a random configuration for ``subject``, or for a random subject."""
+    fields = chosen(subjects()[subject or random.choice(sorted(subjects()))], random)
+    nodes = (example_node(f"n{n}", f"zone-{zone}") for n, zone in enumerate(fields.pop("zones"), 1))
+    fields["nodes"] = [evolve(each, status=evolve(each.status, allocatable=ROOM)) for each in nodes]
+    if "taints" in fields:
+        fields["taints"] = [Taint(key, "", effect) for key, effect in fields["taints"].items()]
     for field in ("objects", "edits", "static_pods"):
-        said[field] = [object_of(**each) for each in said.get(field, ())]
-    for image, does in said.get("behaviours", {}).items():
-        sizes = {name: does[name] * MIB for name in _IN_MIB if name in does}
-        said["behaviours"][image] = Behaviour(**_frozen(does | sizes))
-    return KubeConfig(wishes=8, rare_wishes=True, faults=ROUGH, **_frozen(said))
+        fields[field] = [object_of(**each) for each in fields.get(field, ())]
+    for image, behaviour in fields.get("behaviours", {}).items():
+        sizes = {name: behaviour[name] * MIB for name in _IN_MIB if name in behaviour}
+        fields["behaviours"][image] = Behaviour(**_frozen(behaviour | sizes))
+    return KubeConfig(wishes=8, rare_wishes=True, faults=ROUGH, **_frozen(fields))
 
 
 def _frozen(fields: dict[str, Any]) -> dict[str, Any]:

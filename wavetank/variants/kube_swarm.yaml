@@ -1,5 +1,5 @@
-# The subjects of drawn worlds: fields of KubeConfig. `zones` has a letter for each node; what
-# containers use is in MiB.
+# Subjects for random configurations; each sets fields of KubeConfig. `zones` has one letter per
+# node, which names its zone. Container memory and disk usage is in MiB.
 
 parts:
   - &web {matchLabels: {app: web}}
@@ -121,7 +121,7 @@ autoscalers:
             - {type: Pods, pods: {metric: &requests {name: requests}, target: &each {type: AverageValue, averageValue: "10"}}}
             - {type: Object, object: {metric: *requests, describedObject: *target, target: &goal !or [*each, {type: Value, value: "20"}]}}
             - {type: External, external: {metric: *requests, target: *goal}}
-        # With a window for going down that is shorter than a sample of cpu, real ones flap too.
+        # Real autoscalers also flap if the scale-down window is shorter than a CPU sample.
         behavior: !or
           - omit
           - scaleUp: !or [omit, &rules {stabilizationWindowSeconds: !or [0, 40], selectPolicy: !or [Max, Min], policies: !some [{type: Pods, value: 1, periodSeconds: 45}, {type: Percent, value: 50, periodSeconds: 25}]}]

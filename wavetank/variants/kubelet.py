@@ -1,7 +1,7 @@
-"""Small ``kube`` worlds in which kubelets have work: it is known there what containers do.
+"""Small ``kube`` variants that exercise the kubelet, with known container behaviour.
 
-Rules of this file: one function a variant, with a sentence that says what can be met there. Objects
-are written as their JSON is, for they say what the model's types leave in ``rest``.
+Each variant is one function, whose docstring says what it exercises. Objects are written in their
+JSON form, because they use fields that the model's types keep in ``rest``.
 """
 
 from __future__ import annotations
@@ -21,11 +21,13 @@ from wavetank.model.machines.behaviour import Behaviour
 MIB = 1024**2
 
 FAULTS = FrozenMap({**DEFAULT_FAULTS, "crash process": 4, "lose answer": 2, "refuse write": 4})
-"""Kubelets start again more often than in the plain world, and are told less."""
+"""Fault limits with more kubelet restarts and more failed requests than the default."""
 
 
 def object_of(kind: str, name: str, **said: Any) -> Any:
-    """An object of this kind; labels, annotations and owners are of its metadata."""
+    """Build an object of this kind. Labels, annotations and owner references go into its
+    metadata.
+    """
     row = KINDS[kind]
     metadata: dict[str, Any] = {"name": name} | {
         key: said.pop(key, {}) for key in ("labels", "annotations")
@@ -48,10 +50,10 @@ def _asks(port: int | str = 8080, **more: Any) -> dict[str, Any]:
 
 
 def lives() -> KubeConfig:
-    """Containers are prepared, get up slowly, hang, leak, crash, and take their time to stop.
+    """Containers that initialize, start slowly, hang, leak memory, crash and stop slowly.
 
-    They have helpers beside them, probes of all three kinds, and hooks. Only a scheduler and
-    kubelets are at work, so that much time passes.
+    They have sidecars, all three probe types and lifecycle hooks. Only the scheduler and kubelets
+    run, so a lot of simulated time passes.
     """
     web = {
         "name": "web",
@@ -76,7 +78,7 @@ def lives() -> KubeConfig:
     }
     setup = {"name": "setup", "image": "setup:1"}
     first = {"name": "first", "image": "once:1"}
-    helper = {"name": "mesh", "image": "mesh:1", "restartPolicy": "Always"}
+    sidecar = {"name": "mesh", "image": "mesh:1", "restartPolicy": "Always"}
     limit = {"limits": {"memory": "256Mi"}}
     leak = {"name": "leak", "image": "leak:1", "resources": limit}
     deaf = {"name": "deaf", "image": "late:1", "livenessProbe": _asks(9090, periodSeconds=20)}
@@ -87,7 +89,7 @@ def lives() -> KubeConfig:
         nodes=(example_node("n1", "zone-a"),),
         controllers=("scheduler",),
         objects=(
-            _pod("web", web, initContainers=[setup, helper, first]),
+            _pod("web", web, initContainers=[setup, sidecar, first]),
             _pod("leak", leak, calm, terminationGracePeriodSeconds=7),
             _pod("late", late, once, restartPolicy="OnFailure"),
             _pod("fails", fails, once, restartPolicy="Never"),
@@ -112,9 +114,9 @@ def lives() -> KubeConfig:
 
 
 def needs() -> KubeConfig:
-    """Pods wait for ConfigMaps, Secrets, images and volumes; these change, and come late.
+    """Pods that wait for ConfigMaps, Secrets, images and volumes, which change or appear late.
 
-    One pod is in a file of its node, and runs whatever the API says.
+    One is a static pod, which runs regardless of the API server.
     """
     site = {"name": "site", "configMap": {"name": "site"}}
     reads = {
@@ -169,19 +171,19 @@ def needs() -> KubeConfig:
 
 
 def shortages() -> KubeConfig:
-    """Nodes run short of memory and disk, and have to send pods away; some are dearer than others.
+    """Nodes under memory and disk pressure, which evict pods of different priorities.
 
-    What comes back finds no better place, for a while.
+    For a while, pods that come back have no better node to go to.
     """
-    room = FrozenMap({"cpu": 2000, "memory": GIB, "pods": 10, "ephemeral-storage": 10 * GIB})
+    allocatable = FrozenMap({"cpu": 2000, "memory": GIB, "pods": 10, "ephemeral-storage": 10 * GIB})
     nodes = tuple(
-        evolve(node, status=evolve(node.status, allocatable=room))
+        evolve(node, status=evolve(node.status, allocatable=allocatable))
         for node in (example_node("n1", "zone-a"), example_node("n2", "zone-b"))
     )
 
     def grows(name: str, image: str, memory: str = "", **spec: Any) -> Pod:
-        asked = {"requests": {"memory": memory}} if memory else {}
-        return _pod(name, {"name": name, "image": image, "resources": asked}, **spec)
+        resources = {"requests": {"memory": memory}} if memory else {}
+        return _pod(name, {"name": name, "image": image, "resources": resources}, **spec)
 
     return KubeConfig(
         nodes=nodes,
@@ -211,9 +213,10 @@ def shortages() -> KubeConfig:
 
 
 def endings() -> KubeConfig:
-    """Pods end while sidecars still run, or by their deadlines; hooks and gates hold them up.
+    """Pods that finish while sidecars still run, or exceed deadlines, with hooks and readiness
+    gates.
 
-    Of some it is known what they do, of others not.
+    Some images have a known behaviour and others do not.
     """
     sleeps = {"sleep": {"seconds": 6}}
     mesh = {"name": "mesh", "image": "mesh:1", "restartPolicy": "Always"}
@@ -254,4 +257,4 @@ def endings() -> KubeConfig:
 VARIANTS: Mapping[str, KubeConfig] = {
     make.__name__: make() for make in (lives, needs, shortages, endings)
 }
-"""All of them, by name."""
+"""The variants, by name."""

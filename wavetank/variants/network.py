@@ -1,6 +1,6 @@
-"""Small ``network`` worlds that have what the plain one lacks: doors, names, ways in.
+"""Small ``network`` variants that add node ports, DNS names and Ingresses to the default.
 
-Rules of this file: one function a variant, with a sentence that says what can be met there.
+Each variant is one function, whose docstring says what it exercises.
 """
 
 from __future__ import annotations
@@ -26,18 +26,18 @@ WEB = FrozenMap({"app": "web"})
 def service(
     name: str, port: ServicePort, labels: FrozenMap[str, str] = WEB, **spec: Any
 ) -> Service:
-    """A Service of one port; what is said besides goes into its spec as it is in a manifest."""
+    """Build a Service with one port. Other keyword arguments are spec fields, as in a manifest."""
     typed = {key: spec.pop(key) for key in ("type", "cluster_ip") if key in spec}
     return Service(ObjectMeta(name), ServiceSpec(labels, (port,), rest=FrozenMap(spec), **typed))
 
 
 def on_nodes(number: int) -> ServicePort:
-    """Port 80, and this one on each node."""
+    """Return service port 80 with the nodePort ``number``."""
     return ServicePort(80, 8080, rest=FrozenMap({"nodePort": number}))
 
 
 def doors() -> NetworkConfig:
-    """Services that keep their clients, and that answer only on nodes with a pod of their own."""
+    """Services with session affinity, and with Local internal and external traffic policies."""
     near = service("near", ServicePort(80, 8080), internalTrafficPolicy="Local")
     sticky = FrozenMap({"clientIP": FrozenMap({"timeoutSeconds": 60})})
     return NetworkConfig(
@@ -58,7 +58,9 @@ def doors() -> NetworkConfig:
 
 
 def names() -> NetworkConfig:
-    """A StatefulSet whose pods are asked for by their names, and a Service that comes and goes."""
+    """A StatefulSet whose pods are addressed by DNS name, and a Service that is created and
+    deleted.
+    """
     labels = FrozenMap({"app": "db"})
     pod = PodSpec((Container("db", "db:1", ports=(ContainerPort(5432, name="sql"),)),))
     db = StatefulSet(
@@ -77,7 +79,7 @@ def names() -> NetworkConfig:
 
 
 def ways() -> NetworkConfig:
-    """An Ingress leads to two Deployments, by host and path."""
+    """Ingresses that route to two Deployments by host and path."""
     api = web_deployment(1)
     labels = FrozenMap({"app": "api"})
     api = evolve(
@@ -117,14 +119,14 @@ def ways() -> NetworkConfig:
 
 
 def ingress(name: str, hosts: Mapping[str, Mapping[str, tuple[str, int | str]]]) -> Ingress:
-    """An Ingress: by host and path, a Service with the number or name of its port.
+    """Build an Ingress from a map of host to path to Service name and port (number or name).
 
-    Paths are prefixes; ``= /cart`` is this one path.
+    Paths are prefixes; ``= /cart`` is an exact match.
     """
 
     def backend(to: str, port: int | str) -> FrozenMap[str, Any]:
-        said = FrozenMap({"number" if isinstance(port, int) else "name": port})
-        return FrozenMap({"service": FrozenMap({"name": to, "port": said})})
+        port_field = FrozenMap({"number" if isinstance(port, int) else "name": port})
+        return FrozenMap({"service": FrozenMap({"name": to, "port": port_field})})
 
     rules = tuple(
         FrozenMap(
@@ -152,7 +154,7 @@ def ingress(name: str, hosts: Mapping[str, Mapping[str, tuple[str, int | str]]])
 
 
 def zones() -> NetworkConfig:
-    """Services that want their requests answered in the client's zone, or on its node."""
+    """Services whose traffic distribution prefers the client's zone or node."""
     return NetworkConfig(
         objects=(
             web_deployment(3),
@@ -166,4 +168,4 @@ def zones() -> NetworkConfig:
 VARIANTS: Mapping[str, NetworkConfig] = {
     make.__name__: make() for make in (doors, names, ways, zones)
 }
-"""All of them, by name."""
+"""The variants, by name."""

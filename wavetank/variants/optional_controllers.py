@@ -1,7 +1,7 @@
-"""Small ``kube`` worlds for controllers that most clusters have and the plain world has no use for.
+"""Small ``kube`` variants for common controllers that the default configuration never uses.
 
-Rules of this file: as those of ``kube_variants.py``. Here are volumes, Jobs with policies of their
-own, clocks on several walls, updates that are not the default, addresses, and an operator.
+They follow the conventions of ``kube.py``, and cover volumes, Job policies, CronJob time zones,
+non-default update strategies, Service address allocation and an operator.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ from wavetank.variants.kubelet import object_of
 WEB = FrozenMap({"app": "web"})
 OF_JOBS = ("job-controller", "scheduler", "batch-garbage-collector")
 ALONE = ("ReadWriteOnce",)
-"""Access modes of a volume that one node has at a time."""
+"""Access modes of a volume that only one node can mount at a time."""
 
 
 def _faults(**more: int) -> FrozenMap[str, int]:
@@ -76,16 +76,18 @@ def _faults(**more: int) -> FrozenMap[str, int]:
     return DEFAULT_FAULTS.update({"refuse write": 4, "lose answer": 2, **named})
 
 
-def _claim(name: str, size: int, of: str | None) -> PersistentVolumeClaim:
-    asked = ResourceRequirements(FrozenMap({"storage": size}))
+def _claim(name: str, size: int, storage_class: str | None) -> PersistentVolumeClaim:
+    resources = ResourceRequirements(FrozenMap({"storage": size}))
     rest = Rest({"accessModes": ALONE})
-    return PersistentVolumeClaim(ObjectMeta(name), PersistentVolumeClaimSpec(asked, of, rest))
+    return PersistentVolumeClaim(
+        ObjectMeta(name), PersistentVolumeClaimSpec(resources, storage_class, rest)
+    )
 
 
 def _disk(name: str, size: int, modes: tuple[str, ...] = ALONE) -> PersistentVolume:
-    room = FrozenMap({"storage": size})
+    capacity = FrozenMap({"storage": size})
     rest = Rest({"accessModes": modes, "hostPath": FrozenMap({"path": f"/disks/{name}"})})
-    return PersistentVolume(ObjectMeta(name, ""), PersistentVolumeSpec(room, "", rest))
+    return PersistentVolume(ObjectMeta(name, ""), PersistentVolumeSpec(capacity, "", rest))
 
 
 def _class(name: str, mode: str) -> StorageClass:
@@ -98,14 +100,16 @@ def _class(name: str, mode: str) -> StorageClass:
 
 
 def _using(name: str, claim: str) -> Pod:
-    said = freeze([{"name": "data", "persistentVolumeClaim": {"claimName": claim}}])
-    return Pod(ObjectMeta(name), PodSpec((Container("db", "db:1"),), rest=Rest({"volumes": said})))
+    volume_list = freeze([{"name": "data", "persistentVolumeClaim": {"claimName": claim}}])
+    return Pod(
+        ObjectMeta(name), PodSpec((Container("db", "db:1"),), rest=Rest({"volumes": volume_list}))
+    )
 
 
 def volumes() -> KubeConfig:
-    """Pods wait for disks: some are there, others are made; disks follow their pods to a node."""
-    asked = {"accessModes": [*ALONE], "resources": {"requests": {"storage": "1Gi"}}}
-    template = {"metadata": {"name": "data"}, "spec": asked}
+    """Pods that wait for existing or provisioned volumes, which are attached to the pods' nodes."""
+    claim_spec = {"accessModes": [*ALONE], "resources": {"requests": {"storage": "1Gi"}}}
+    template = {"metadata": {"name": "data"}, "spec": claim_spec}
     web = web_deployment().spec
     numbered = StatefulSetSpec(
         1,
@@ -136,11 +140,12 @@ def volumes() -> KubeConfig:
 
 
 def disks() -> KubeConfig:
-    """Claims wait for their pods, one of which names its node; the one free disk is in zone-a."""
-    here = {"key": "topology.kubernetes.io/zone", "operator": "In", "values": ["zone-a"]}
+    """Claims that wait for their pods, one with a nodeName. The only free volume is in zone-a."""
+    in_zone_a = {"key": "topology.kubernetes.io/zone", "operator": "In", "values": ["zone-a"]}
     disk = _disk("near", GIB)
     rest = disk.spec.rest.set(
-        "nodeAffinity", freeze({"required": {"nodeSelectorTerms": [{"matchExpressions": [here]}]}})
+        "nodeAffinity",
+        freeze({"required": {"nodeSelectorTerms": [{"matchExpressions": [in_zone_a]}]}}),
     )
     placed = _using("placed", "first")
     return KubeConfig(
@@ -159,7 +164,7 @@ def disks() -> KubeConfig:
 
 
 def _ending(spec: JobSpec, name: str, code: str, **pod: Any) -> Any:
-    """A Job whose containers end with this exit code."""
+    """Return a Job whose containers exit with this code."""
     job = batch_job(spec, name)
     template = job.spec.template
     metadata = evolve(template.metadata, annotations=FrozenMap({EXIT_CODES: code}))
@@ -168,7 +173,7 @@ def _ending(spec: JobSpec, name: str, code: str, **pod: Any) -> Any:
 
 
 def failures() -> KubeConfig:
-    """Jobs whose pods fail: too often, with a code that says not to try again, or never end."""
+    """Jobs whose pods exceed the backoff limit, exit with a non-retriable code, or never finish."""
     final = PodFailurePolicyRule("FailJob", OnExitCodes(values=(42,)))
     disrupted = (OnPodCondition("DisruptionTarget"),)
     evicted = PodFailurePolicyRule("Ignore", on_pod_conditions=disrupted)
@@ -191,9 +196,9 @@ def failures() -> KubeConfig:
 
 
 def indexes() -> KubeConfig:
-    """Jobs whose pods are numbered: some numbers fail, some suffice; Jobs are suspended."""
+    """Indexed Jobs with failing indexes and a success policy, which are also suspended."""
     skipped = PodFailurePolicyRule("FailIndex", OnExitCodes("NotIn", (1,)))
-    each = JobSpec(
+    per_index = JobSpec(
         2,
         3,
         completion_mode="Indexed",
@@ -201,17 +206,17 @@ def indexes() -> KubeConfig:
         max_failed_indexes=1,
         pod_failure_policy=PodFailurePolicy((skipped,)),
     )
-    some = JobSpec(
+    with_success_policy = JobSpec(
         2,
         3,
         completion_mode="Indexed",
         success_policy=SuccessPolicy((SuccessPolicyRule("0,2", 1),)),
         pod_replacement_policy="Failed",
     )
-    first, second = _ending(each, "each", "0"), batch_job(some, "some")
+    first, second = _ending(per_index, "each", "0"), batch_job(with_success_policy, "some")
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
-        objects=(first, second, _ending(each, "none", "1")),
+        objects=(first, second, _ending(per_index, "none", "1")),
         edits=tuple(evolve(job, spec=evolve(job.spec, suspend=True)) for job in (first, second)),
         controllers=OF_JOBS,
         warm_up=1,
@@ -221,7 +226,7 @@ def indexes() -> KubeConfig:
 
 
 def clocks() -> KubeConfig:
-    """Jobs start by clocks on several walls, in the night in which some of them are changed."""
+    """CronJobs in several time zones, on the night of a daylight saving time change."""
     template = JobTemplate(spec=batch_job(JobSpec()).spec)
 
     def cron(name: str, schedule: str, **more: Any) -> CronJob:
@@ -242,15 +247,15 @@ def clocks() -> KubeConfig:
 
 
 def updates() -> KubeConfig:
-    """Sets that are updated otherwise than by default: several at once, or the new pod first."""
+    """StatefulSet and DaemonSet with non-default updates: several pods at once, or with a surge."""
     template = web_deployment().spec.template
-    two = StatefulSetUpdateStrategy(rolling_update=PartitionedUpdate(1, 2))
+    two_at_a_time = StatefulSetUpdateStrategy(rolling_update=PartitionedUpdate(1, 2))
     numbered = StatefulSetSpec(
         3,
         LabelSelector(WEB),
         template,
         pod_management_policy="Parallel",
-        update_strategy=two,
+        update_strategy=two_at_a_time,
         min_ready_seconds=15,
         revision_history_limit=1,
         ordinals=Ordinals(1),
@@ -282,7 +287,9 @@ def updates() -> KubeConfig:
 
 
 def addresses() -> KubeConfig:
-    """Services come and go, API servers die between two writes, and addresses are given back."""
+    """Services whose addresses are allocated and released, with API server crashes between
+    writes.
+    """
 
     def service(name: str, **spec: Any) -> Service:
         return Service(ObjectMeta(name), ServiceSpec(WEB, (ServicePort(80, 8080),), **spec))
@@ -303,7 +310,7 @@ def addresses() -> KubeConfig:
 
 
 def upgrades() -> KubeConfig:
-    """API servers of two releases give out addresses, and keep hardly any changes for watches."""
+    """API servers of two releases that allocate addresses, with a very small watch window."""
     return evolve(
         addresses(),
         api_servers=2,
@@ -314,7 +321,7 @@ def upgrades() -> KubeConfig:
 
 
 def operators() -> KubeConfig:
-    """An operator looks after databases, which are scaled, deleted and made again."""
+    """An operator that manages databases, which are scaled, deleted and recreated."""
     return KubeConfig(
         nodes=(),
         objects=(database("db", 1, 1),),
@@ -326,7 +333,7 @@ def operators() -> KubeConfig:
 
 
 def successors() -> KubeConfig:
-    """A pod is deleted and made again under its name, while the scheduler is at it."""
+    """A pod that is deleted and recreated under the same name while it is being scheduled."""
     pod = Pod(ObjectMeta("web"), web_deployment(1).spec.template.spec)
     nodes = (example_node("n1", "zone-a"),)
     return KubeConfig(
@@ -341,12 +348,16 @@ def successors() -> KubeConfig:
 
 
 def garbage() -> KubeConfig:
-    """Owners and what they own come, change and go, and the collector is alone with them."""
-    below = [owned(with_spec(web_replica_set(0, "b"), min_ready_seconds=n), a=1) for n in (0, 1)]
+    """Owners and dependents that are created, changed and deleted, with only the garbage
+    collector.
+    """
+    dependents = [
+        owned(with_spec(web_replica_set(0, "b"), min_ready_seconds=n), a=1) for n in (0, 1)
+    ]
     return KubeConfig(
         nodes=(),
         objects=(web_replica_set(0, "a"),),
-        edits=(*below, web_replica_set(0, "b")),
+        edits=(*dependents, web_replica_set(0, "b")),
         controllers=("garbage-collector",),
         faults=_faults(),
         rare_wishes=True,
@@ -355,7 +366,7 @@ def garbage() -> KubeConfig:
 
 
 def members() -> KubeConfig:
-    """The pods of a database run, and take their time to end; one beside them is nobody's."""
+    """A database whose pods run and terminate slowly, beside a pod without an owner."""
     stranger = Pod(ObjectMeta("stranger"), web_deployment(1).spec.template.spec)
     return evolve(
         operators(),
@@ -367,9 +378,9 @@ def members() -> KubeConfig:
 
 
 def leavings() -> KubeConfig:
-    """A namespace is deleted, with pods of unlike graces and an object of a kind of one's own."""
+    """Deletion of a namespace that has a custom resource and pods with different grace periods."""
     version = {"name": "v1", "served": True, "storage": True}
-    said = {
+    definition = {
         "group": "example.com",
         "scope": "Namespaced",
         "names": {"kind": "Database", "plural": "databases"},
@@ -384,7 +395,7 @@ def leavings() -> KubeConfig:
         nodes=(example_node("n1", "zone-a"),),
         objects=(
             Namespace(ObjectMeta("shop", "")),
-            object_of("CustomResourceDefinition", "databases.example.com", spec=said),
+            object_of("CustomResourceDefinition", "databases.example.com", spec=definition),
             with_metadata(database("db", 1, 1), namespace="shop"),
             *pods,
         ),
@@ -412,4 +423,4 @@ RARITIES: Mapping[str, KubeConfig] = {
         leavings,
     )
 }
-"""All of them, by name."""
+"""The variants, by name."""

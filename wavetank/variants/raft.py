@@ -1,6 +1,7 @@
-"""Configurations of a Raft group to hunt in: some that make one subject frequent, and any at all.
+"""Raft variants that each make one feature frequent, and random Raft configurations.
 
-In the plain group everything is possible and nothing is frequent, and etcd's switches are off.
+In the default configuration everything is possible but nothing is frequent, and the options that
+etcd sets are off.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ _GUARDED = {"pre_vote": True, "check_quorum": True}
 _LOSSY = FrozenMap({"crash": 1, "cut": 2, "drop": 6, "duplicate": 4, "reorder": 4})
 _FEW = FrozenMap({"crash": 1, "cut": 1})
 OUTAGES = FrozenMap({"crash": 2, "cut": 3, "drop": 64, "duplicate": 2, "reorder": 2})
-"""Faults enough to lose all that is sent to a member while it is cut off."""
+"""Fault limits high enough to drop every message to a member while it is partitioned."""
 
 _BEHIND = _only(terms=8, proposals=16, snapshots=6, entries_max=4, stories=True, faults=OUTAGES)
 
@@ -108,7 +109,7 @@ VARIANTS = {
         proposals=16,
         entries_max=8,
         value_sizes=(130, 100, 100, 24, 100),  # a length of 128 takes a second byte
-        max_size_per_msg=242,  # the first two are one byte more, the next three just fit
+        max_size_per_msg=242,  # the first two exceed it by one byte; the next three just fit
         max_inflight=1,
         max_committed_size_per_ready=242,
         faults=FrozenMap({"drop": 2}),
@@ -161,11 +162,13 @@ VARIANTS = {
         faults=_FEW,
     ),
 }
-"""By name."""
+"""The variants, by name."""
 
 
 def drawn(random: Random) -> RaftConfig:
-    """Any group; now and then with stories, and with the bounds that they need."""
+    """Return a random configuration, occasionally with compound actions and the bounds they
+    need.
+    """
     group = any_group(random)
     if group.members + group.learners == 1 or random.random() > 0.05:
         return group
@@ -173,9 +176,9 @@ def drawn(random: Random) -> RaftConfig:
 
 
 def any_group(random: Random) -> RaftConfig:
-    """Any group: each switch is on or off, each family of requests and faults there or not.
+    """Return a configuration with each option, request type and fault type randomly on or off.
 
-    No write is torn where the members change: that is anomaly W5.
+    Torn writes are never combined with membership changes, because that is anomaly W5.
     """
 
     def some(most: int, chance: float = 0.4) -> int:

@@ -1,4 +1,4 @@
-"""YAML in which some values are left to chance: ``!or [a, b, null]``, ``!some [a, b, c]``."""
+"""YAML with tags for random choices: ``!or [a, b, null]`` and ``!some [a, b, c]``."""
 
 from __future__ import annotations
 
@@ -29,16 +29,19 @@ _Loader.add_constructor("!some", _choice)
 
 
 def with_choices(path: Path) -> Any:
-    """The data of one of our files, to be given to ``chosen``."""
+    """Load one of wavetank's YAML files, keeping the choices for :func:`chosen` to resolve."""
     return yaml.load(path.read_text(encoding="utf-8"), _Loader)
 
 
 def chosen(data: Any, random: Random) -> Any:
-    """JSON data: one value for each ``!or``, a list of at least one in any order for each
-    ``!some``. A field whose value is ``omit`` is left out."""
+    """Resolve all choices in ``data``, and return JSON data.
+
+    ``!or`` becomes one of its values, and ``!some`` a non-empty list of them in random order. A
+    field whose value is ``omit`` is removed.
+    """
     if isinstance(data, _Choice):
-        some = random.sample(data.among, random.randint(1, len(data.among)))
-        return chosen(some[0] if data.tag == "!or" else some, random)
+        sample = random.sample(data.among, random.randint(1, len(data.among)))
+        return chosen(sample[0] if data.tag == "!or" else sample, random)
     if isinstance(data, dict):
         fields = {key: chosen(value, random) for key, value in data.items()}
         return {key: value for key, value in fields.items() if value != "omit"}

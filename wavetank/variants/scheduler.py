@@ -1,4 +1,4 @@
-"""Worlds in which the scheduler has more to decide than where there is room."""
+"""Small ``kube`` variants in which the scheduler considers more than resource capacity."""
 
 from __future__ import annotations
 
@@ -25,20 +25,23 @@ MAKERS = ("deployment-controller", "replicaset-controller", "scheduler")
 
 
 def web_with(replicas: int, **said: Any) -> Deployment:
-    """The Deployment ``web``, whose pods have these fields in their spec."""
+    """Return the ``web`` Deployment with these fields in its pod spec."""
     web = web_deployment(replicas)
     template = evolve(web.spec.template, spec=evolve(web.spec.template.spec, **said))
     return evolve(web, spec=evolve(web.spec, template=template))
 
 
 def web_pod(name: str, **said: Any) -> Pod:
-    """One such pod, of nobody."""
+    """Return a ``web`` pod without an owner."""
     template = web_with(1, **said).spec.template
     return Pod(ObjectMeta(name, labels=template.labels), template.spec)
 
 
 def in_zones(zones: str, *objects: Any, **changes: Any) -> KubeConfig:
-    """One node a letter, in that zone; nothing fails and nobody wishes anything, but as said."""
+    """Return a configuration with one node per letter of ``zones``, in that zone.
+
+    It has no faults and no user operations unless ``changes`` adds them.
+    """
     nodes = tuple(example_node(f"n{n}", f"zone-{zone}") for n, zone in enumerate(zones, 1))
     quiet = KubeConfig(
         nodes,
@@ -53,7 +56,9 @@ def in_zones(zones: str, *objects: Any, **changes: Any) -> KubeConfig:
 
 
 def neighbours() -> KubeConfig:
-    """Pods that keep apart and spread; others want to be near them, and a port of the node."""
+    """Pods with anti-affinity and topology spread, and others with affinity to them and a host
+    port.
+    """
     near = Affinity(pod_affinity=PodAffinity((PodAffinityTerm(WEB, ZONE),)))
     port = (Container("cache", "cache:1", ports=(ContainerPort(80, host_port=80),)),)
     spec = web_pod("cache", affinity=near, containers=port).spec
@@ -63,7 +68,7 @@ def neighbours() -> KubeConfig:
 
 
 def queues() -> KubeConfig:
-    """The scheduler alone with pods that wait for each other's node, end, and are labelled anew."""
+    """Only the scheduler, with pods that wait for each other's node, finish and are relabelled."""
     pods = [web_pod(name, affinity=APART, restart_policy="Never") for name in "abc"]
     labels = pods[0].metadata.labels.set("tier", "front")
     edits = tuple(evolve(pod, metadata=evolve(pod.metadata, labels=labels)) for pod in pods)

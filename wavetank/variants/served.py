@@ -1,7 +1,7 @@
-"""Small ``served`` worlds, in which Deployments tell clients all of it and quotas are counted.
+"""Small ``served`` variants, with full Deployment status and ResourceQuota usage.
 
-Rules of this file: as those of ``kube_variants.py``. Nobody hunts here by himself: these worlds are
-for mistakes in what runs nowhere else (``wavetank bench mutants``).
+They follow the conventions of ``kube.py``. They are not meant for ordinary hunts, but for mutation
+testing of code that runs nowhere else (``wavetank bench mutants``).
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from wavetank.model.evolve import evolve
 
 
 def _within(deployment: Deployment, seconds: int, *, paused: bool = False) -> Deployment:
-    """The Deployment, whose rollouts have so many seconds to make progress."""
+    """Return the Deployment with a progress deadline of ``seconds``."""
     spec = evolve(deployment.spec, progress_deadline_seconds=seconds, paused=paused)
     return evolve(deployment, spec=evolve(spec, revision_history_limit=1))
 
 
 def rollouts() -> KubeConfig:
-    """Rollouts make progress or do not, are paused and resumed; a quota counts what there is."""
+    """Rollouts that progress or stall, and are paused and resumed, under a ResourceQuota."""
     hard = {"pods": "20", "requests.cpu": "10", "services": "5"}
     quota = ResourceQuota(ObjectMeta("all"), Unread(freeze({"hard": hard})))
     web = web_deployment(2)
@@ -37,4 +37,4 @@ def rollouts() -> KubeConfig:
 
 
 VARIANTS: Mapping[str, KubeConfig] = {"rollouts": rollouts()}
-"""All of them, by name."""
+"""The variants, by name."""
