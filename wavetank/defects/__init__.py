@@ -1,4 +1,4 @@
-"""The defect bank: real historical bugs, one file each, put back into the model from outside."""
+"""Bug catalogue: real historical bugs, one per file, injected into the model from outside."""
 
 from wavetank.defects.defect import Anomaly, Defect, Replacement
 

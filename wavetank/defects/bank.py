@@ -1,8 +1,8 @@
-"""Finds the defects, and puts one back into the model for a while.
+"""Bug catalogue: finds defects by name, and injects one into the model temporarily.
 
-A replacement takes effect wherever a module of the model refers to the original function by a
-global name, so ``from model.raft.commit import may_commit`` is replaced too. Caches over model
-functions are emptied on the way in and out, because they would remember the other version.
+A replacement takes effect wherever a model module refers to the original function by a global name,
+so ``from model.raft.commit import may_commit`` is replaced too. Caches of model functions are
+cleared on entry and exit, because they would keep results of the other version.
 """
 
 from __future__ import annotations
@@ -26,21 +26,24 @@ from wavetank.support.errors import BadInput, nearest, shortened
 _NOT_DEFECTS = ("bank", "defect")
 
 _own: dict[str, tuple[Defect, str]] = {}
-"""Those of users by id, each with the place where it was added."""
+"""User-defined defects by id, each with the source location that added it."""
 
 
 def all_defects() -> tuple[Defect, ...]:
-    """Those of the bank, then the user's own."""
+    """Return the built-in defects, followed by the user-defined ones."""
     return (*_shipped(), *(defect for defect, _ in _own.values()))
 
 
 def is_own(defect: Defect) -> bool:
-    """Whether a user has brought it."""
+    """Return whether a defect is user-defined."""
     return defect.id in _own
 
 
 def put_defect(defect: Defect, place: str) -> None:
-    """Add one of a user. Raises ``ValueError`` for one that could not be named or put back."""
+    """Register a user-defined defect.
+
+    Raises ``ValueError`` if its id or name is invalid or taken, or if it cannot be injected.
+    """
     if not re.fullmatch(r"[\w.-]+", defect.id):
         raise ValueError(f"id {defect.id!r}: expected letters and digits, like 'X1'")
     others = (*_shipped(), *(d for d, at in _own.values() if (d.id, at) != (defect.id, place)))
@@ -61,7 +64,7 @@ def put_defect(defect: Defect, place: str) -> None:
 
 @cache
 def _shipped() -> tuple[Defect, ...]:
-    """Every defect of the bank, in the order of layer letter and number (R1, R2, ... R10)."""
+    """Return all built-in defects, sorted by letter and number (R1, R2, ... R10)."""
     found = []
     for module in pkgutil.walk_packages(room.__path__, f"{room.__name__}."):
         if not module.ispkg and module.name.rpartition(".")[2] not in _NOT_DEFECTS:
@@ -70,9 +73,9 @@ def _shipped() -> tuple[Defect, ...]:
 
 
 def defect_named(name: str) -> Defect:
-    """The defect with this id (``R1``) or name (``commit-previous-term``), in any case.
+    """Return the defect with this id (``R1``) or name (``commit-previous-term``), ignoring case.
 
-    Raises ``BadInput`` with the nearest names when there is none.
+    Raises ``BadInput`` with the nearest names if there is none.
     """
     known: dict[str, Defect] = {}
     for defect in all_defects():
@@ -88,35 +91,37 @@ def defect_named(name: str) -> Defect:
 
 
 def shows_in(defect: Defect, layer: Layer[Any]) -> bool:
-    """Whether the layer has the part of the system that the defect is in."""
+    """Return whether a model includes the component that the defect is in."""
     return defect.layer in {layer.name, *(component.name for component in layer.components)}
 
 
 def _model_modules() -> list[ModuleType]:
-    """Ours, and those of the packages in which a user's defects replace something."""
-    theirs = {r.module.partition(".")[0] for d, _ in _own.values() for r in d.replaces}
-    rooms = ("wavetank.model.", *(f"{package}." for package in theirs - {"wavetank"}))
-    return _modules_in(rooms)
+    """Return the model's modules, and those of packages in which user defects replace functions."""
+    user_packages = {r.module.partition(".")[0] for d, _ in _own.values() for r in d.replaces}
+    prefixes = ("wavetank.model.", *(f"{package}." for package in user_packages - {"wavetank"}))
+    return _modules_in(prefixes)
 
 
-def _modules_in(rooms: tuple[str, ...]) -> list[ModuleType]:
-    return [m for name, m in sys.modules.copy().items() if m and f"{name}.".startswith(rooms)]
+def _modules_in(prefixes: tuple[str, ...]) -> list[ModuleType]:
+    return [m for name, m in sys.modules.copy().items() if m and f"{name}.".startswith(prefixes)]
 
 
 def _clear_caches() -> None:
     for module in _modules_in(("wavetank.model.", "wavetank.invariants.", "wavetank.drivers.")):
-        there = vars(module)
-        for name in _caches_in(module, len(there)):
-            clear = getattr(there.get(name), "cache_clear", None)
+        namespace = vars(module)
+        for name in _caches_in(module, len(namespace)):
+            clear = getattr(namespace.get(name), "cache_clear", None)
             if clear is not None:
                 clear()
 
 
 @cache
 def _caches_in(module: ModuleType, _size: int) -> tuple[str, ...]:
-    """The names of what keeps answers, while the module has so many."""
-    things = vars(module).items()
-    return tuple(n for n, it in things if not isinstance(it, type) and hasattr(it, "cache_clear"))
+    """Return the names of a module's cached functions. ``_size`` invalidates this as it grows."""
+    items = vars(module).items()
+    return tuple(
+        n for n, value in items if not isinstance(value, type) and hasattr(value, "cache_clear")
+    )
 
 
 def _original(replacement: Replacement) -> Any:
@@ -131,7 +136,7 @@ def _original(replacement: Replacement) -> Any:
 
 
 def _restore_latecomers(pairs: Iterable[tuple[Any, Any]], early: set[ModuleType]) -> None:
-    """Modules that were first imported within the block have taken the wrong versions for good."""
+    """Restore the original functions in modules that were first imported during the injection."""
     originals = {id(by): original for original, by in pairs}
     for module in set(_model_modules()) - early:
         for name, value in list(vars(module).items()):
@@ -141,19 +146,19 @@ def _restore_latecomers(pairs: Iterable[tuple[Any, Any]], early: set[ModuleType]
 
 @contextmanager
 def put_back(defect: Defect | None) -> Iterator[None]:
-    """Within the block the model has the defect (None: the clean model); after it, not any more.
+    """Inject ``defect`` into the model for the duration of the block. None injects nothing.
 
-    Raises ``LookupError`` when the model no longer has a function that the defect replaces.
+    Raises ``LookupError`` if the model lacks a function that the defect replaces.
     """
     swapped: list[tuple[ModuleType, str, Any]] = []
     pairs: list[tuple[Any, Any]] = []
-    early: set[ModuleType] = set()
+    already_imported: set[ModuleType] = set()
     if defect is not None:
         pairs = [(_original(r), r.by) for r in defect.replaces]
-        early = set(_model_modules())
-        _clear_caches()  # first: of what is replaced it could not be seen that it has one
+        already_imported = set(_model_modules())
+        _clear_caches()  # first, because a replaced function's cache can no longer be found
         wanted = {id(original) for original, _ in pairs}
-        for module in early:
+        for module in already_imported:
             if wanted.isdisjoint(map(id, vars(module).values())):
                 continue
             for name, value in list(vars(module).items()):
@@ -168,5 +173,5 @@ def put_back(defect: Defect | None) -> Iterator[None]:
         for module, name, original in swapped:
             setattr(module, name, original)
         if swapped:
-            _restore_latecomers(pairs, early)
+            _restore_latecomers(pairs, already_imported)
             _clear_caches()

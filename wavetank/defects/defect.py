@@ -1,7 +1,7 @@
-"""A real bug, as data: what it replaces in the model, where it is from, what it must break.
+"""Defect definition: a real bug as data, with its source, replacements and expected violations.
 
-The model has no switches. A defect names small pure functions of the model and brings its own
-wrong versions of them; ``wavetank.defects.bank.put_back`` swaps them in and out.
+The model has no bug switches. A defect names small pure functions of the model and supplies faulty
+versions of them; ``wavetank.defects.bank.put_back`` swaps them in and out.
 """
 
 from __future__ import annotations
@@ -14,7 +14,9 @@ from attrs import frozen
 
 @frozen
 class Replacement:
-    """``function`` of ``module`` (both by name) is replaced by ``by``, which has its signature."""
+    """Replaces ``function`` in ``module``, both given by name, with ``by`` of the same
+    signature.
+    """
 
     module: str
     function: str
@@ -23,15 +25,20 @@ class Replacement:
 
 @frozen(kw_only=True)
 class Defect:
-    """A historical bug, or a variant of one, that can be put back into the model.
+    """A historical bug, or a variation of one, that can be injected into the model.
 
-    ``id``: its entry in the catalogue (``R1``); ``name``: a name that can be said aloud;
-    ``title``: what goes wrong, one sentence; ``source``: paper section or issue.
-    ``layer``: the smallest layer that shows it; ``config``: the configuration to hunt in, or None
-    for the layer's default. ``breaks``: the invariants that it may break, the telling one first.
-    ``breaks_of_kubernetes``: the invariants of Kubernetes that it may break in ``full``, where the
-    control plane stands on it. ``faults``: what it takes, in words. ``replaces``: the functions of
-    the model that change. ``variant_of_full``: in which variant of ``full`` it is hunted there.
+    - ``id``: its id in the catalogue (``R1``).
+    - ``name``: a readable name.
+    - ``title``: one sentence that says what goes wrong.
+    - ``source``: the paper section or issue.
+    - ``layer``: the smallest model that exhibits it.
+    - ``breaks``: the invariants that it may violate, the most informative first.
+    - ``breaks_of_kubernetes``: the Kubernetes invariants that it may violate in ``full``, where the
+      control plane runs on the faulty component.
+    - ``replaces``: the model functions that it replaces.
+    - ``faults``: a description of the faults that trigger it.
+    - ``config``: the configuration to hunt in, or None for the model's default.
+    - ``variant_of_full``: the variant in which it is hunted in ``full``.
     """
 
     id: str
@@ -49,10 +56,10 @@ class Defect:
 
 @frozen(kw_only=True)
 class Anomaly(Defect):
-    """True of real Kubernetes or etcd today: the clean model shows it too.
+    """Behaviour of real Kubernetes or etcd today, which the unmodified model also exhibits.
 
-    ``breaks`` names invariants that are known to be false; ``holds`` the weaker ones that must
-    hold beside them. Nothing is replaced.
+    ``breaks`` names the invariants that are known not to hold, and ``holds`` the weaker ones that
+    must still hold. No function is replaced.
     """
 
     holds: tuple[str, ...] = ()

@@ -1,1 +1,1 @@
-"""Bugs of etcd."""
+"""Bugs and anomalies of etcd."""

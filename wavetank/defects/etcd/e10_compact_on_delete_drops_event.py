@@ -1,4 +1,4 @@
-"""E10: a compaction at the revision of a delete forgets the delete."""
+"""E10: compaction at the revision of a delete drops the delete event."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.cluster import EtcdConfig
@@ -7,7 +7,7 @@ from wavetank.model.etcd.mvcc import Event
 
 
 def is_kept(event: Event, compact_revision: int) -> bool:
-    """The key is gone, so its tombstone goes too."""
+    """Bug: drop a tombstone at the compaction revision, because its key is gone."""
     if event.revision == compact_revision:
         return event.kind == "put"
     return event.revision > compact_revision

@@ -1,4 +1,4 @@
-"""E12: only the server that answers a transaction looks at its ranges."""
+"""E12: only the server that received a transaction evaluates its range requests."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.call import Call
@@ -8,7 +8,7 @@ from wavetank.variants.etcd import VARIANTS
 
 
 def of_another(call: Call) -> Call:
-    """Nobody here waits for what it reads, so its ranges at other revisions are spared."""
+    """Bug: skip a transaction's ranges at other revisions, since no local client awaits them."""
     txn = call.request
     if not isinstance(txn, Txn):
         return call

@@ -1,4 +1,4 @@
-"""E13: a watch that begins at the compacted revision misses the deletes of that revision."""
+"""E13: a watch that starts at the compacted revision misses the deletes of that revision."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.cluster import EtcdConfig
@@ -8,7 +8,7 @@ from wavetank.model.etcd.watch import Watch, concerns
 
 
 def events_for(watch: Watch, store: Store) -> tuple[Event, ...]:
-    """Of the compacted revision itself only what is still there."""
+    """Bug: return only the put events of the compacted revision itself."""
     return tuple(
         event
         for event in store.events_after(watch.sent)

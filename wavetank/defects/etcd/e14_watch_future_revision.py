@@ -1,10 +1,10 @@
-"""E14: a watch from a future revision gets older events, on a member that lags."""
+"""E14: a watch from a future revision receives older events on a lagging member."""
 
 from wavetank.defects.defect import Defect, Replacement
 
 
 def start_position(after: int, revision: int) -> int:
-    """No later than where the server is: from there on, everything is new to it."""
+    """Bug: start no later than the server's current revision, and send everything after it."""
     return min(after, revision)
 
 

@@ -1,4 +1,4 @@
-"""E15: a leader that was deposed goes on expiring leases."""
+"""E15: a deposed leader keeps expiring leases."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.raft.node import Node, Role
@@ -6,7 +6,7 @@ from wavetank.variants.etcd import VARIANTS
 
 
 def is_primary(node: Node, was_primary: bool) -> bool:
-    """The loop that would tell the lessor of another leader is stuck."""
+    """Bug: stay primary after losing leadership, as if the loop that demotes the lessor hung."""
     if node.role is Role.LEADER:
         return node.log.term_at(node.applied) == node.term
     return was_primary

@@ -1,4 +1,4 @@
-"""E16: a new leader gives every lease its whole time again. True of etcd without checkpoints."""
+"""E16: a new leader resets every lease to its full TTL. True of etcd without checkpoints."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.variants.etcd import VARIANTS

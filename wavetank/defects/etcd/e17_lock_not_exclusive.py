@@ -1,4 +1,4 @@
-"""E17: two clients think that they have the lock. True of etcd; a fenced write is safe."""
+"""E17: two clients believe that they hold the lock. True of etcd; fenced writes are safe."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.variants.etcd import VARIANTS

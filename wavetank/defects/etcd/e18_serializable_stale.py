@@ -1,4 +1,4 @@
-"""E18: a serializable read may be stale. That is documented, and true of etcd today."""
+"""E18: a serializable read may be stale. This is documented behaviour of etcd."""
 
 from wavetank.defects.defect import Anomaly
 

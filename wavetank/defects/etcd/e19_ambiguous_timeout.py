@@ -1,6 +1,6 @@
-"""E19: a write that timed out may take effect all the same; a client that repeats it does it twice.
+"""E19: a write that timed out may still take effect, so a client's retry applies it twice.
 
-That is documented, and true of etcd today. A write that compares the mod_revision is safe.
+This is documented behaviour of etcd. A write that compares mod_revision is safe.
 """
 
 from wavetank.defects.defect import Anomaly

@@ -1,10 +1,10 @@
-"""E1: the backend commits the index of an entry before what that entry writes."""
+"""E1: the backend commits an entry's consistent index before the entry's writes."""
 
 from wavetank.defects.defect import Defect, Replacement
 
 
 def committed_index(applied: int, being_applied: int) -> int:
-    """The index is set when the apply loop takes the entry up; a commit may come before its end."""
+    """Bug: advance the index when an apply starts, so a commit can precede the apply's end."""
     return being_applied
 
 

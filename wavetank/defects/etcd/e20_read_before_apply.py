@@ -1,4 +1,4 @@
-"""E20: a linearizable read is answered once its index is confirmed, before that is applied."""
+"""E20: a linearizable read is served once its read index is confirmed, before it is applied."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.server import Server
@@ -6,7 +6,7 @@ from wavetank.variants.etcd import VARIANTS
 
 
 def is_read_ready(server: Server, index: int) -> bool:
-    """As soon as Raft has confirmed it."""
+    """Bug: serve a read as soon as Raft has confirmed its index."""
     return True
 
 

@@ -4,7 +4,7 @@ from wavetank.defects.defect import Defect, Replacement
 
 
 def sub_revision(main: int, position: int) -> int:
-    """One revision a write."""
+    """Bug: give each write its own revision."""
     return main + position
 
 

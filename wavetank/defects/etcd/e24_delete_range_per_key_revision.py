@@ -1,10 +1,10 @@
-"""E24: a range delete removes every key at a revision of its own."""
+"""E24: a range delete removes each key at a separate revision."""
 
 from wavetank.defects.defect import Defect, Replacement
 
 
 def sub_revision_of_range(main: int, position: int) -> int:
-    """One revision a key."""
+    """Bug: give each deleted key its own revision."""
     return main + position
 
 

@@ -1,4 +1,4 @@
-"""E25: a key that was deleted and written again goes on counting."""
+"""E25: a key that is deleted and recreated keeps its create_revision and version."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.mvcc import Event
@@ -10,7 +10,7 @@ from wavetank.model.frozen_map import FrozenMap
 def predecessor(
     history: FrozenList[Event], keys: FrozenMap[str, KeyValue], key: str
 ) -> KeyValue | None:
-    """The key as it was last, deleted or not."""
+    """Bug: return the key's last value, even if the key was deleted."""
     found: KeyValue | None = keys.get(key)
     if found is not None:
         return found

@@ -1,4 +1,4 @@
-"""E26: after a snapshot no lease knows its keys."""
+"""E26: after a snapshot is restored, keys are not reattached to their leases."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.config import ServerConfig
@@ -10,7 +10,7 @@ from wavetank.variants.etcd import VARIANTS
 
 
 def attached(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
-    """As they are in the database, which has no way from a lease to its keys."""
+    """Bug: return the leases as stored in the database, where they do not list their keys."""
     return FrozenMap({number: evolve(lease, keys=()) for number, lease in leases.items()})
 
 

@@ -1,4 +1,4 @@
-"""E29: a snapshot arrives before the one before it is opened."""
+"""E29: a second snapshot arrives before the first is opened, and the first one is deleted."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.evolve import evolve
@@ -7,7 +7,7 @@ from wavetank.variants.etcd import VARIANTS
 
 
 def kept_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
-    """Files that are older than the newest are taken for orphans."""
+    """Bug: treat snapshot files older than the newest as orphans, and delete them."""
     return tuple(evolve(each, data=None) for each in received)
 
 

@@ -1,4 +1,4 @@
-"""E2: a group of one answers a write before its log is on disk."""
+"""E2: a single-member cluster acknowledges a write before its log is synced to disk."""
 
 from attrs import evolve
 
@@ -10,7 +10,7 @@ from wavetank.model.raft.ready import OF_A_LEADER
 
 
 def waits_for_sync(message: Message) -> bool:
-    """A leader acknowledges its own entries to itself at once."""
+    """Bug: let a leader acknowledge its own entries to itself without waiting for the sync."""
     own = message.type is MessageType.APP_RESP and message.source == message.target
     return message.type not in OF_A_LEADER and not own
 

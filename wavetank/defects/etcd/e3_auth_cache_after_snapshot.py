@@ -1,4 +1,4 @@
-"""E3: after a snapshot a server goes on with the permissions that it had in memory."""
+"""E3: after restoring a snapshot, a server keeps its old cached permissions."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.mvcc import Store
@@ -7,7 +7,7 @@ from wavetank.variants.etcd import VARIANTS
 
 
 def recovered_store(own: Store, received: Store) -> Store:
-    """All is read anew but who may do what."""
+    """Bug: reload everything from the snapshot except the auth state."""
     return evolve(received, auth=own.auth)
 
 

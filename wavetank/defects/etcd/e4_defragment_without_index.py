@@ -1,4 +1,4 @@
-"""E4: a defragmentation commits the open batch without the consistent index."""
+"""E4: defragmentation commits the pending batch without the consistent index."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.sorts import Index
@@ -6,7 +6,7 @@ from wavetank.variants.etcd import VARIANTS
 
 
 def defragmented_index(applied: Index, on_disk: Index) -> Index:
-    """The hook that writes it is not run."""
+    """Bug: skip the hook that writes the consistent index."""
     return on_disk
 
 

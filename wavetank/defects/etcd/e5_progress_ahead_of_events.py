@@ -1,11 +1,11 @@
-"""E5: a progress notification overtakes events of lower revision on its stream."""
+"""E5: a progress notification overtakes events with lower revisions on its stream."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.watch import Progress, Watch
 
 
 def notify_progress(watch: Watch, applied_revision: int) -> Progress | None:
-    """At once, with whatever revision the server has applied."""
+    """Bug: notify immediately, with the server's applied revision."""
     return Progress(applied_revision)
 
 

@@ -1,4 +1,4 @@
-"""E6: after a snapshot a watch tells again what it has told."""
+"""E6: after a snapshot is restored, a watch resends events that it has already sent."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.mvcc import Store
@@ -8,7 +8,7 @@ from wavetank.variants.etcd import VARIANTS
 
 
 def recovered_watch(watch: Watch, store: Store) -> Watch:
-    """Nobody has moved its position while it was in step: it is where the history begins."""
+    """Bug: rewind to the start of the history, as a synced watch's position is never advanced."""
     return evolve(watch, sent=min(watch.sent, store.compact_revision))
 
 

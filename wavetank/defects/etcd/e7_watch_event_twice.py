@@ -1,4 +1,4 @@
-"""E7: a watch that catches up finds its last record twice."""
+"""E7: a watch that is catching up receives its last event twice."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.mvcc import Event, Store
@@ -6,7 +6,7 @@ from wavetank.model.etcd.watch import Watch, concerns
 
 
 def events_for(watch: Watch, store: Store) -> tuple[Event, ...]:
-    """Where it is more than one revision behind, it reads from the backend."""
+    """Bug: duplicate the last event for a watch that lags enough to read from the backend."""
     events = tuple(each for each in store.events_after(watch.sent) if concerns(watch, each))
     return events + events[-1:] if watch.sent + 1 < store.revision else events
 

@@ -1,11 +1,11 @@
-"""E8: a slow watch skips the events that found no room on its stream."""
+"""E8: a slow watch skips the events that did not fit into its stream."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.watch import Batch
 
 
 def position_after(sent: tuple[Batch, ...], left: tuple[Batch, ...], revision: int) -> int:
-    """As if everything had been sent."""
+    """Bug: advance the position as if all events had been sent."""
     return revision
 
 

@@ -1,4 +1,4 @@
-"""E9: a crash in the middle of a compaction takes the revision back."""
+"""E9: a crash during compaction makes the revision go backwards."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.etcd.backend import Backend
@@ -7,7 +7,7 @@ from wavetank.variants.etcd import VARIANTS
 
 
 def revision_at_start(backend: Backend) -> Revision:
-    """That of the newest record that is left, or of the last compaction that has finished."""
+    """Bug: use the revision of the newest remaining record or of the last finished compaction."""
     store, file = backend.store, backend.file
     if file.garbage or store.revision > store.compact_revision:
         return store.revision

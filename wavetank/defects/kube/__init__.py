@@ -1,1 +1,1 @@
-"""Bugs of Kubernetes."""
+"""Bugs and anomalies of Kubernetes."""

@@ -1,4 +1,4 @@
-"""A10: an operator writes a whole object back, and takes back what a user has just asked for."""
+"""A10: an operator updates a whole object unconditionally, and reverts a user's change."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.custom import CustomResource
@@ -10,14 +10,14 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def written_back(view: View, it: CustomResource) -> Update:
-    """The update without a resourceVersion, which the API server never refuses."""
+    """Bug: update without a resourceVersion, so the API server never reports a conflict."""
     return Update(it)
 
 
 def databases(
     *edits: CustomResource, faults: dict[str, int], servers: int = 1, others: tuple[str, ...] = ()
 ) -> KubeConfig:
-    """One database, its operator, and no controller beside the scheduler but ``others``."""
+    """Return a configuration with one database, its operator, and the controllers in ``others``."""
     return KubeConfig(
         nodes=(),
         objects=(database("db", 1, 1),),

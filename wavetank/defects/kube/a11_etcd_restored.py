@@ -1,7 +1,7 @@
-"""A11: etcd is restored from a snapshot, and a kubelet goes on running a pod that never was.
+"""A11: after etcd is restored from a snapshot, a kubelet keeps running a nonexistent pod.
 
-Revisions go back in the very step. What comes of it is hunted with ``--invariant
-machines_run_what_the_api_says``.
+Revisions go backwards in the restore step itself. To find the later consequences, hunt with
+``--invariant machines_run_what_the_api_says``.
 """
 
 from wavetank.defects.defect import Anomaly

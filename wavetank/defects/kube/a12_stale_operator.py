@@ -1,4 +1,4 @@
-"""A12: an operator starts again in the past, and deletes by name what its successor has by now."""
+"""A12: an operator restarts with a stale cache, and deletes a recreated resource's objects."""
 
 from typing import Any
 
@@ -10,7 +10,7 @@ from wavetank.model.client.view import View
 
 
 def deletion_of(view: View, obj: Any) -> Delete:
-    """The deletion of whatever bears the name by now."""
+    """Bug: delete by name, whichever object has that name by now."""
     return Delete(obj.kind, key_of(obj))
 
 

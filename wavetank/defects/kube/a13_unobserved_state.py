@@ -1,4 +1,4 @@
-"""A13: an operator waits to see a pod on its way out, and never does."""
+"""A13: an operator waits to observe a terminating pod, but misses that state."""
 
 from attrs import evolve
 
@@ -11,7 +11,7 @@ from wavetank.model.controllers.databases import database
 
 
 def may_go(pod: Pod | None) -> bool:
-    """When its pod is seen to end; what is gone by then was never seen to."""
+    """Bug: require the pod to be seen terminating, which a pod that is already gone never is."""
     return pod is not None and is_deleting(pod)
 
 

@@ -1,4 +1,4 @@
-"""A14: an operator dies between two writes, and takes the second for done when it is back."""
+"""A14: an operator crashes between two writes, and after restart assumes the second is done."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.defects.kube.a10_unconditional_update import databases
@@ -8,7 +8,7 @@ from wavetank.model.controllers.databases import database
 
 
 def is_too_small(it: CustomResource, claim: PersistentVolumeClaim) -> bool:
-    """By what the operator has noted on the database, before it wrote the claims."""
+    """Bug: trust the database's status, which the operator writes before it resizes the claims."""
     return bool(it.status.get("gigabytes") != it.spec["gigabytes"])
 
 

@@ -1,7 +1,7 @@
-"""A16: the watch is open and the API server up to date, and yet a controller knows the past.
+"""A16: a controller acts on stale data although its watch and the API server are current.
 
-client-go changes an informer's store when a delta leaves the queue, so a backlog there is a change
-that the informer has still to receive, while the clock goes on.
+client-go updates an informer's store when a delta leaves the queue. A backlog in that queue is
+therefore modelled as a change that the informer has not received yet, while time passes.
 """
 
 from wavetank.defects.defect import Anomaly

@@ -1,4 +1,4 @@
-"""A1: a kubelet starts again, lists from an API server that lags, and runs a pod of the past."""
+"""A1: a restarted kubelet lists from a lagging API server, and runs a stale pod."""
 
 from attrs import evolve
 

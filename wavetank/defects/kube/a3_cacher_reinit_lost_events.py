@@ -1,4 +1,4 @@
-"""A3: a watch outlives the cache that it was opened on, and goes on from another list."""
+"""A3: a watch outlives a reinitialized watch cache, and misses the events in between."""
 
 from attrs import evolve
 
@@ -10,12 +10,14 @@ from wavetank.model.cluster.config import KubeConfig
 
 
 def close_watches(cast: Cast, plane: ControlPlane, process: str) -> ControlPlane:
-    """None is closed: they were registered after all had been told to end."""
+    """Bug: close no watch, as if all had registered after the existing ones were terminated."""
     return plane
 
 
 def with_change(window: Window | None, since: int, change: Change, capacity: int) -> Window:
-    """The window with one more change; nobody asks from where a watch goes on."""
+    """Bug: append a change to the window without checking the position from which a watch
+    resumes.
+    """
     changes = () if window is None else window.changes
     return Window((*changes, change)[-capacity:])
 

@@ -1,4 +1,4 @@
-"""A4: a cache that lags is taken for fresh, and answers what only etcd can know."""
+"""A4: a lagging watch cache is considered fresh, and serves lists that must come from etcd."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.apiserver.options import EXACT, ListOptions
@@ -14,7 +14,7 @@ WITH_READER = KubeConfig(
 
 
 def is_for_the_cache(options: ListOptions) -> bool:
-    """Lists of now, too: a progress notification has said that the cache has everything."""
+    """Bug: serve consistent lists too, as if a progress notification had confirmed freshness."""
     return options.match != EXACT
 
 

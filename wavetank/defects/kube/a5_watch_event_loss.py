@@ -1,4 +1,4 @@
-"""A5: a slow watch of etcd goes on after a compaction as if it had missed nothing."""
+"""A5: a slow etcd watch continues after a compaction as if it had missed nothing."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.apiserver.watch_cache import WatchCache
@@ -7,7 +7,7 @@ from wavetank.model.etcd.mvcc import Store
 
 
 def has_missed_changes(cache: WatchCache, store: Store) -> bool:
-    """Never: the watch is not cancelled, and continues with what is left of the history."""
+    """Bug: never cancel the watch, so it continues with the remaining history."""
     return False
 
 

@@ -1,4 +1,4 @@
-"""A7: a pod was deleted and made again, and is taken for the one that had its name."""
+"""A7: the scheduler mistakes a recreated pod for the deleted pod of the same name."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.meta import ObjectMeta
@@ -9,7 +9,7 @@ from wavetank.model.scheduler.memory import Assumed
 
 
 def is_settled(assumed: Assumed, pod: Pod | None) -> bool:
-    """By its name alone: a pod of that name without a node is the one that waits to be bound."""
+    """Bug: match by name only, so any unbound pod of that name counts as the assumed pod."""
     return pod is None or bool(pod.spec.node_name)
 
 

@@ -1,4 +1,4 @@
-"""A9: a controller deletes by name from an old cache, and hits the pod's healthy successor."""
+"""A9: a controller with a stale cache deletes by name, and hits a healthy replacement pod."""
 
 from attrs import evolve
 

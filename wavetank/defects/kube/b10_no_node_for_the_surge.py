@@ -1,4 +1,4 @@
-"""B10: one pod a node, and a rollout that wants one more first."""
+"""B10: a rollout deadlocks, because pod anti-affinity leaves no node for the surge pod."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.affinity import Affinity

@@ -1,4 +1,4 @@
-"""B12: a manifest says a number of replicas, and so does an autoscaler."""
+"""B12: a manifest and a HorizontalPodAutoscaler both set the number of replicas."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.cluster.config import web_deployment

@@ -1,4 +1,4 @@
-"""B13: victims are ranked once, so all of them are of the fullest node."""
+"""B13: a scale-down ranks pods only once, so all deleted pods come from the fullest node."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.cluster.config import web_deployment

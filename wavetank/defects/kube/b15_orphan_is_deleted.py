@@ -1,4 +1,4 @@
-"""B15: a ReplicaSet deletes a pod that is no longer its own."""
+"""B15: a ReplicaSet deletes a pod that it no longer owns."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.controllers.replica_set import new_pod
@@ -7,7 +7,7 @@ from wavetank.variants.building_blocks import quiet, web_replica_set, with_metad
 
 _SET = with_metadata(web_replica_set(0), uid=Uid("uid-0001"))
 _SURPLUS = with_metadata(new_pod(_SET), name="web-1")
-"""It has just been scaled down, and its controller has not looked yet."""
+"""A surplus pod: its ReplicaSet was just scaled down and has not been reconciled yet."""
 
 DEFECT = Anomaly(
     id="B15",

@@ -1,16 +1,16 @@
-"""B1: the ReplicaSet controller forgets what it has just asked for."""
+"""B1: the ReplicaSet controller ignores its expectations, and creates surplus pods."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.controllers.expectations import Expectations
 
 
 def may_sync_pods(expected: Expectations | None, now: int) -> bool:
-    """Always, however far behind the cache is."""
+    """Bug: always sync, however stale the cache is."""
     return True
 
 
 def not_shown(*what: object) -> str:
-    """Nothing is waited for, as before Kubernetes 1.36: else that would hide it."""
+    """Never wait for the cache, as before Kubernetes 1.36. Waiting would mask the bug."""
     return ""
 
 

@@ -1,7 +1,7 @@
-"""B2: expectations are given up after five minutes, however far behind the cache still is.
+"""B2: ReplicaSet expectations expire after five minutes, even if the cache is still stale.
 
-True of releases before Kubernetes 1.36, and of later ones whose feature gate
-``StaleControllerConsistencyReplicaSet`` is off.
+True of releases before Kubernetes 1.36, and of later ones with the feature gate
+``StaleControllerConsistencyReplicaSet`` disabled.
 """
 
 from wavetank.defects.defect import Anomaly

@@ -1,4 +1,4 @@
-"""B4: an owner that is gone takes in orphans, which the garbage collector then deletes."""
+"""B4: a deleted owner adopts orphans, which the garbage collector then deletes."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.meta import KubeObject, ObjectMeta
@@ -13,7 +13,7 @@ from wavetank.model.program import Program
 
 
 def is_still_there(owner: KubeObject) -> Program[Ask, Response, Response | None]:
-    """It is in the cache."""
+    """Bug: trust the cache that the owner still exists."""
     yield from ()
     return None
 

@@ -1,11 +1,11 @@
-"""B5: two templates have one hash, and the rollout waits for ever for the ReplicaSet it has."""
+"""B5: two pod templates have the same hash, so a rollout waits forever for its ReplicaSet."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 
 
 def is_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
-    """What bears our name is ours."""
+    """Bug: assume that a ReplicaSet with the expected name is the right one."""
     return False
 
 

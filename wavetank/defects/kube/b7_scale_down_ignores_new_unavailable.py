@@ -1,11 +1,11 @@
-"""B7: a rollout scales old pods down as if all new ones were available."""
+"""B7: a rollout scales down old pods as if all new pods were available."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.controllers.scaling import Strategy
 
 
 def max_scaled_down(strategy: Strategy, total: int, new_unavailable: int) -> int:
-    """All that is above the least available, new pods included."""
+    """Bug: count every pod above the minimum availability, including unavailable new ones."""
     return total - strategy.least_available
 
 

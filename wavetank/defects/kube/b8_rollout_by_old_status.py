@@ -1,4 +1,4 @@
-"""B8: a rollout counts on a pod that has failed since it was counted."""
+"""B8: a rollout relies on a stale ReplicaSet status that counts a failed pod as available."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.cluster.config import web_deployment

@@ -1,4 +1,4 @@
-"""B9: pods that are stopping count for nothing, and still take room."""
+"""B9: terminating pods do not count towards maxSurge, but still use capacity."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.codec import decode

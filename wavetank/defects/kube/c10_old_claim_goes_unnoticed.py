@@ -1,4 +1,4 @@
-"""C10: a StatefulSet is scaled down and up again, and waits for a claim that is gone."""
+"""C10: a StatefulSet that is scaled down and up again waits for a claim that is already gone."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.meta import ObjectMeta

@@ -1,4 +1,4 @@
-"""C1: a StatefulSet whose pods never become ready waits for them, although it was mended."""
+"""C1: a StatefulSet keeps waiting for a pod that is never ready, even after a template fix."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.meta import ObjectMeta

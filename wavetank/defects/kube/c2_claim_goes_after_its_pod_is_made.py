@@ -1,4 +1,4 @@
-"""C2: a StatefulSet's pod is made while its old claim is on its way out, and stays without one."""
+"""C2: a StatefulSet pod is created while its old claim is being deleted, and gets no claim."""
 
 from typing import Any
 
@@ -16,20 +16,20 @@ from wavetank.model.program import Program
 
 
 def is_stale(view: View, owner: StatefulSet, ordinal: int) -> bool:
-    """Nobody looked at whose a claim is that is there."""
+    """Bug: never check who owns an existing claim."""
     return False
 
 
 def make_claims(view: View, owner: StatefulSet, ordinal: int) -> Program[Ask, Any, Response | None]:
-    """Claims were made with their pod, and never again once it was there."""
+    """Bug: create claims only together with their pod, and never once the pod exists."""
     namespace, name = owner.metadata.namespace, owner.metadata.name
     if view.get(Pod, f"{namespace}/{name}-{ordinal}") is not None:
         return None
     for claim in claims_of(owner, ordinal):
         if view.get(PersistentVolumeClaim, key_of(claim)) is None:
-            answer: Response = yield Create(claim)
-            if not answer.ok and answer.reason != "AlreadyExists":
-                return answer
+            response: Response = yield Create(claim)
+            if not response.ok and response.reason != "AlreadyExists":
+                return response
     return None
 
 

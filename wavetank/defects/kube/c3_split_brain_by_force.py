@@ -1,4 +1,4 @@
-"""C3: a pod of a node that is cut off is deleted by force, and runs twice."""
+"""C3: a StatefulSet pod on a partitioned node is force-deleted, and then runs twice."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.meta import ObjectMeta

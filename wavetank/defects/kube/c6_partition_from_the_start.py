@@ -1,4 +1,4 @@
-"""C6: where ordinals do not begin at 0, a partition counts from where they begin."""
+"""C6: with a nonzero start ordinal, a StatefulSet's partition counts from that ordinal."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.meta import ObjectMeta

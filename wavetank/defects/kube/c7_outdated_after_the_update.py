@@ -1,4 +1,4 @@
-"""C7: a pod that is deleted during an update comes back of the old version, and stays so."""
+"""C7: a StatefulSet pod deleted during an update is recreated at the old revision for good."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.meta import ObjectMeta
@@ -12,12 +12,12 @@ _WEB = web_deployment().spec
 
 
 def outdated(sync: controller.Sync) -> list[Pod]:
-    """None, once the update counts as done: all pods that there were had the new version."""
+    """Bug: report no outdated pods once the update is complete, as all existing pods were new."""
     return [] if sync.current is sync.versions.wanted else _RIGHT(sync)
 
 
 def is_complete(status: StatefulSetStatus, replicas: int) -> bool:
-    """Pods that are missing do not count."""
+    """Bug: ignore missing pods when deciding whether the update is complete."""
     return status.updated_replicas == status.replicas == status.ready_replicas
 
 

@@ -1,4 +1,4 @@
-"""C9: a StatefulSet takes in a pod that lacks one of its volumes, and cannot mend it."""
+"""C9: a StatefulSet adopts a pod that lacks one of its volumes, and cannot fix the pod."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.meta import ObjectMeta

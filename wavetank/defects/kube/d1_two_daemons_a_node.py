@@ -1,4 +1,4 @@
-"""D1: who has just started does not see the pod that was made before, and makes another."""
+"""D1: a restarted DaemonSet controller does not see an existing pod, and creates another."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec

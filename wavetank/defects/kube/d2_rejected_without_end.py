@@ -1,4 +1,4 @@
-"""D2: a node refuses a DaemonSet's pod, and gets the next one at once, without end."""
+"""D2: a kubelet rejects a DaemonSet pod, which is recreated immediately, in an endless loop."""
 
 from typing import Any
 
@@ -17,7 +17,7 @@ from wavetank.model.program import Program
 def without_hot_loop(
     owner: DaemonSet, plan: Plan, now: int
 ) -> Program[Ask, Any, tuple[Plan, int | None]]:
-    """The plan as it is: whatever has failed goes now."""
+    """Bug: delete failed pods immediately, without backoff."""
     yield from ()
     return plan, None
 

@@ -1,4 +1,4 @@
-"""F11: a pod drives out another, whose successor drives out a third."""
+"""F11: preemption cascades: the replacement of a preempted pod preempts a third pod."""
 
 from collections.abc import Mapping
 
@@ -26,12 +26,14 @@ def crowded(
     *arrive: Deployment,
     faults: FrozenMap[str, int] = NOTHING_FAILS,
 ) -> KubeConfig:
-    """Nodes with so much cpu each, on which ``objects`` run; others ``arrive`` later."""
+    """Return a cluster with ``cpu`` millicores per node that runs ``objects``; others ``arrive``
+    later.
+    """
     nodes = []
     for name, amount in cpu.items():
         node = example_node(name, f"zone-{name}")
-        room = FrozenMap({"cpu": amount, "memory": 4 * GIB, "pods": 10})
-        nodes.append(evolve(node, status=evolve(node.status, allocatable=room)))
+        allocatable = FrozenMap({"cpu": amount, "memory": 4 * GIB, "pods": 10})
+        nodes.append(evolve(node, status=evolve(node.status, allocatable=allocatable)))
     return KubeConfig(
         nodes=tuple(nodes),
         objects=objects,
@@ -46,7 +48,7 @@ def crowded(
 
 
 def _only_on(node: str, deployment: Deployment) -> Deployment:
-    """The Deployment whose pods run on this node and no other."""
+    """Return the Deployment with its pods pinned to one node."""
     template = deployment.spec.template
     where = FrozenMap({"kubernetes.io/hostname": node})
     template = evolve(template, spec=evolve(template.spec, node_selector=where))

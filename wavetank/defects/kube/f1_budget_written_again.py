@@ -1,4 +1,4 @@
-"""F1: the disruption controller meets a conflict, and writes what it has counted before."""
+"""F1: after a conflict, the disruption controller retries its write with a stale count."""
 
 from attrs import evolve
 
@@ -20,14 +20,16 @@ from wavetank.model.program import Program
 def write(
     view: View, pdb: PodDisruptionBudget, status: PodDisruptionBudgetStatus
 ) -> Program[Ask, Response, Response]:
-    """After a conflict the budget is read anew, and the old count written over it."""
-    answer: Response = yield view.update_status(evolve(pdb, status=status))
-    if answer.code != 409:
-        return answer
-    now: Response = yield Get(pdb.kind, key_of(pdb))
-    if not now.ok:
-        return now
-    return (yield UpdateStatus(evolve(now.obj, status=status), now.resource_version))
+    """Bug: after a conflict, reread the PodDisruptionBudget and overwrite it with the old
+    status.
+    """
+    response: Response = yield view.update_status(evolve(pdb, status=status))
+    if response.code != 409:
+        return response
+    latest: Response = yield Get(pdb.kind, key_of(pdb))
+    if not latest.ok:
+        return latest
+    return (yield UpdateStatus(evolve(latest.obj, status=status), latest.resource_version))
 
 
 _WEB = web_deployment().spec

@@ -1,4 +1,4 @@
-"""F2: an eviction is two writes, and a budget waits two minutes for the second."""
+"""F2: an eviction is two writes, and a PodDisruptionBudget awaits the second for two minutes."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.variants.building_blocks import quiet, web_budget, web_replica_set

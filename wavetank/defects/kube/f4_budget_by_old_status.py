@@ -1,4 +1,4 @@
-"""F4: an eviction asks what a budget has counted, not what there is."""
+"""F4: an eviction checks the PodDisruptionBudget's status, which may be stale."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.variants.building_blocks import quiet, web_budget, web_replica_set

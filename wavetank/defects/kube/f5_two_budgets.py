@@ -1,4 +1,4 @@
-"""F5: two budgets guard one pod, and no drain of its node ever comes to an end."""
+"""F5: two PodDisruptionBudgets select the same pod, so a drain of its node never finishes."""
 
 from attrs import evolve
 

@@ -1,4 +1,4 @@
-"""F7: a pod makes room for itself, and takes more of a budget's pods than can be spared."""
+"""F7: preemption removes more pods than a PodDisruptionBudget allows."""
 
 from attrs import evolve
 

@@ -1,4 +1,4 @@
-"""F8: room is made for a pod, and a less important one is put there before anybody knows."""
+"""F8: after a preemption, a lower-priority pod is bound before the nomination is visible."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.defects.kube.f11_cascade import HIGH, MID, crowded
@@ -9,7 +9,7 @@ from wavetank.variants.kube import important
 
 
 def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
-    """Nothing is kept before the pod's status tells it and the cache shows that."""
+    """Bug: reserve nothing until the nomination is in the pod's status and in the cache."""
     return memory
 
 

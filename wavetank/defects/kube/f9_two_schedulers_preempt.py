@@ -1,4 +1,4 @@
-"""F9: room that one scheduler has made is kept from its own pods only."""
+"""F9: capacity that one scheduler frees by preemption is not reserved against another."""
 
 from attrs import evolve
 

@@ -1,7 +1,7 @@
-"""G10: a replacement is placed while its zone is being drained, and nobody moves it back.
+"""G10: a replacement pod is scheduled while its zone is drained, and is never moved back.
 
-The constraint is a soft one here. With a hard one the report's race needs a scheduler that sees the
-replacement before the eviction, which one watch of pods never shows.
+The spread constraint is soft here. With a hard constraint, the reported race needs a scheduler that
+sees the replacement before the eviction, which cannot happen with a single pod watch.
 """
 
 from attrs import evolve

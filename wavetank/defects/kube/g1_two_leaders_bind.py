@@ -1,4 +1,4 @@
-"""G1: the old leader's binding and the new one's know nothing of each other."""
+"""G1: the old and the new scheduler leader bind pods without seeing each other's bindings."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.frozen_map import FrozenMap

@@ -1,4 +1,4 @@
-"""G3: an assumed pod is forgotten before the scheduler sees it bound, and its room given away."""
+"""G3: an assumed pod expires before its binding is observed, and its capacity is reused."""
 
 from attrs import evolve
 
@@ -11,7 +11,7 @@ TTL_SECONDS = 30
 
 
 def assumed_pod_expired(bound_at: int, now: int) -> bool:
-    """After 30 seconds, as up to release 1.22."""
+    """Bug: expire an assumed pod after 30 seconds, as up to Kubernetes 1.22."""
     return now - bound_at > TTL_SECONDS
 
 

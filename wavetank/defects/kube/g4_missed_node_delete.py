@@ -1,4 +1,4 @@
-"""G4: the end of a node never reaches the scheduler's cache, and pods are sent there."""
+"""G4: a node deletion never reaches the scheduler's cache, so pods are still bound to it."""
 
 from attrs import evolve
 
@@ -15,7 +15,7 @@ from wavetank.variants.scheduler import (
 
 
 def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:
-    """The scheduler's watch goes on past the deletion of a node."""
+    """Bug: advance the scheduler's watch past a node deletion without applying it."""
     name, change = controller.name, plane.next_change(controller.name, stream)
     if (name, stream) != ("scheduler", "Node") or change is None or not change.deleted:
         return rightly(plane, controller, stream)

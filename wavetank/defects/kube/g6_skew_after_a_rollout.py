@@ -1,4 +1,4 @@
-"""G6: old pods count when new ones are spread, and then they go."""
+"""G6: a rollout ends with skew, because old pods count when the new ones are spread."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.variants.scheduler import (

@@ -1,4 +1,4 @@
-"""G7: the zone that is next has no node that is next."""
+"""G7: zone and hostname spread constraints conflict, so no node satisfies both."""
 
 from attrs import evolve
 

@@ -1,4 +1,4 @@
-"""G8: the descheduler counts on a node that the scheduler does not take."""
+"""G8: the descheduler keeps evicting a pod in favour of a node that the scheduler rejects."""
 
 from attrs import evolve
 

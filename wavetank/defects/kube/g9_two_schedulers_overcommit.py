@@ -1,4 +1,4 @@
-"""G9: nobody validates a binding; the kubelet turns away what is too much."""
+"""G9: bindings are not validated, so two schedulers overcommit and the kubelet rejects a pod."""
 
 from attrs import evolve
 

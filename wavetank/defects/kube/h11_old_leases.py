@@ -1,4 +1,4 @@
-"""H11: who does not hear of Leases takes healthy nodes for lost."""
+"""H11: a node lifecycle controller with a stale Lease cache considers healthy nodes lost."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.variants.building_blocks import quiet

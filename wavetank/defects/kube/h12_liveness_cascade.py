@@ -1,4 +1,4 @@
-"""H12: a liveness probe takes a busy pod for a broken one."""
+"""H12: liveness probes restart pods that are only overloaded, so one failure cascades."""
 
 from attrs import evolve
 

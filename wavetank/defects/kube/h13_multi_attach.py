@@ -1,4 +1,4 @@
-"""H13: a node that is cut off goes on writing to a volume that another has by now."""
+"""H13: a partitioned node keeps writing to a volume that is now attached to another node."""
 
 from attrs import evolve
 
@@ -19,14 +19,14 @@ DISKS = StorageClass(ObjectMeta("disks", ""), "disks.example.com")
 
 
 def claim(name: str, mode: str = "ReadWriteOnce") -> PersistentVolumeClaim:
-    """A claim of a gigabyte of that class."""
+    """Return a 1 GiB claim of the storage class ``disks``."""
     size = ResourceRequirements(FrozenMap({"storage": GIB}))
     spec = PersistentVolumeClaimSpec(size, "disks", Rest({"accessModes": (mode,)}))
     return PersistentVolumeClaim(ObjectMeta(name), spec)
 
 
 def with_volume(deployment: Deployment, volume: dict[str, object]) -> Deployment:
-    """The Deployment whose pods have this volume, as a manifest says it."""
+    """Return the Deployment with ``volume``, in manifest form, as its pods' only volume."""
     template = deployment.spec.template
     volumes = freeze([{"name": "data", **volume}])
     spec = evolve(template.spec, rest=Rest(template.spec.rest.set("volumes", volumes)))

@@ -1,4 +1,4 @@
-"""H14: a ConfigMap is changed, and for a while the pods of one Deployment go by two versions."""
+"""H14: after a ConfigMap changes, the pods of a Deployment see different versions for a time."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.defects.kube.h13_multi_attach import with_volume
@@ -12,7 +12,7 @@ from wavetank.variants.building_blocks import with_template
 
 
 def settings(colour: str) -> ConfigMap:
-    """The ConfigMap ``web``."""
+    """Return the ConfigMap ``web`` with this value."""
     return ConfigMap(ObjectMeta("web"), data=FrozenMap({"colour": colour}))
 
 

@@ -1,4 +1,4 @@
-"""H15: a node loses a label; when its kubelet starts again, it ends the pods that asked for it."""
+"""H15: a node loses a label, and its restarted kubelet rejects running pods that require it."""
 
 from attrs import evolve
 
@@ -9,19 +9,19 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def labelled(node: Node, **labels: str) -> Node:
-    """The node with these labels as well."""
+    """Return the node with these labels added."""
     metadata = evolve(node.metadata, labels=node.metadata.labels.update(labels))
     return evolve(node, metadata=metadata)
 
 
 FEW = ("deployment-controller", "replicaset-controller", "scheduler")
-"""Who has to run so that pods do; with few others a crash concerns a kubelet more often."""
+"""The components needed to run pods. With few processes, a crash hits a kubelet more often."""
 
 N1 = example_node("n1", "zone-a")
 _WEB = web_deployment(1)
 _SPEC = evolve(_WEB.spec.template.spec, node_selector=FrozenMap({"disk": "ssd"}))
 ON_SSD = evolve(_WEB, spec=evolve(_WEB.spec, template=evolve(_WEB.spec.template, spec=_SPEC)))
-"""A Deployment whose pods want to be on nodes with the label ``disk=ssd``."""
+"""A Deployment whose pods require nodes with the label ``disk=ssd``."""
 
 DEFECT = Anomaly(
     id="H15",

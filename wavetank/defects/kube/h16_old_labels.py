@@ -1,4 +1,4 @@
-"""H16: a node gets a label, a pod that wants it is sent there, and the kubelet has not heard."""
+"""H16: a kubelet with a stale cache rejects a pod that requires a newly added node label."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.defects.kube.h15_restart_refuses_pods import N1, ON_SSD, labelled
@@ -7,7 +7,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def asks_again(reason: str | None) -> bool:
-    """Never: what the cache shows is what there is."""
+    """Bug: trust the cached node, and never fetch it again."""
     return False
 
 

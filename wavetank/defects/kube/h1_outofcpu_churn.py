@@ -1,4 +1,4 @@
-"""H1: a pod is gone for the API, not yet for its kubelet, which refuses the next one."""
+"""H1: a pod deleted from the API still runs on its node, so the kubelet rejects the next pod."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.defects.kube.f11_cascade import crowded

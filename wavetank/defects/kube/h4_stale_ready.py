@@ -1,4 +1,4 @@
-"""H4: a container is started anew, the kubelet as well, and the new one counts as ready."""
+"""H4: after both a container and the kubelet restart, the new container is reported ready."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.container_status import ContainerStatus
@@ -8,7 +8,7 @@ from wavetank.variants.building_blocks import ROLLING, quiet
 
 
 def is_of(told: ContainerStatus, run: ContainerRun) -> bool:
-    """The name suffices."""
+    """Bug: match a container status to a container by name only."""
     return True
 
 

@@ -1,4 +1,4 @@
-"""H5: the control plane is cut off from all nodes, and takes all of them for lost."""
+"""H5: the control plane is partitioned from all nodes, and evicts the pods of all of them."""
 
 from collections.abc import Iterable
 
@@ -9,7 +9,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def is_full_disruption(states: Iterable[ZoneState]) -> bool:
-    """Never: whoever is silent is lost."""
+    """Bug: never detect a full disruption, so every unreachable node counts as lost."""
     return False
 
 

@@ -1,4 +1,4 @@
-"""H6: evictions stop when all zones are silent, not when one is."""
+"""H6: evictions stop when all zones are unreachable, but not when only one zone is."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.variants.building_blocks import quiet

@@ -1,4 +1,4 @@
-"""H7: nothing is heard of some nodes; their pods answer, and nobody sends them requests."""
+"""H7: pods on nodes that miss heartbeats are removed from endpoints while still serving."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.frozen_map import FrozenMap

@@ -1,4 +1,4 @@
-"""H8: a taint is taken off a node, a pod is sent there, and deleted for that taint's sake."""
+"""H8: a pod is scheduled to a node whose taint was removed, and is evicted for that taint."""
 
 from attrs import evolve
 

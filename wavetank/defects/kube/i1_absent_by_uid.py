@@ -1,4 +1,4 @@
-"""I1: an owner that is looked for in the wrong namespace is taken for gone everywhere."""
+"""I1: an owner that is looked up in the wrong namespace is considered deleted everywhere."""
 
 from typing import Any
 
@@ -15,7 +15,7 @@ from wavetank.variants.building_blocks import owned, quiet, web_replica_set, wit
 def by_uid_alone(
     view: View, obj: KubeObject, owner: OwnerReference
 ) -> Program[Ask, Any, str | Response]:
-    """What was not found is absent for all who name its uid."""
+    """Bug: treat an owner that was not found as absent for every dependent with its UID."""
     state = yield from looked_up(view, obj, owner)
     for each in dependents_of(view, owner.uid) if state == GONE else ():
         yield view.delete(each.obj)

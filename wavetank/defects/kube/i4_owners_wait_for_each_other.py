@@ -1,4 +1,4 @@
-"""I4: two objects own each other, and each waits until the other is gone."""
+"""I4: two objects own each other, and each one's foreground deletion waits for the other."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.variants.building_blocks import owned, quiet, web_replica_set

@@ -1,4 +1,4 @@
-"""I5: each API server knows by itself whether a namespace is on its way out."""
+"""I5: a lagging API server admits an object into a namespace that is terminating."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.config import ConfigMap

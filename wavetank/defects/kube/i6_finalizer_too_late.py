@@ -1,4 +1,4 @@
-"""I6: an operator makes things first, and writes its finalizer after them."""
+"""I6: an operator creates dependents before it adds its finalizer."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.custom import CustomResource
@@ -11,7 +11,7 @@ from wavetank.variants.building_blocks import quiet
 
 
 def hold_at_last(view: View, it: CustomResource) -> Program[Ask, Response, Response]:
-    """Claims and pods, then the finalizer."""
+    """Bug: create the claims and pods first, and then add the finalizer."""
     for request in steps(view, it):
         if isinstance(request, Create):
             yield request

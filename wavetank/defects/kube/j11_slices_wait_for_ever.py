@@ -1,4 +1,4 @@
-"""J11: a Service is deleted and made again at once; its slices are not written any more."""
+"""J11: after a Service is deleted and quickly recreated, its EndpointSlices are never written."""
 
 from collections.abc import Hashable, Sequence
 
@@ -12,7 +12,7 @@ from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
 NEVER = 10**9
-"""A version that no cache will ever show."""
+"""A resourceVersion that no cache will ever reach."""
 
 WEB = Service(ObjectMeta("web"), ServiceSpec(FrozenMap({"app": "web"}), (ServicePort(80, 8080),)))
 
@@ -27,7 +27,7 @@ def with_answer(
     response: Response,
     whole: bool = False,
 ) -> Written:
-    """Notes a slice after its deletion was seen, and so waits for it to come back."""
+    """Bug: record a slice after its deletion was observed, and so wait for it to reappear."""
     written = _with_answer(written, key, kinds, request, response, whole)
     if whole and isinstance(request, Delete) and response.ok and request.kind in kinds:
         versions = written.get(key, FrozenMap())

@@ -1,4 +1,4 @@
-"""J1: the address of a Service that is just being made is taken for lost, and given to another."""
+"""J1: the repair loop frees the IP of a Service that is being created, and another gets it."""
 
 from attrs import evolve
 
@@ -10,7 +10,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def is_leaked(times: int) -> bool:
-    """At once, as before release 1.6."""
+    """Bug: treat an unused address as leaked immediately, as before Kubernetes 1.6."""
     return True
 
 

@@ -1,4 +1,4 @@
-"""J3: the repair loop does not know health check ports, and gives them back while they are used."""
+"""J3: the repair loop ignores health check node ports, and frees them while they are in use."""
 
 from attrs import evolve
 
@@ -13,7 +13,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def numbers_of(range_name: str, service: Service) -> tuple[int, ...]:
-    """Of the ports only those that lead to the Service."""
+    """Bug: return only the node ports of the Service's ports, without its health check port."""
     if range_name == PORTS:
         return tuple(node_port(port) for port in service.spec.ports)
     return tuple(filter(None, (number_of(service.spec.cluster_ip, "IPv4"),)))

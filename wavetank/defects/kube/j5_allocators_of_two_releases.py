@@ -1,4 +1,4 @@
-"""J5: while the API servers are upgraded, each half keeps its own book of what was given out."""
+"""J5: during an upgrade, old and new API servers track allocated Service IPs separately."""
 
 from attrs import evolve
 
@@ -10,7 +10,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def is_mirrored() -> bool:
-    """The new server notes nothing where the old one looks."""
+    """Bug: the new API server does not write to the old server's allocation record."""
     return False
 
 

@@ -1,4 +1,4 @@
-"""J6: a pod is told to end, and has ended before its Service has heard of it."""
+"""J6: a terminating pod exits before it is removed from its Service's endpoints."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.cluster.config import KubeConfig

@@ -1,4 +1,4 @@
-"""J7: endpoints change places among the slices of their Service, one write after the other."""
+"""J7: an endpoint that moves between EndpointSlices is in both until the second is written."""
 
 from attrs import evolve
 
@@ -9,7 +9,7 @@ from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
 MOVED = evolve(WEB, spec=evolve(WEB.spec, ports=(ServicePort(80, 9090),)))
-"""The Service, leading to another port of its pods."""
+"""The Service with a different target port."""
 
 DEFECT = Anomaly(
     id="J7",

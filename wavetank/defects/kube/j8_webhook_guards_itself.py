@@ -1,4 +1,4 @@
-"""J8: a webhook has a say in all new pods, its own included; once those are gone, none can come."""
+"""J8: an admission webhook validates its own pods, so once they are gone none can be created."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.defects.kube.j11_slices_wait_for_ever import WEB

@@ -1,7 +1,7 @@
-"""K1: the answer to a renewal is slow, and for some seconds two processes lead.
+"""K1: the response to a lease renewal is slow, so two processes lead for a few seconds.
 
-The leader counts its deadline from the answer, the others count from the write. Nothing refuses
-what the old one still writes.
+The leader measures its deadline from the response, while the other candidates measure from the
+write. Nothing rejects the old leader's remaining writes.
 """
 
 from wavetank.defects.defect import Anomaly
@@ -22,7 +22,7 @@ WEB = ReplicaSet(
 
 
 def two_controllers(**faults: int) -> KubeConfig:
-    """Two processes of the ReplicaSet controller, one ReplicaSet, and nothing beside them."""
+    """Return a configuration with only two ReplicaSet controller processes and one ReplicaSet."""
     return KubeConfig(
         nodes=(),
         objects=(WEB,),

@@ -1,4 +1,4 @@
-"""K4: a candidate writes the Lease whatever has become of it since it has read it."""
+"""K4: a candidate overwrites the Lease even if it has changed since the candidate read it."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.defects.kube.k1_lease_two_leaders import two_controllers
@@ -9,7 +9,7 @@ from wavetank.model.client.leader_election import lease_of
 
 
 def change(candidacy: Candidacy, record: LeaseSpec) -> Update:
-    """The update without a resourceVersion, which is never refused."""
+    """Bug: update without a resourceVersion, so the write never conflicts."""
     return Update(lease_of(candidacy, record))
 
 

@@ -1,4 +1,4 @@
-"""K5: a candidate holds the time in the Lease, which is by another's clock, against its own."""
+"""K5: a candidate compares the Lease's renewTime, from another clock, with its own clock."""
 
 from typing import Any
 
@@ -11,7 +11,7 @@ from wavetank.model.program import Program
 
 
 def silence(candidacy: Candidacy) -> Program[Ask, Any, int]:
-    """The seconds since the renewal, if both clocks say the same."""
+    """Bug: return the seconds since renewTime, which is correct only if both clocks agree."""
     view: View = yield Look()
     return view.now - candidacy.record.renew_time
 

@@ -1,4 +1,4 @@
-"""L1: the pods of a rollout are counted too, so an autoscaler sees more than it has asked for."""
+"""L1: an autoscaler counts a rollout's surge pods, and so sees more pods than it requested."""
 
 from attrs import evolve
 
@@ -15,7 +15,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 _WEB = web_deployment(1)
 _NOTES = FrozenMap({f"{LOAD}cpu": "430m"})
-"""86 % of what one pod requests: near enough to the 80 % that are wanted to be left alone."""
+"""A load of 86% of one pod's request: within the tolerance of the 80% target."""
 
 DEFECT = Anomaly(
     id="L1",

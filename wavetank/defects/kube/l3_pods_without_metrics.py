@@ -1,4 +1,4 @@
-"""L3: what is guessed of pods without a metric makes an autoscaler add pods."""
+"""L3: the values that an autoscaler assumes for pods without metrics make it scale up."""
 
 from attrs import evolve
 
@@ -10,7 +10,7 @@ from wavetank.variants.building_blocks import ROLLING, per_pod, quiet, web_autos
 
 
 def either_way(of: Measured, target: int) -> Proposal | str:
-    """Nobody looks whether a low use has led to more pods."""
+    """Bug: do not check whether low usage has led to a scale-up."""
     return for_average(evolve(of, as_of_1_20=True), target)
 
 

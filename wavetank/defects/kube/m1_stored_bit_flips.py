@@ -1,4 +1,4 @@
-"""M1: one bit of a stored label, selector, owner or number flips, and nobody sets it right."""
+"""M1: a bit flips in a stored label, selector, owner or number, and nothing corrects it."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.cluster.config import KubeConfig

@@ -1,4 +1,4 @@
-"""N1: a pod has ended, and nodes go on sending requests to it: they have not heard of it yet."""
+"""N1: nodes keep sending requests to a pod that has exited, until their rules are updated."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.frozen_map import FrozenMap

@@ -1,4 +1,4 @@
-"""N2: the last pods of a node are on their way out, still answer, and are sent nothing more."""
+"""N2: a node's last pods are terminating but still serving, and get no more requests."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.service import Endpoint
@@ -6,7 +6,7 @@ from wavetank.variants.network import VARIANTS
 
 
 def may_serve_on_its_way_out(endpoint: Endpoint) -> bool:
-    """Never, as before Kubernetes 1.22 (1.26 by default)."""
+    """Bug: never use terminating endpoints, as before Kubernetes 1.22 (1.26 by default)."""
     return False
 
 

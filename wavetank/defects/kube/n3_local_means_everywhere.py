@@ -1,4 +1,4 @@
-"""N3: externalTrafficPolicy is Local, and requests go to pods of other nodes all the same."""
+"""N3: requests go to pods on other nodes although externalTrafficPolicy is Local."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.services.endpoints import Endpoints
@@ -6,7 +6,7 @@ from wavetank.variants.network import VARIANTS
 
 
 def local(endpoints: Endpoints, node: str) -> Endpoints:
-    """All of them, as the IPVS proxy had it for addresses of load balancers."""
+    """Bug: return all endpoints, as the IPVS proxy did for load balancer addresses."""
     return endpoints
 
 

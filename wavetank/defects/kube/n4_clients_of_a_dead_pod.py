@@ -1,4 +1,4 @@
-"""N4: a Service keeps its clients, also those of a pod that is gone."""
+"""N4: session affinity keeps sending clients to a pod that no longer exists."""
 
 from collections.abc import Mapping
 
@@ -14,7 +14,7 @@ from wavetank.variants.network import service
 def still_kept(
     affinities: FrozenMap[str, Affinity], chains: Mapping[str, Chain]
 ) -> FrozenMap[str, Affinity]:
-    """All: the persistent connections of IPVS outlived the pod that they led to."""
+    """Bug: keep every affinity, as persistent IPVS connections outlived their pod."""
     return affinities
 
 

@@ -1,4 +1,4 @@
-"""N5: a proxy that starts again first takes all rules away; meanwhile its node reaches nothing."""
+"""N5: a restarting kube-proxy first removes all rules, so its node reaches no Service."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.client.view import View
@@ -7,7 +7,7 @@ from wavetank.model.worlds.network import NetworkConfig
 
 
 def forgotten(view: View, rules: Forwarding) -> tuple[str, ...]:
-    """All Services, as the IPVS proxy did when it started."""
+    """Bug: remove the rules of all Services, as the IPVS proxy did at startup."""
     return tuple(sorted({chain.service for chain in rules.chains.values()}))
 
 

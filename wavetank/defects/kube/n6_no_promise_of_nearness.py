@@ -1,4 +1,4 @@
-"""N6: a Service prefers pods of its clients' zone, and one request goes to another."""
+"""N6: a Service prefers pods in the client's zone, but a request goes to another zone."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.variants.network import zones

@@ -1,4 +1,4 @@
-"""N7: a pod is no endpoint any more, and who is connected to it stays with it."""
+"""N7: open connections to a pod continue after it is removed from the endpoints."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.worlds.network import NetworkConfig

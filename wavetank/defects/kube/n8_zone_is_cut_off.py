@@ -1,11 +1,11 @@
-"""N8: a zone has no endpoint of its own, and its nodes send requests to nobody."""
+"""N8: topology hints leave a zone without endpoints, so its nodes' requests reach no pod."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.variants.network import zones
 
 
 def is_followed(hints: list[tuple[str, ...]], here: str) -> bool:
-    """Whenever all endpoints have hints, whether or not one of them is for here."""
+    """Bug: use hints whenever all endpoints have them, even if none is for this zone."""
     return bool(hints) and all(hints)
 
 

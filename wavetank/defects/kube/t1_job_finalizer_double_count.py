@@ -1,4 +1,4 @@
-"""T1: the Job controller counts a pod again whose finalizer it has just taken off."""
+"""T1: the Job controller counts a pod again after it has removed the pod's finalizer."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.batch import JobSpec
@@ -6,12 +6,12 @@ from wavetank.model.cluster.config import KubeConfig, batch_job, example_node
 
 
 def still_shown(let_go: tuple[str, ...], leaving: tuple[str, ...]) -> tuple[str, ...]:
-    """What the cache shows is believed."""
+    """Bug: trust the cache, and forget which finalizers were just removed."""
     return ()
 
 
 def not_shown(*what: object) -> str:
-    """Nothing is waited for, as before Kubernetes 1.36: else that would hide it."""
+    """Never wait for the cache, as before Kubernetes 1.36. Waiting would mask the bug."""
     return ""
 
 

@@ -1,4 +1,4 @@
-"""T3: a Job's pods are counted as long as they are there, and no longer."""
+"""T3: a Job counts its finished pods only as long as they exist."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.batch import JobSpec

@@ -1,4 +1,4 @@
-"""T4: a Job's pod is given up with its node, and goes on working there."""
+"""T4: a Job's pod on a partitioned node is replaced, but keeps running there."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.batch import JobSpec

@@ -1,4 +1,4 @@
-"""T6: a CronJob that has missed more than a hundred times never starts again."""
+"""T6: a CronJob that has missed more than 100 schedules never starts a Job again."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
@@ -11,7 +11,7 @@ MOST = 100
 
 
 def missed(cron: CronJob, times: Schedule, zone: Zone, now: int) -> int | None:
-    """The latest time of those missed, as long as they are not too many to be gone through."""
+    """Bug: return the latest missed time, but give up if there are too many to iterate over."""
     since = cron.status.last_schedule_time
     at = times.after(cron.metadata.creation_timestamp if since is None else since, zone)
     latest, count = None, 0

@@ -1,4 +1,4 @@
-"""T8: Forbid puts a run off, and does not leave it out."""
+"""T8: concurrencyPolicy Forbid delays a CronJob run instead of skipping it."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate

@@ -1,4 +1,4 @@
-"""T9: a CronJob goes by the clock of whoever runs its controller."""
+"""T9: a CronJob is scheduled by its controller's clock, so a fast clock starts Jobs early."""
 
 from wavetank.defects.defect import Anomaly
 from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate

@@ -1,1 +1,1 @@
-"""Bugs of Raft and of its use."""
+"""Bugs and anomalies of Raft and of the code that uses it."""

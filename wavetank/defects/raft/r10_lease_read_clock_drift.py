@@ -1,9 +1,9 @@
-"""R10: a read that is served on a lease may be stale. That is documented, and true of etcd today.
+"""R10: a lease-based read may be stale. This is documented behaviour of etcd.
 
-The lease is CheckQuorum's: a leader that has heard from a quorum since its last check goes on for
-another election timeout, so up to two after it was last heard, while its followers vote for
-another after one. Clocks that are never more than a tick apart do not help (etcd-io/raft issue
-166); what drifts in the catalogue's words only makes it worse.
+The lease comes from CheckQuorum. A leader that has heard from a quorum since its last check
+continues for another election timeout, which is up to two timeouts after the last contact, while
+its followers vote for another candidate after one. This happens even if clocks never differ by more
+than a tick (etcd-io/raft issue 166); the clock drift in the defect's name only makes it worse.
 """
 
 from attrs import evolve

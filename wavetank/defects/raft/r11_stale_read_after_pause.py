@@ -1,9 +1,9 @@
-"""R11: a retried read is confirmed by answers to heartbeats that were sent before it was asked.
+"""R11: a retried read is confirmed by responses to heartbeats that were sent before the read.
 
-As it was until 2026: a heartbeat carried the name of the latest read, an answer confirmed the read
-of that name and all before it, and a server that had no answer asked again under the same name. A
-leader that was paused while another was elected finds a retry and an old answer in its inbox; the
-answer then also confirms what was asked in between.
+This is etcd's behaviour until 2026: a heartbeat carried the context of the latest read, a response
+confirmed that read and all earlier ones, and a server without a response retried with the same
+context. A leader that was paused while another was elected finds a retry and an old response in its
+inbox. That response then also confirms the reads that were requested in between.
 """
 
 from attrs import evolve
@@ -18,17 +18,17 @@ from wavetank.model.raft.read import answer_read, is_leadership_confirmed
 
 
 def retry_context(read: str, context: str, number: int) -> str:
-    """The same as before."""
+    """Bug: reuse the original context for a retry."""
     return context
 
 
 def heartbeat_context(node: Node) -> str:
-    """The name of the latest read."""
+    """Bug: send the context of the latest read."""
     return node.pending_reads[-1].context if node.pending_reads else ""
 
 
 def receive_read_confirmation(node: Node, message: Message) -> Node:
-    """An answer confirms the read of that name, and all before it."""
+    """Bug: let a response confirm the read with its context, and all earlier reads."""
     names = [read.context for read in node.pending_reads]
     if message.context not in names:
         return node

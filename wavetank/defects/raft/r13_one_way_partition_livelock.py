@@ -1,4 +1,4 @@
-"""R13: with some links down, leadership moves for ever, for a candidate does not ask first."""
+"""R13: without PreVote, leadership changes forever while some links are down."""
 
 from attrs import evolve
 
@@ -10,12 +10,12 @@ from wavetank.model.raft.node import Node
 
 
 def campaign(node: Node) -> Node:
-    """Stand at once, in a new term."""
+    """Bug: start an election in a new term immediately, without PreVote."""
     return hup(node, Campaign.ELECTION)
 
 
 def holds_lease(node: Node) -> bool:
-    """Help everybody who asks, also against a leader that was just heard."""
+    """Bug: consider every vote request, even just after hearing from a leader."""
     return False
 
 

@@ -1,4 +1,4 @@
-"""R14: a member whose term ran ahead is never told, and never tells, so it stays stuck."""
+"""R14: a member with a higher term never informs the leader of it, and so stays stuck."""
 
 from attrs import evolve
 
@@ -9,7 +9,7 @@ from wavetank.model.raft.node import Node
 
 
 def answer_older_term(node: Node, message: Message) -> Node:
-    """Ignore every message of an older term."""
+    """Bug: ignore every message from an older term."""
     return node
 
 

@@ -1,4 +1,4 @@
-"""R15: a server that does not know that it was removed unseats every leader."""
+"""R15: a server that does not know that it was removed deposes every leader."""
 
 from attrs import evolve
 

@@ -1,4 +1,4 @@
-"""R16: a late acknowledgement of the disk counts although its entries were overwritten since."""
+"""R16: a late storage acknowledgement is accepted although its entries were overwritten."""
 
 from attrs import evolve
 
@@ -10,7 +10,7 @@ from wavetank.model.raft.node import Node
 
 
 def still_attests_entries(node: Node, message: Message) -> bool:
-    """Whatever the term in which they were written."""
+    """Bug: accept the acknowledgement regardless of the term in which the entries were written."""
     return True
 
 

@@ -1,11 +1,11 @@
-"""R18: a heartbeat carries the leader's commit index to a follower that is not known to match."""
+"""R18: a heartbeat sends the leader's commit index to a follower whose log may not match."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.raft.group.group import REPLICATION_ONLY
 
 
 def heartbeat_commit(match: int, commit: int) -> int:
-    """The leader's commit index as it is."""
+    """Bug: send the leader's commit index without limiting it to the follower's match index."""
     return commit
 
 

@@ -5,7 +5,7 @@ from wavetank.model.raft.log import Log
 
 
 def may_commit_by_counting(log: Log, index: int, term: int) -> bool:
-    """Any entry that a quorum has, whatever its term."""
+    """Bug: commit any entry that a quorum has, regardless of its term."""
     return True
 
 

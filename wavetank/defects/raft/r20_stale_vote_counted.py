@@ -1,4 +1,4 @@
-"""R20: a vote for an earlier candidacy counts in the one that is on."""
+"""R20: a vote from an earlier term is counted in the current election."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.raft.election import receive_vote_response
@@ -9,14 +9,14 @@ from wavetank.model.raft.step import answer_older_term as ignore
 
 
 def answer_older_term(node: Node, message: Message) -> Node:
-    """Votes are counted whatever their term."""
+    """Bug: process vote responses regardless of their term."""
     if message.type is MessageType.VOTE_RESP:
         return receive_vote_response(node, message)
     return ignore(node, message)
 
 
 def counts_as_vote(node: Node, message: Message) -> bool:
-    """Any vote."""
+    """Bug: count every vote response that a candidate receives."""
     return node.role is Role.CANDIDATE and message.type is MessageType.VOTE_RESP
 
 

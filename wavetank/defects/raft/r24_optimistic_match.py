@@ -1,4 +1,4 @@
-"""R24: a leader counts what it has sent as if it were acknowledged."""
+"""R24: a leader counts entries that it has sent as if they were acknowledged."""
 
 from collections.abc import Mapping
 
@@ -8,7 +8,7 @@ from wavetank.model.raft.progress import Progress
 
 
 def acknowledged(progress: Mapping[int, Progress]) -> dict[int, int]:
-    """By member, the last index that was sent to it."""
+    """Bug: return the last index sent to each member, instead of its match index."""
     return {peer: each.next - 1 for peer, each in progress.items()}
 
 

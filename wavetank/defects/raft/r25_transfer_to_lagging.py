@@ -1,4 +1,4 @@
-"""R25: a leader tells a member to stand that has not caught up, and goes on taking proposals."""
+"""R25: a leader transfers leadership to a lagging member, and keeps accepting proposals."""
 
 from attrs import evolve
 
@@ -9,12 +9,12 @@ from wavetank.model.raft.progress import Progress
 
 
 def is_ready_to_lead(node: Node, progress: Progress) -> bool:
-    """At any time."""
+    """Bug: do not wait for the transferee to catch up."""
     return True
 
 
 def is_transferring(node: Node) -> bool:
-    """Proposals are taken as ever."""
+    """Bug: accept proposals during a transfer."""
     return False
 
 

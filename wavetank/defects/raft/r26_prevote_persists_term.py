@@ -1,4 +1,4 @@
-"""R26: asking whether it could win already moves a member to the next term."""
+"""R26: starting a PreVote round already increments the member's term."""
 
 from attrs import evolve
 
@@ -11,12 +11,12 @@ from wavetank.model.raft.roles import become_pre_candidate as ask
 
 
 def become_pre_candidate(node: Node) -> Node:
-    """A pre-candidate enters the term that it asks about."""
+    """Bug: make a pre-candidate enter the term for which it requests pre-votes."""
     return changed(ask(node), term=node.term + 1, vote=0)
 
 
 def candidate_term(node: Node, campaign: Campaign) -> int:
-    """It is in that term already."""
+    """Return the current term, which the pre-candidate has already incremented."""
     return node.term
 
 

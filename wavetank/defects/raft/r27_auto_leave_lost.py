@@ -1,4 +1,4 @@
-"""R27: a leader that is elected while the group is joint never proposes the way out."""
+"""R27: a leader that is elected in a joint configuration never proposes to leave it."""
 
 from attrs import evolve
 
@@ -9,7 +9,7 @@ from wavetank.model.raft.node import Node, Role
 
 
 def is_exit_due(node: Node) -> bool:
-    """Only the leader that proposed the joint configuration leaves it."""
+    """Bug: let only the leader that proposed the joint configuration leave it."""
     return (
         node.configuration.auto_leave
         and node.role is Role.LEADER

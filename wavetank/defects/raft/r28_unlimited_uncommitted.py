@@ -1,4 +1,4 @@
-"""R28: a leader without a quorum accepts proposals without bound."""
+"""R28: a leader without a quorum accepts an unlimited number of proposals."""
 
 from attrs import evolve
 
@@ -8,7 +8,7 @@ from wavetank.model.raft.node import Node
 
 
 def exceeds_uncommitted_size(node: Node, size: int) -> bool:
-    """Never."""
+    """Bug: never enforce the limit on uncommitted entries."""
     return False
 
 

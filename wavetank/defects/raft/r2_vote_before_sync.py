@@ -1,4 +1,4 @@
-"""R2: a member votes before the vote is on its disk, crashes, and votes again."""
+"""R2: a member sends its vote before persisting it, crashes, and votes again."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.raft.message import Message, MessageType
@@ -6,7 +6,7 @@ from wavetank.model.raft.ready import OF_A_LEADER
 
 
 def waits_for_sync(message: Message) -> bool:
-    """Votes do not wait."""
+    """Bug: send vote responses without waiting for the sync."""
     return message.type not in (*OF_A_LEADER, MessageType.VOTE_RESP)
 
 

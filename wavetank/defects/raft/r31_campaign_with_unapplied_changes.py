@@ -1,7 +1,8 @@
-"""R31: a member stands for election in a configuration that it knows to be replaced.
+"""R31: a member campaigns in a configuration that it knows has been replaced.
 
-{1,2,3} adds 4, then 5. Member 2 has applied both and wins a term with 4 and 5; member 3 has applied
-neither and wins the same term with 1. etcd's library has the guard; its specification had not.
+The group {1,2,3} adds 4, then 5. Member 2 has applied both changes and wins a term with 4 and 5.
+Member 3 has applied neither and wins the same term with 1. etcd's library has the guard against
+this; its specification did not.
 """
 
 from attrs import evolve
@@ -12,7 +13,7 @@ from wavetank.model.raft.node import Node
 
 
 def has_unapplied_conf_changes(node: Node) -> bool:
-    """Nobody looks."""
+    """Bug: never check for unapplied configuration changes."""
     return False
 
 

@@ -1,4 +1,4 @@
-"""R3: a follower acknowledges entries before they are on its disk."""
+"""R3: a follower acknowledges entries before persisting them."""
 
 from wavetank.defects.defect import Defect, Replacement
 from wavetank.model.raft.message import Message, MessageType
@@ -6,7 +6,7 @@ from wavetank.model.raft.ready import OF_A_LEADER
 
 
 def waits_for_sync(message: Message) -> bool:
-    """Acknowledgements of entries do not wait."""
+    """Bug: send append responses without waiting for the sync."""
     return message.type not in (*OF_A_LEADER, MessageType.APP_RESP)
 
 

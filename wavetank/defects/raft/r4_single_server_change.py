@@ -1,4 +1,4 @@
-"""R4: a new leader accepts a membership change before it has committed an entry of its own."""
+"""R4: a new leader accepts a membership change before it commits an entry of its own term."""
 
 from attrs import evolve
 
@@ -8,7 +8,7 @@ from wavetank.model.raft.log import Log
 
 
 def inherited_conf_index(log: Log) -> int:
-    """Nothing that was inherited counts."""
+    """Bug: ignore configuration changes that were inherited from earlier terms."""
     return 0
 
 

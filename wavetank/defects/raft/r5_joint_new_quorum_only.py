@@ -1,4 +1,4 @@
-"""R5: in a joint configuration only the incoming majority is asked."""
+"""R5: in a joint configuration, only a majority of the incoming voters is required."""
 
 from collections.abc import Collection, Mapping
 
@@ -12,17 +12,17 @@ from wavetank.model.sorts import Index, MemberId
 
 
 def joint_has_quorum(configuration: Configuration, agree: Collection[MemberId]) -> bool:
-    """A majority of the incoming half is enough."""
+    """Bug: accept a majority of the incoming voters alone."""
     return has_quorum(configuration.voters, agree)
 
 
 def joint_vote_result(configuration: Configuration, votes: Mapping[MemberId, bool]) -> VoteResult:
-    """The incoming half decides."""
+    """Bug: let the incoming voters alone decide the election."""
     return vote_result(configuration.voters, votes)
 
 
 def joint_committed_index(configuration: Configuration, match: Mapping[MemberId, Index]) -> Index:
-    """What the incoming half has acknowledged."""
+    """Bug: return the index that a majority of the incoming voters has acknowledged."""
     return committed_index(configuration.voters, match)
 
 

@@ -8,7 +8,7 @@ from wavetank.model.raft.node import Node
 
 
 def is_conf_change_pending(node: Node) -> bool:
-    """Never."""
+    """Bug: never report a pending configuration change."""
     return False
 
 

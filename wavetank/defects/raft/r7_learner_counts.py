@@ -1,4 +1,4 @@
-"""R7: what a learner has acknowledged counts towards the quorum."""
+"""R7: a learner's acknowledgements count towards the commit quorum."""
 
 from collections.abc import Mapping
 
@@ -12,7 +12,7 @@ from wavetank.model.sorts import Index, MemberId
 
 
 def joint_committed_index(configuration: Configuration, match: Mapping[MemberId, Index]) -> Index:
-    """A majority of everybody who is sent the log."""
+    """Bug: use a majority of all members, including learners."""
     return committed_index(configuration.members(), match)
 
 

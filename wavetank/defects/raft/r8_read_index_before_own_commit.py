@@ -1,4 +1,4 @@
-"""R8: a new leader serves reads before it knows what is committed."""
+"""R8: a new leader serves reads before it has committed an entry of its own term."""
 
 from attrs import evolve
 
@@ -8,7 +8,7 @@ from wavetank.model.raft.node import Node
 
 
 def may_serve_reads(node: Node) -> bool:
-    """As soon as it leads."""
+    """Bug: serve reads as soon as the node is leader."""
     return True
 
 

@@ -1,4 +1,4 @@
-"""R9: a leader serves a read without asking whether it still leads."""
+"""R9: a leader serves a read without confirming its leadership with a quorum."""
 
 from attrs import evolve
 
@@ -10,7 +10,7 @@ from wavetank.model.sorts import MemberId
 
 
 def begin_read(node: Node, context: str, origin: MemberId) -> Node:
-    """Answer at once."""
+    """Bug: respond immediately, without a round of heartbeats."""
     return answer_read(node, origin, context, node.commit)
 
 

@@ -1,9 +1,9 @@
-"""W1: a candidate asks for votes before its own log and term are on its disk.
+"""W1: a candidate requests votes before persisting its own log and term.
 
-Found by the tank in an earlier version of this model, which let every message but votes and
-acknowledgements leave at once, as etcd-io/raft's asynchronous storage writes do. The candidate
-crashes, loses an entry and the new term, stands again in the same term with the shorter log, and
-is elected by the votes that it was given for the longer one.
+Found by the simulator in a model that sends every message except votes and acknowledgements
+immediately, as etcd-io/raft's asynchronous storage writes do. The candidate crashes, loses an entry
+and the new term, campaigns again in the same term with the shorter log, and is elected by the votes
+that were granted for the longer one.
 """
 
 from wavetank.defects.defect import Defect, Replacement
@@ -13,7 +13,7 @@ from wavetank.model.raft.ready import OF_A_LEADER
 
 
 def waits_for_sync(message: Message) -> bool:
-    """Requests for votes do not wait."""
+    """Bug: send vote requests without waiting for the sync."""
     return message.type not in (*OF_A_LEADER, MessageType.VOTE)
 
 

@@ -1,4 +1,4 @@
-"""W2: a record that was only half written is taken for whole after a crash."""
+"""W2: after a crash, a half-written log record is accepted as complete."""
 
 from attrs import evolve
 
@@ -9,7 +9,7 @@ from wavetank.model.raft.group.group import REPLICATION_ONLY
 
 
 def is_whole(record: Record) -> bool:
-    """Nobody looks at the checksum."""
+    """Bug: never verify the checksum."""
     return True
 
 

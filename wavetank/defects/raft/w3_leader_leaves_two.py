@@ -1,9 +1,9 @@
-"""W3: a leader of two voters that removes itself leaves the other one leaderless for ever.
+"""W3: a leader that removes itself from two voters leaves the other leaderless forever.
 
-It applies its removal first and steps down, with an entry more in its log than the other has. The
-other one does not know that the change is committed, needs the vote of the one that has left, and
-is refused: its log is shorter. Nobody has to crash. True of etcd today: etcd-io/raft warns of
-groups of two (``doc.go``) for when a member dies.
+The leader applies its removal first and steps down, with one more log entry than the other member.
+The other member does not know that the change is committed, so it needs the vote of the removed
+leader, which rejects it because its log is shorter. No crash is needed. True of etcd today:
+etcd-io/raft warns against two-member groups (``doc.go``) for the case that a member dies.
 """
 
 from attrs import evolve

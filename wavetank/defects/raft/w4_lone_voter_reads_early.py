@@ -1,11 +1,11 @@
-"""W4: a lone voter serves a read before it knows what it had committed before it crashed.
+"""W4: a restarted single voter serves a read before it has recovered its commit index.
 
-The commit index alone needs no sync, so it may be lost with the power. A leader with other voters
-waits with reads until an entry of its own term is committed; one without answers at once, at the
-commit index that it has read from its disk (etcd-io/raft ``raft.go``: MsgReadIndex looks at
-``IsSingleton`` first). Between its election and its first commit that index may be behind writes
-that clients were told of. True of the library today, in the time that one write of its log takes;
-etcd's server takes no calls that early.
+A change of the commit index alone needs no sync, so a power failure may lose it. A leader with
+other voters delays reads until an entry of its own term is committed. A single voter responds
+immediately, with the commit index that it loaded from disk (etcd-io/raft ``raft.go``: MsgReadIndex
+checks ``IsSingleton`` first). Between its election and its first commit, that index may be behind
+writes that were acknowledged to clients. True of the library today, for the duration of one log
+write; the etcd server accepts no requests that early.
 """
 
 from attrs import evolve

@@ -1,9 +1,9 @@
 """W5: a write that is torn between its entries and its commit index can elect two leaders.
 
-Who is sent a second change of the membership is told in the same message that the first is
-committed, and will not stand before it has applied that. But etcd's log has the entries first and
-the commit index after them. A follower that loses power in between comes back with both changes,
-takes neither for committed, and stands two configurations behind. Found in the model, whose disk
+A follower that receives a second membership change learns from the same message that the first is
+committed, and does not campaign before applying it. But etcd's log stores the entries first and the
+commit index after them. A follower that loses power in between restarts with both changes,
+considers neither committed, and campaigns two configurations behind. Found in the model, whose disk
 writes in that order; not tried on a real cluster (``docs/old_configurations.md``).
 """
 
