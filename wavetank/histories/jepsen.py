@@ -165,9 +165,7 @@ def _as_edn(value: Any) -> Any:
 
 
 def _from_json(line: str, number: int) -> _Line:
-    """Parse ``{"process": 0, "type": "invoke", "f": "cas", "value": [1, 2]}``; ``key`` is
-    optional.
-    """
+    """Parse ``{"process": 0, "type": "invoke", "f": "cas", "value": [1, 2], "key": "k"}``."""
     try:
         event = json.loads(line)
     except (ValueError, RecursionError) as error:
