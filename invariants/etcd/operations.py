@@ -80,11 +80,11 @@ def a_request_changes_just_what_it_names(
         if alarms != {*new.alarms}:
             yield f"{seen.sentence()}: its alarms are {[*new.alarms]}, not {sorted(alarms)}"
         for number, lease in new.leases.items():
-            expected = old.leases[number].remaining_ttl if number in old.leases else 0
+            wanted = old.leases[number].remaining_ttl if number in old.leases else 0
             if isinstance(applied, LeaseCheckpoint | LeaseKeepAlive) and applied.id == number:
-                expected = applied.remaining_ttl if isinstance(applied, LeaseCheckpoint) else 0
-            if (ttl := lease.remaining_ttl) != expected:
-                yield f"{seen.sentence()}: the checkpoint of lease {number} is {ttl}, not {expected}"
+                wanted = applied.remaining_ttl if isinstance(applied, LeaseCheckpoint) else 0
+            if (ttl := lease.remaining_ttl) != wanted:
+                yield f"{seen.sentence()}: the checkpoint of lease {number} is {ttl}, not {wanted}"
         if new.auth is not old.auth or isinstance(applied, AuthRequest):
             yield from (
                 f"{seen.sentence()}: {w}" for w in wrong_rights(old.auth, applied, new.auth)

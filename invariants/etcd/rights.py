@@ -69,12 +69,12 @@ def wrong_rights(old: Auth, done: Request | None, new: Auth) -> Iterator[str]:
     ``done`` is the applied request, or None if it was rejected. If a role has several permissions
     that start at the same key, a grant need not replace any of them.
     """
-    old_facts, new_facts, removed = _facts(old), _facts(new), _ended(old, done)
+    old_facts, now, removed = _facts(old), _facts(new), _ended(old, done)
     expected = {fact for fact in old_facts if all(fact[: len(e)] != e for e in removed)} | _begun(
         done
     )
     if isinstance(done, asked.RoleGrantPermission):
         keys = [each.key for each in old.roles.get(done.name, ())]
-        expected |= old_facts & new_facts if keys.count(done.permission.key) > 1 else set()
-    for fact in sorted(new_facts ^ expected):
-        yield f"{' '.join(fact)!r} is {'so' if fact in new_facts else 'not so'}, against what was asked"
+        expected |= old_facts & now if keys.count(done.permission.key) > 1 else set()
+    for fact in sorted(now ^ expected):
+        yield f"{' '.join(fact)!r} is {'so' if fact in now else 'not so'}, against what was asked"
