@@ -78,12 +78,10 @@ def _by_the_chain(problem: Problem, left: Left, explain: bool) -> Answer:
     waiting = [group.count for group in problem.groups]
     for g, name, count in placed:
         steps.append(Step(problem.groups[g], name, count))
-        if objection := placing.take(steps[-1:], left):
+        if error := placing.take(steps[-1:], left):
             binds = any(claim.choices for group in problem.groups for claim in group.claims)
-            assert binds, f"the checker rejects the placement by {by}: {objection}"
-            return Undecided(
-                f"no way was found to give each claim a volume of its own: {objection}"
-            )
+            assert binds, f"the checker rejects the placement by {by}: {error}"
+            return Undecided(f"no way was found to give each claim a volume of its own: {error}")
         assignment[g, name] = assignment.get((g, name), 0) + count
         waiting[g] -= count
     if not any(waiting):

@@ -49,9 +49,9 @@ def api_servers_show_what_etcd_has(
     for name, server in plane.servers.items():
         if server.cache is None or server.cache.revision != plane.store.revision:
             continue
-        in_cache, in_store = shown(server), stored(plane.store.keys)
-        if in_cache != in_store:
-            yield f"at revision {plane.store.revision} {name} shows: {describe_change(in_cache, in_store)}"
+        shows, has = shown(server), stored(plane.store.keys)
+        if shows != has:
+            yield f"at revision {plane.store.revision} {name} shows: {describe_change(shows, has)}"
 
 
 @transition(
