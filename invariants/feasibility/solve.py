@@ -86,9 +86,9 @@ def _by_the_chain(problem: Problem, left: Left, explain: bool) -> Answer:
         waiting[g] -= count
     if not any(waiting):
         return Feasible(FrozenMap(assignment), tuple(steps), by)
-    placed_count = problem.pods - sum(waiting)
+    fitted = problem.pods - sum(waiting)
     return Undecided(
-        f"{placed_count:,} of {pods} fit together; for the other {sum(waiting):,} neither a place nor a "
+        f"{fitted:,} of {pods} fit together; for the other {sum(waiting):,} neither a place nor a "
         "reason against one was found within the limit",
-        placed_count,
+        fitted,
     )

@@ -1,4 +1,4 @@
-"""Where the stock checks come from."""
+"""Upstream sources cited by the generic controller invariants."""
 
 FAQ = "Kubernetes documentation: Controllers; controller-runtime: FAQ, level-based reconciling"
 PRECONDITIONS = "client-go: DeleteOptions, preconditions"
