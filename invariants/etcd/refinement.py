@@ -72,7 +72,7 @@ def atomic_store(
 
 @transition(
     "etcd",
-    source="design: each server's step is a step of the atomic store, or none",
+    source="wavetank design: each server step is a step of the atomic store, or a no-op",
     reads=members_of,
     when=servers_and_disks,
     ghosts=(atomic_store,),

@@ -201,7 +201,7 @@ def watch_bookmarkable(nothing: None, seen: ProgressSeen, had: Watches) -> Monit
 
 @always(
     "watch",
-    source="etcd server/storage/mvcc: chanBufLen; a watch that is cancelled is gone",
+    source="etcd server/storage/mvcc: chanBufLen; a cancelled watch sends no more responses",
     when=servers_and_disks,
 )
 def streams_are_bounded_and_end(world: EtcdWorld) -> Iterator[str]:

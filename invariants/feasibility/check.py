@@ -298,7 +298,7 @@ class Placing:
                 chosen.append(next((v for v in left if reaches(v.reach, room.node)), None))
                 yield claim, chosen[-1]
 
-    # -- coming and going -------------------------------------------------------------------------
+    # -- placing and removing pods ----------------------------------------------------------------
 
     def place(self, group: PodGroup, name: str, count: int = 1) -> None:
         """Place ``count`` pods of the group on the node unchecked. A negative count removes

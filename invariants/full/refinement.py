@@ -38,7 +38,7 @@ _servers_and_store = attrgetter("plane.servers", "plane.store")
 
 @transition(
     "full",
-    source="design: what is shown over the atomic store holds over the real one",
+    source="wavetank design: replicated etcd refines the atomic store",
     when=_servers_and_store,
 )
 def api_servers_show_what_etcd_has(
@@ -56,7 +56,7 @@ def api_servers_show_what_etcd_has(
 
 @transition(
     "full",
-    source="Kubernetes: resourceVersion is etcd's revision, and only grows",
+    source="Kubernetes: resourceVersion is etcd's revision, which never decreases",
     when=attrgetter("plane.servers"),
 )
 def api_servers_never_go_back(before: FullWorld, action: Action, after: FullWorld) -> Iterator[str]:
@@ -102,7 +102,7 @@ def etcd_changes_its_leader_under_an_api_server(world: FullWorld) -> bool:
     return False
 
 
-@eventually("full", source="design: what is shown over the atomic store holds", within=40)
+@eventually("full", source="wavetank design: replicated etcd refines the atomic store", within=40)
 def etcds_members_agree(world: FullWorld) -> Iterator[str]:
     """All etcd members eventually reach the revision of the most advanced member."""
     store = world.plane.store

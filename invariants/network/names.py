@@ -31,7 +31,7 @@ def _received(plane: ControlPlane, process: ProcessName, kind: str) -> list[Any]
 
 @transition(
     "network",
-    source="Kubernetes DNS-Based Service Discovery 1.1, sections 2.3 and 2.4 [DNS-1]",
+    source="Kubernetes DNS-Based Service Discovery 1.1, sections 2.3 and 2.4",
     sees=(Resolved,),
 )
 def a_name_stands_for_what_dns_knows(
@@ -69,7 +69,7 @@ def _addresses(plane: ControlPlane, service: Service, host: list[str]) -> set[st
 
 @transition(
     "network",
-    source="Kubernetes documentation: Ingress, path types, hostname wildcards [ING-1]",
+    source="Kubernetes documentation: Ingress, path types, hostname wildcards",
     sees=(Requested,),
 )
 def a_url_leads_where_its_ingress_says(

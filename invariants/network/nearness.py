@@ -75,7 +75,7 @@ def last_request_from_afar(
 
 @always(
     "network",
-    source="KEP-4444: Traffic Distribution for Services, a preference and no promise",
+    source="KEP-4444: Traffic Distribution for Services (a preference, not a guarantee)",
     anomaly="N6",
     reads=lambda plane: None,
     ghosts=(last_request_from_afar,),

@@ -129,7 +129,7 @@ class Seen:
 
 @history(
     "network",
-    source="Kubernetes documentation: Virtual IPs and Service Proxies; KEP-1669 [EP-4]",
+    source="Kubernetes documentation: Virtual IPs and Service Proxies; KEP-1669",
     start=Seen(),
     sees=(ReconcileBegan, RulesWritten),
     by=(PROXY,),
@@ -161,7 +161,7 @@ def a_node_sends_where_its_proxy_knows_pods(
 
 @eventually(
     "network",
-    source="Kubernetes documentation: Virtual IPs and Service Proxies [EP-5]",
+    source="Kubernetes documentation: Virtual IPs and Service Proxies",
     within=rounds_to_rest,
 )
 def every_node_knows_every_service(plane: ControlPlane) -> Iterator[str]:
@@ -189,7 +189,7 @@ def every_node_knows_every_service(plane: ControlPlane) -> Iterator[str]:
 
 @transition(
     "network",
-    source="pkg/proxy/iptables: OnEndpointSliceAdd, Update and Delete [EP-5]",
+    source="pkg/proxy/iptables: OnEndpointSliceAdd, Update and Delete",
     sees=(Notified,),
     by=(PROXY,),
 )

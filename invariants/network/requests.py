@@ -262,7 +262,7 @@ def serving(plane: ControlPlane, service: Service) -> Iterator[str]:
 
 @always(
     "network",
-    source="kubernetes/kubernetes issues 47597, 85643; KEP-1669 [EP-1]",
+    source="kubernetes/kubernetes issues 47597, 85643; KEP-1669",
     anomaly="N1",
     reads=lambda plane: None,
     ghosts=(last_failures,),
@@ -275,7 +275,7 @@ def no_request_is_sent_to_a_pod_that_has_ended(nothing: None, failures: Failures
 
 @always(
     "network",
-    source="kubernetes/kubernetes issue 105617 [SVC-AVAIL]",
+    source="kubernetes/kubernetes issue 105617",
     anomaly="H7",
     reads=lambda plane: None,
     ghosts=(last_failures,),

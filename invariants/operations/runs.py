@@ -31,7 +31,7 @@ LONG_ENOUGH = 42
 
 @transition(
     "operations",
-    source="Kubernetes documentation: Horizontal Pod Autoscaling, migrating Deployments to it",
+    source="Kubernetes documentation: Horizontal Pod Autoscaling, migrating Deployments",
     sees=(ApiEvent,),
 )
 def an_apply_takes_no_pod_away(
@@ -153,7 +153,7 @@ def _is_lost(seen: ApiEvent) -> bool:
 
 @transition(
     "operations",
-    source="kubernetes/kubernetes issues 38806 and 89007 [OSC-2, HOT-1]",
+    source="kubernetes/kubernetes issues 38806 and 89007",
     sees=(ApiEvent,),
     ghosts=(pods_lost,),
 )

@@ -326,11 +326,11 @@ def a_controller_makes_nothing_twice(plane: ControlPlane, made: Belongings) -> I
         )
         wanted = _alike(controller, fresh, new)
         for group, keys in found.items():
-            expected = len(wanted.get(group, ()))
-            if 0 < expected < len(keys):
+            needed = len(wanted.get(group, ()))
+            if 0 < needed < len(keys):
                 yield (
                     f"there are {len(keys)} {group[0]} objects {', '.join(keys)} for one and the "
-                    f"same, and {controller.name} would make {expected}: its cache did not show yet "
+                    f"same, and {controller.name} would make {needed}: its cache did not show yet "
                     "what it had just made; give it a name that follows from its owner's"
                 )
 

@@ -151,8 +151,8 @@ def an_append_follows_a_snapshot(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd-io/raft raft.go MsgHeartbeatResp", needs=_compacts_often)
 def a_snapshot_is_outdated_on_its_way(group: RaftGroup) -> bool:
-    """A leader has committed past an in-flight snapshot, and its receiver's heartbeat response is
-    due.
+    """A leader has committed past an in-flight snapshot, whose receiver has sent a heartbeat
+    response.
     """
     return any(
         snap.snapshot and response.source == snap.target and leader.commit > snap.snapshot.index

@@ -129,9 +129,9 @@ def a_rejection_skips_whole_terms(old: Node, given: Message, new: Node) -> Itera
     """
     if given.type is Type.APP:
         for answer in sent(old, new, Type.APP_RESP) if new.log is old.log else ():
-            expected = _last_that_may_match(old.log, given.index, given.log_term)
-            if answer.reject and (answer.reject_hint, answer.log_term) != expected:
-                yield f"answers {answer.sentence()}; the last that may match is {expected[1]}/{expected[0]}"
+            hint = _last_that_may_match(old.log, given.index, given.log_term)
+            if answer.reject and (answer.reject_hint, answer.log_term) != hint:
+                yield f"answers {answer.sentence()}; the last that may match is {hint[1]}/{hint[0]}"
     elif given.reject and given.log_term:
         last, _ = _last_that_may_match(old.log, given.reject_hint, given.log_term)
         for probe in sent(old, new, Type.APP):

@@ -27,15 +27,15 @@ def acknowledgements_are_of_the_leaders_entries(
     else:
         named = [(given.index, given.log_term), *((e.index, e.term) for e in given.entries)]
     matched = named[-1][0] if all(has(new.log, *each) for each in named) else 0
-    safe_index = max(matched, old.commit)
+    safe = max(matched, old.commit)
     for answer in sent(old, new, Type.APP_RESP):
         is_old = given.type is Type.APP and given.term >= old.term and given.index < old.commit
         if is_old and (answer.reject or answer.index != old.commit):
             yield f"does not answer {given.sentence()} with its commit index {old.commit}"
-        if not answer.reject and answer.index > safe_index:
-            yield f"acknowledges {answer.index} for {given.sentence()}, which shows {safe_index} to match"
-    if new.commit > safe_index:
-        yield f"commits {new.commit} for {given.sentence()}, which shows {safe_index} to match"
+        if not answer.reject and answer.index > safe:
+            yield f"acknowledges {answer.index} for {given.sentence()}, which shows {safe} to match"
+    if new.commit > safe:
+        yield f"commits {new.commit} for {given.sentence()}, which shows {safe} to match"
     if new.log != old.log and all(has(old.log, *each) for each in named):
         yield f"changes its log for {given.sentence()}, all of which it has"
 

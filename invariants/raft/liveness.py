@@ -35,7 +35,7 @@ campaigns within one.
 
 
 def rounds_to_settle(group: RaftGroup) -> int:
-    """Return the liveness bound: ``ROUNDS`` scaled by the election timeout, plus the backlog.
+    """Return the liveness bound: the base rounds scaled by the election timeout, plus the backlog.
 
     In the worst case, one entry is replicated and one is applied per round.
     """

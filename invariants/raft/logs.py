@@ -100,8 +100,8 @@ def _went_back(
 def term_and_commit_never_decrease(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
-    """A running member's term, commit and applied index never decrease, nor its vote change in a
-    term.
+    """A running member's term, commit and applied index never decrease, and its vote in a term is
+    final.
     """
     for member_id, old, new in nodes_changed(before, after):
         for words in _went_back(old, new, ("term", "commit", "applied")):

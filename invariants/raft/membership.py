@@ -1,7 +1,4 @@
-"""Invariants of membership changes (Raft paper, section 6; dissertation, chapter 4).
-
-Also based on the configuration changes of etcd-io/raft.
-"""
+"""Membership invariants (Raft paper, section 6; dissertation, chapter 4; etcd-io/raft)."""
 
 from __future__ import annotations
 

@@ -106,7 +106,7 @@ def _is_orphan(data: Mapping[str, Any], uids: Collection[str]) -> bool:
 
 
 @transition(
-    "served", source="controllers are level-triggered: they come to an end", sees=(LeftAlone,)
+    "served", source="general rule: level-triggered controllers converge", sees=(LeftAlone,)
 )
 def the_operator_comes_to_rest(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[LeftAlone, ...]
@@ -150,7 +150,7 @@ def _unlike(expected: dict[str, Any], found: dict[str, Any]) -> Iterator[str]:
 
 @transition(
     "served",
-    source="an operator cleans up after itself",
+    source="general rule: an operator cleans up the objects it created",
     sees=(LeftAlone,),
     ghosts=(made_by_the_operator,),
 )
@@ -171,7 +171,7 @@ def the_operator_leaves_nothing_behind(
 
 @transition(
     "served",
-    source="an operator is not alone in its cluster",
+    source="general rule: an operator shares its cluster with other clients",
     sees=(ApiEvent,),
     ghosts=(made_by_the_operator,),
 )
