@@ -1,10 +1,10 @@
-"""One day of a large cluster: 500 services, 200 nodes, 250 rollouts, all safety invariants.
+"""A day of a large cluster: 500 services on 200 nodes, 250 rollouts, all safety invariants on.
 
-The sizes are those that Spotify reports. No faults are injected and nothing is skipped: each
-kubelet renews its lease every ten seconds, and the invariants are checked after every small step.
-Every rollout must complete. A whole day is about seven million small steps. ``--minutes`` runs only
-the start of the day, at the same rollout rate. ``--growth`` also runs clusters of a quarter and a
-sixteenth of the size, to estimate scaling exponents.
+The sizes are those that Spotify reports. Nothing fails and nothing is skipped: every ten seconds
+each kubelet renews its lease, and the invariants are asked after every small step. At the end
+every rollout must be complete. A whole day is some seven million small steps; ``--minutes`` takes
+the first of it, at the same rate of rollouts, and ``--growth`` also clusters of a quarter and a
+sixteenth of the size, for the exponents.
 """
 
 from __future__ import annotations
@@ -49,17 +49,15 @@ REPLICAS = 3
 DAY = 86_400
 HEARTBEAT = 10
 COMPACTION = 300
-"""Seconds between etcd compactions, as in kube-apiserver."""
+"""Seconds between two compactions of etcd, as kube-apiserver has it."""
 
 ROUNDS_MOST = 200
-"""Maximum number of rounds for all Deployments to converge."""
+"""Rounds in which all Deployments must come to rest."""
 
 
 @frozen
 class Figures:
-    """Results for one day: API ``objects``, CPU ``seconds`` per small step, ``memory`` growth in
-    MiB.
-    """
+    """Of a day: ``objects`` in the API, CPU ``seconds`` a small step, ``memory`` gained in MiB."""
 
     objects: int
     seconds: float
@@ -67,7 +65,7 @@ class Figures:
 
 
 def service(number: int) -> tuple[KubeObject, KubeObject]:
-    """Return a Deployment and its Service."""
+    """A Deployment and the Service in front of it."""
     name = f"service-{number}"
     labels = FrozenMap({"app": name})
     template = pod_template(labels, web_deployment().spec.template.spec)
@@ -78,21 +76,21 @@ def service(number: int) -> tuple[KubeObject, KubeObject]:
 
 
 def node(number: int) -> Node:
-    """Return a node with 8 CPUs in one of three zones."""
+    """A node of 8 CPUs in one of three zones."""
     small = example_node(f"n{number}", f"zone-{number % 3}")
-    allocatable = FrozenMap({"cpu": 8000, "memory": 32 * GIB, "pods": 110})
-    return evolve(small, status=evolve(small.status, allocatable=allocatable))
+    room = FrozenMap({"cpu": 8000, "memory": 32 * GIB, "pods": 110})
+    return evolve(small, status=evolve(small.status, allocatable=room))
 
 
 def follow(run: Run[ControlPlane], actions: Iterable[Action]) -> None:
-    """Take the enabled actions; exit if an invariant is violated."""
+    """Take those that are possible; a broken invariant ends the benchmark."""
     for finding in run.follow(actions):
         sys.exit(f"{finding.invariant.name} is broken: {finding.evidence[0]}")
     run.actions.clear()
 
 
 def is_at_rest(plane: ControlPlane) -> bool:
-    """Return whether every Deployment has all its pods up to date, and no other pods exist."""
+    """Whether every Deployment has its pods, of its current template, and there are no others."""
     deployments = plane.objects("Deployment")
     return len(plane.objects("Pod")) == REPLICAS * len(deployments) and all(
         each.status.observed_generation == each.metadata.generation
@@ -102,14 +100,14 @@ def is_at_rest(plane: ControlPlane) -> bool:
 
 
 def heartbeat(run: Run[ControlPlane]) -> None:
-    """Advance time by ten seconds and let every process catch up."""
+    """Ten seconds pass, and everybody does what there is to do."""
     follow(run, (PassTime(HEARTBEAT), *map(CatchUp, run.world.names)))
     if run.world.clock % COMPACTION == 0:
         follow(run, (CatchUp(run.world.names[0]), Compact()))
 
 
 def come_to_rest(run: Run[ControlPlane]) -> None:
-    """Run rounds in which containers also start and stop, until all rollouts are complete."""
+    """Rounds in which containers start and stop too, until all rollouts are complete."""
     for _ in range(ROUNDS_MOST):
         heartbeat(run)
         for _ in range(2):
@@ -122,12 +120,12 @@ def come_to_rest(run: Run[ControlPlane]) -> None:
 
 
 def resident() -> float:
-    """Return this process's peak resident memory in MiB."""
+    """The most memory that this process has had, in MiB."""
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
 
 
 def day(share: int, seconds: int) -> Figures:
-    """Simulate ``seconds`` of a cluster scaled down by ``share``, printing progress."""
+    """So many seconds of a cluster that is ``share`` times smaller; progress is printed."""
     gc.set_threshold(GARBAGE_AFTER)
     services, nodes, rollouts = SERVICES // share, NODES // share, ROLLOUTS * seconds // DAY or 1
     layer = layer_named("kube")
@@ -161,7 +159,7 @@ def day(share: int, seconds: int) -> Figures:
 
 
 def main() -> None:
-    """Run each requested size in its own process."""
+    """Run the sizes that were asked for, each in a process of its own."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--minutes", type=int, default=DAY // 60, help="of modelled time")
     parser.add_argument("--growth", action="store_true", help="smaller clusters too")

@@ -1,7 +1,7 @@
-"""Reports which invariant detects each mutant in ``kube_mistakes.txt``.
+"""Which invariant sees each mistake of ``kube_mistakes.txt``.
 
-Usage: ``python benchmarks/kube_mistakes.py [SECONDS [NAME...]]``. SECONDS is CPU time as
-``wavetank bench mutants`` counts it (default 3).
+``python benchmarks/kube_mistakes.py [SECONDS [NAME...]]``; seconds are of CPU time, 3 unless said,
+as ``wavetank bench mutants`` counts them.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from wavetank.mutants.mutations import Mutation
 
 
 def mistakes() -> Iterator[Mutation]:
-    """Yield each mutant, applied at the first occurrence of the original text in its file."""
+    """Each at the first place of its file where the right text stands."""
     for row in Path(__file__).with_suffix(".txt").read_text().splitlines()[2:]:
         name, module, right, wrong = row.split(" | ")
         text = source_of(file := f"model/{module}.py")
@@ -26,11 +26,11 @@ def mistakes() -> Iterator[Mutation]:
 
 
 def main(seconds: str = "3", *names: str) -> None:
-    """Print one line per mutant."""
+    """One line for each mistake."""
     chosen = tuple(each for each in mistakes() if each.id in names or not names)
-    for result in look(Case("invariants", MODEL.parent, chosen, float(seconds), worlds=("kube",))):
-        if not isinstance(result, str):
-            name, verdict = result
+    for told in look(Case("invariants", MODEL.parent, chosen, float(seconds), worlds=("kube",))):
+        if not isinstance(told, str):
+            name, verdict = told
             unseen = "survives" if verdict.ran else "survives, it never mattered"
             print(f"{name:22} {verdict.noticed.partition(':')[0] or unseen}", flush=True)
 

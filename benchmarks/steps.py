@@ -1,6 +1,6 @@
-"""Steps per second of the random driver for each model, with all invariants and with none.
+"""Steps a second of the random driver, layer by layer: with all invariants, and with none.
 
-An action may expand to many small steps, each checked against all invariants. Both are counted.
+An action may stand for many small steps, each with all invariants: both are counted.
 """
 
 from __future__ import annotations
@@ -28,9 +28,7 @@ SMALL = SmallSteps()
 def steps_a_second(
     layer: Layer[Any], invariants: Iterable[Invariant], steps: int
 ) -> tuple[float, float]:
-    """Return actions and small steps per CPU second in the default configuration, over some
-    seeds.
-    """
+    """Actions and small steps a CPU second of a layer as it comes, over some seeds."""
     checker = Checker.of(layer, invariants)
     done, began, read = 0, process_time(), SMALL.count
     for number in range(SEEDS):
@@ -45,7 +43,7 @@ def steps_a_second(
 
 
 def measure() -> Mapping[str, float]:
-    """Return the steps per second for each model."""
+    """Steps a second by layer."""
     figures = {}
     for name, steps in STEPS.items():
         layer = layer_named(name)

@@ -1,4 +1,4 @@
-"""Example of a custom fault: wavetank hunt --world raft --with examples/own_fault.py"""
+"""A fault of your own: wavetank hunt --world raft --with examples/own_fault.py"""
 
 from wavetank.own import (
     Action,

@@ -1,4 +1,4 @@
-"""Example scheduler plugin: `web` pods avoid zone-c, and wait at Permit until there are two.
+"""A plugin of the scheduler: pods of `web` keep off zone-c, and start two at a time or not at all.
 
 wavetank hunt --world kube --with examples/own_plugin.py
 """

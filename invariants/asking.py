@@ -1,8 +1,8 @@
-"""Evaluation of individual invariants and history monitors after a step.
+"""How single invariants are asked: those that read one part of a world, and the monitors.
 
-The caller says what has changed, so this module is independent of any model. ``turns.py`` selects
-the invariants to evaluate. Most evaluations yield nothing, so all evidence goes into one flat list,
-which is grouped into findings only if it is not empty.
+Rules of this file: it is told what has changed, and knows no layer. Whom to ask is in
+``turns.py``. Most invariants say nothing, most of the time: so whatever is said is put on one
+list, sentence by sentence, and made into findings when there is something on it.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from wavetank.model.world import Action, Observation
 
 @frozen
 class Finding:
-    """A violated invariant and its evidence messages."""
+    """An invariant that is broken, and the sentences that say how."""
 
     invariant: Invariant
     evidence: tuple[str, ...]
@@ -31,11 +31,11 @@ class Finding:
 Values = FrozenMap[str, Hashable]
 
 Said: TypeAlias = list[tuple[Invariant, str]]
-"""Evidence as (invariant, message) pairs. The messages of one invariant are adjacent."""
+"""What the invariants have said, each sentence with who says it; those of one stand together."""
 
 
 def findings_of(said: Said) -> tuple[Finding, ...]:
-    """Group evidence messages into one finding per invariant."""
+    """What was said, invariant by invariant."""
     return tuple(
         Finding(invariant, tuple([sentence for _, sentence in sentences]))
         for invariant, sentences in groupby(said, itemgetter(0))
@@ -44,11 +44,10 @@ def findings_of(said: Said) -> tuple[Finding, ...]:
 
 @frozen
 class Asked:
-    """Invariants that read the same view of the state and are due for evaluation.
+    """The invariants that read the same part of a world, and whose turn it is.
 
-    - ``place``: the index of the view.
-    - ``whole``, ``each``: state invariants that read the whole view, or one map value at a time.
-    - ``transitions``, ``each_transition``: transition invariants, split in the same way.
+    ``place``: that of the view that shows it. ``whole`` and ``transitions`` read all of it,
+    ``each`` and ``each_transition`` value by value; the first of either are about one world.
     """
 
     place: int
@@ -59,7 +58,7 @@ class Asked:
 
     @classmethod
     def of(cls, place: int, group: list[Invariant]) -> Asked:
-        """Build the group for the view at index ``place``."""
+        """What is asked of one part."""
         rows: tuple[list[Invariant], ...] = [], [], [], []
         for inv in group:
             rows[2 * (inv.kind is Kind.TRANSITION) + (inv.each is not None)].append(inv)
@@ -69,23 +68,23 @@ class Asked:
 def reached_among(
     turns: Iterable[Asked], sought: Container[Invariant], sides: Sides, ghosts: Values
 ) -> list[Invariant]:
-    """Return the coverage targets in ``sought`` that a step has reached."""
+    """Those of the ``sought`` situations that a step has come to."""
     reached = []
-    for group in turns:
-        now = sides.now[group.place]
-        for inv in group.whole:
+    for asked in turns:
+        now = sides.now[asked.place]
+        for inv in asked.whole:
             if inv in sought and (
                 inv.check(now, *told_by(inv, ghosts)) if inv.ghosts else inv.check(now)
             ):
                 reached.append(inv)
-        for inv in group.each:
+        for inv in asked.each:
             if inv not in sought:
                 continue
             if inv.ghosts:
                 if _is_reached_by_any(inv, now, ghosts):
                     reached.append(inv)
                 continue
-            for key, _, value in sides.moved(group.place):
+            for key, _, value in sides.moved(asked.place):
                 if value is not None and inv.check(key, value):
                     reached.append(inv)
                     break
@@ -93,57 +92,57 @@ def reached_among(
 
 
 def _is_reached_by_any(inv: Invariant, now: Mapping[Any, Any], ghosts: Values) -> bool:
-    ghost_values = told_by(inv, ghosts)
-    return any(inv.check(key, value, *ghost_values) for key, value in now.items())
+    told = told_by(inv, ghosts)
+    return any(inv.check(key, value, *told) for key, value in now.items())
 
 
 def told_by(invariant: Invariant, ghosts: Values) -> tuple[Hashable, ...]:
-    """Return the values of the ghost variables that an invariant reads, in declaration order."""
+    """The values of the ghosts that an invariant reads, as it names them."""
     read = invariant.ghosts
     return (ghosts[read[0].name],) if len(read) == 1 else tuple([ghosts[g.name] for g in read])
 
 
 def say_of_all(inv: Invariant, now: Any, ghosts: Values, said: Said) -> None:
-    """Evaluate an ``always`` invariant on its whole view, including unchanged map values."""
-    ghost_values = told_by(inv, ghosts)
+    """What an ``always`` invariant says of all that it reads."""
+    told = told_by(inv, ghosts)
     if inv.each is None:
-        said.extend([(inv, sentence) for sentence in inv.check(now, *ghost_values)])
+        said.extend([(inv, sentence) for sentence in inv.check(now, *told)])
     else:
         for key, value in now.items():
-            said.extend([(inv, sentence) for sentence in inv.check(key, value, *ghost_values)])
+            said.extend([(inv, sentence) for sentence in inv.check(key, value, *told)])
 
 
 def ask(turns: Iterable[Asked], sides: Sides, action: Action, ghosts: Values, said: Said) -> None:
-    """Evaluate the invariants that are due after a step, and append their evidence to ``said``."""
-    for group in turns:
-        place = group.place
+    """Ask all whose turn it is after a step."""
+    for asked in turns:
+        place = asked.place
         after = sides.now[place]
-        moved = sides.moved(place) if group.each or group.each_transition else ()
-        for inv in group.whole:
-            messages = inv.check(after, *told_by(inv, ghosts)) if inv.ghosts else inv.check(after)
-            for sentence in messages:
+        moved = sides.moved(place) if asked.each or asked.each_transition else ()
+        for inv in asked.whole:
+            says = inv.check(after, *told_by(inv, ghosts)) if inv.ghosts else inv.check(after)
+            for sentence in says:
                 said.append((inv, sentence))
-        for inv in group.each:
+        for inv in asked.each:
             if inv.ghosts:
                 say_of_all(inv, after, ghosts, said)
                 continue
             for key, _, new in moved:
                 for sentence in () if new is None else inv.check(key, new):
                     said.append((inv, sentence))
-        for inv in group.transitions:
+        for inv in asked.transitions:
             if inv.ghosts:
-                messages = inv.check(sides.was[place], action, after, *told_by(inv, ghosts))
+                says = inv.check(sides.was[place], action, after, *told_by(inv, ghosts))
             else:
-                messages = inv.check(sides.was[place], action, after)
-            for sentence in messages:
+                says = inv.check(sides.was[place], action, after)
+            for sentence in says:
                 said.append((inv, sentence))
-        for inv in group.each_transition:
+        for inv in asked.each_transition:
             for key, old, new in moved:
                 if inv.ghosts:
-                    messages = inv.check(key, old, action, new, *told_by(inv, ghosts))
+                    says = inv.check(key, old, action, new, *told_by(inv, ghosts))
                 else:
-                    messages = inv.check(key, old, action, new)
-                for sentence in messages:
+                    says = inv.check(key, old, action, new)
+                for sentence in says:
                     said.append((inv, sentence))
 
 
@@ -154,15 +153,15 @@ def observe(
     along: list[Values],
     said: Said,
 ) -> Values:
-    """Feed a step's observations to the history monitors and return their new states.
+    """The states of the monitors after what a step has shown them.
 
-    ``histories`` pairs each monitor with the indexes of the observations that it receives.
+    ``histories``: each monitor with the places of the observations that concern it.
     """
-    started: list[Invariant] = []
-    updates: list[tuple[str, Hashable]] = []
-    for sentence in _go_along(histories, monitors, observed, along, started, updates):
-        said.append((started[-1], sentence))
-    for name, state in updates:
+    asked: list[Invariant] = []
+    moved: list[tuple[str, Hashable]] = []
+    for sentence in _go_along(histories, monitors, observed, along, asked, moved):
+        said.append((asked[-1], sentence))
+    for name, state in moved:
         monitors = monitors.set(name, state)
     return monitors
 
@@ -171,30 +170,25 @@ def _go_along(
     histories: tuple[tuple[Invariant, tuple[int, ...]], ...],
     monitors: Values,
     observed: tuple[Observation, ...],
-    ghost_history: list[Values],
-    started: list[Invariant],
-    updates: list[tuple[str, Hashable]],
+    along: list[Values],
+    asked: list[Invariant],
+    moved: list[tuple[str, Hashable]],
 ) -> Generator[str, None, None]:
-    """Run the monitors and yield their evidence.
-
-    The running monitor is the last item of ``started``. Changed states are appended to ``updates``.
-    """
+    """What the monitors say. Who speaks is the last of ``asked``; new states go to ``moved``."""
     for inv, places in histories:
-        started.append(inv)
-        previous = state = monitors.get(inv.name, inv.start)
+        asked.append(inv)
+        had = state = monitors.get(inv.name, inv.start)
         for place in places:
             if inv.ghosts:
-                state = yield from inv.check(
-                    state, observed[place], *told_by(inv, ghost_history[place])
-                )
+                state = yield from inv.check(state, observed[place], *told_by(inv, along[place]))
             else:
                 state = yield from inv.check(state, observed[place])
-        if state is not previous:
-            updates.append((inv.name, state))
+        if state is not had:
+            moved.append((inv.name, state))
 
 
 def fold(monitor: Any, said: list[str]) -> Any:
-    """Run one monitor step: append its evidence to ``said`` and return its next state."""
+    """Run one monitor step: collect its sentences, return its next state."""
     while True:
         try:
             said.append(next(monitor))

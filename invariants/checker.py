@@ -1,8 +1,8 @@
-"""Invariant checker: evaluates a model's invariants after every step.
+"""Asks a layer's invariants after every step, and keeps what the monitors have seen.
 
-The checker is pure. A :class:`Checker` holds the invariants. :class:`Readings` holds the values of
-ghost variables and monitors, and the coverage so far; it is immutable, so a state-space search can
-store it with the state. An invariant is re-evaluated only when its inputs change.
+Pure: a :class:`Checker` is the set of questions, :class:`Readings` what is known so far (the
+ghosts' and monitors' values, the situations reached), a value that an explorer can keep beside the
+world. An invariant is asked again only when what it reads has changed.
 """
 
 from __future__ import annotations
@@ -38,10 +38,9 @@ W = TypeVar("W")
 
 @frozen
 class Reached:
-    """The status of an ``eventually`` invariant in one state.
+    """What is ``missing`` for an ``eventually`` invariant; when nothing is, the ``value`` reached.
 
-    ``missing`` lists the unmet conditions. If there are none, ``value`` is the invariant's return
-    value, which must also remain stable unless it is None.
+    A value other than None is part of what must stay.
     """
 
     invariant: Invariant
@@ -51,11 +50,10 @@ class Reached:
 
 @frozen
 class Readings:
-    """The checker's state between steps.
+    """What the invariants know so far.
 
-    - ``monitors``: the state of each ``history`` monitor, by name.
-    - ``unreached``: the coverage targets not yet reached.
-    - ``ghosts``: the value of each ghost variable, by name.
+    ``monitors``: the state of each ``history`` monitor, by its name. ``unreached``: the
+    situations that were not reached yet. ``ghosts``: the value of each ghost, by its name.
     """
 
     monitors: FrozenMap[str, Hashable]
@@ -64,19 +62,19 @@ class Readings:
 
 
 _NOBODY = Concerned()
-"""The subscribers for a step without observations."""
+"""Whom it concerns that nothing was observed."""
 
 _EVERYTHING = -1
-"""Change mask with all bits set, used for the initial state."""
+"""All bits: what has changed in the first world."""
 
 _as_a_set: Callable[[tuple[Invariant, ...]], frozenset[Invariant]] = lru_cache(256)(frozenset)
 
 
 @frozen
 class Checker(Generic[W]):
-    """The invariants of a model, indexed for incremental evaluation.
+    """The invariants that apply to a layer, ready to be asked.
 
-    ``layer`` is the model, and ``invariants`` are the invariants on its components.
+    ``layer``: the layer. ``invariants``: those about its components.
     """
 
     layer: Layer[W]
@@ -89,7 +87,7 @@ class Checker(Generic[W]):
 
     @classmethod
     def of(cls, layer: Layer[W], invariants: Iterable[Invariant]) -> Checker[W]:
-        """Build a checker from the ``invariants`` whose component exists in the model."""
+        """The checker of those ``invariants`` whose component the layer has."""
         names = {component.name for component in layer.components}
         return cls(layer, tuple(inv for inv in invariants if inv.component in names))
 
@@ -97,7 +95,7 @@ class Checker(Generic[W]):
         return tuple(inv for inv in self.invariants if inv.kind is kind)
 
     def start(self, world: W) -> tuple[Readings, tuple[Finding, ...]]:
-        """Return the initial checker state and the violations in the initial state."""
+        """The readings in the initial world, and what is broken there already."""
         possible = (
             inv
             for inv in self._of_kind(Kind.SOMETIMES)
@@ -106,12 +104,12 @@ class Checker(Generic[W]):
         ghosts = FrozenMap({g.name: g.start(self._part(g, world)) for g in self._turns.ghosts})
         monitors = FrozenMap({inv.name: inv.start for inv in self._of_kind(Kind.HISTORY)})
         readings = Readings(monitors, tuple(possible), ghosts)
-        views = self._turns.sides(None, world).now
-        evidence: Said = []
-        for group in self._turns.asked(_EVERYTHING):
-            for inv in (*group.whole, *group.each):
-                say_of_all(inv, views[group.place], ghosts, evidence)
-        return self.reach(readings, world), findings_of(evidence)
+        shown = self._turns.sides(None, world).now
+        said: Said = []
+        for asked in self._turns.asked(_EVERYTHING):
+            for inv in (*asked.whole, *asked.each):
+                say_of_all(inv, shown[asked.place], ghosts, said)
+        return self.reach(readings, world), findings_of(said)
 
     def _part(self, reader: Invariant | Ghost[Any], world: W) -> Any:
         return self._turns.parts[reader.component](world)
@@ -119,47 +117,47 @@ class Checker(Generic[W]):
     def read(
         self, readings: Readings, before: W, action: Action, transition: Transition[W]
     ) -> tuple[Readings, tuple[Finding, ...]]:
-        """Check one step. Return the new checker state and the violations that the step caused."""
+        """The readings after one step, and every invariant that the step broke."""
         turns, observed = self._turns, transition.observed
         sides = turns.sides(before, transition.world)
         was, now, changed = sides.was, sides.now, sides.changed
-        subscribers = turns.concerned_by(observed) if observed else _NOBODY
-        old_ghosts = ghosts = readings.ghosts
-        ghost_history: list[Values] = []
-        for at, folded in enumerate(subscribers.ghosts):
-            ghost_history.append(ghosts)
+        concerned = turns.concerned_by(observed) if observed else _NOBODY
+        had = ghosts = readings.ghosts
+        along: list[Values] = []
+        for at, folded in enumerate(concerned.ghosts):
+            along.append(ghosts)
             if folded:
                 ghosts = _fold_ghosts(folded, ghosts, sides, observed[at])
         if folded := turns.folded(changed):
             ghosts = _fold_ghosts(folded, ghosts, sides, None)
-        if ghosts is not old_ghosts:
-            changed |= turns.moved(old_ghosts, ghosts)
-        evidence: Said = []
-        ask(turns.asked(changed), sides, action, ghosts, evidence)
-        if subscribers.seeing:
-            rows = [row(observed) for row in subscribers.shown]
-            for inv, place, row in subscribers.seeing:
+        if ghosts is not had:
+            changed |= turns.moved(had, ghosts)
+        said: Said = []
+        ask(turns.asked(changed), sides, action, ghosts, said)
+        if concerned.seeing:
+            rows = [row(observed) for row in concerned.shown]
+            for inv, place, row in concerned.seeing:
                 if inv.ghosts:
-                    ghost_values = told_by(inv, ghosts)
-                    messages = inv.check(was[place], action, now[place], rows[row], *ghost_values)
+                    told = told_by(inv, ghosts)
+                    says = inv.check(was[place], action, now[place], rows[row], *told)
                 else:
-                    messages = inv.check(was[place], action, now[place], rows[row])
-                for sentence in messages:
-                    evidence.append((inv, sentence))
+                    says = inv.check(was[place], action, now[place], rows[row])
+                for sentence in says:
+                    said.append((inv, sentence))
         monitors = readings.monitors
-        if subscribers.histories:
-            monitors = observe(subscribers.histories, monitors, observed, ghost_history, evidence)
-        if ghosts is not old_ghosts or monitors is not readings.monitors:
+        if concerned.histories:
+            monitors = observe(concerned.histories, monitors, observed, along, said)
+        if ghosts is not had or monitors is not readings.monitors:
             readings = Readings(monitors, readings.unreached, ghosts)
-        return readings, findings_of(evidence) if evidence else ()
+        return readings, findings_of(said) if said else ()
 
     def reach(
         self, readings: Readings, world: W, before: W | None = None, had: Values | None = None
     ) -> Readings:
-        """Return the checker state with the coverage targets that hold in ``world`` marked reached.
+        """The readings with the ``sometimes`` situations of this world ticked off.
 
-        ``before`` is the previous state if it has already been checked for coverage, otherwise
-        None. ``had`` holds the values of the ghost variables at that check.
+        ``before``: the world before the step, of which this was asked already, when the ghosts
+        were as in ``had``; None if it was not.
         """
         turns, unreached, ghosts = self._turns, readings.unreached, readings.ghosts
         if not unreached:
@@ -173,31 +171,29 @@ class Checker(Generic[W]):
         return evolve(readings, unreached=tuple(inv for inv in unreached if inv not in reached))
 
     def bounds(self, world: W) -> dict[str, int]:
-        """Return each ``eventually`` invariant's bound, in rounds, for a calm phase starting
-        here.
-        """
+        """For how many rounds of a calm that begins here each ``eventually`` invariant waits."""
         return {i.name: i.rounds(self._part(i, world)) for i in self._of_kind(Kind.EVENTUALLY)}
 
     def reached(self, world: W, readings: Readings | None = None) -> tuple[Reached, ...]:
-        """Return the status of each ``eventually`` invariant in this state.
+        """How far each of the ``eventually`` invariants is reached in this world.
 
-        ``readings`` supplies the values for invariants that read ghost variables.
+        ``readings``: where the ghosts are that some of them read.
         """
-        statuses = []
+        found = []
         for inv in self._of_kind(Kind.EVENTUALLY):
-            missing: list[str] = []
-            ghost_values = () if readings is None else told_by(inv, readings.ghosts)
-            value = fold(inv.check(self._part(inv, world), *ghost_values), missing)
-            statuses.append(Reached(inv, tuple(missing), value))
-        return tuple(statuses)
+            said: list[str] = []
+            told = () if readings is None else told_by(inv, readings.ghosts)
+            value = fold(inv.check(self._part(inv, world), *told), said)
+            found.append(Reached(inv, tuple(said), value))
+        return tuple(found)
 
 
 def _fold_ghosts(ghosts: Folded, values: Values, sides: Sides, seen: Observation | None) -> Values:
-    """Return the values of the ghost variables after one observation, or after a step."""
+    """Their values after one observation, or after a step."""
     was, now = sides.was, sides.now
     for ghost, place in ghosts:
-        previous = values[ghost.name]
-        value = ghost.fold(previous, was[place], seen, now[place])
-        if value is not previous:
+        had = values[ghost.name]
+        value = ghost.fold(had, was[place], seen, now[place])
+        if value is not had:
             values = values.set(ghost.name, value)
     return values

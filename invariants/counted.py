@@ -1,8 +1,8 @@
-"""Formatting of counts with a singular or plural noun: ``1 group``, ``2,000 groups``."""
+"""Numbers of things in words: ``1 group``, ``2,000 groups``."""
 
 from __future__ import annotations
 
 
 def counted(number: int, thing: str, things: str = "") -> str:
-    """Format ``number`` with the singular or plural noun. ``things`` is an irregular plural."""
+    """``number`` with the noun in the form that fits; ``things`` is a plural that is irregular."""
     return f"{number:,} {thing if number == 1 else things or thing + 's'}"

@@ -1,8 +1,8 @@
-"""Label selectors, node affinity, taints and tolerations, reimplemented for the invariants.
+"""What labels, taints and their tolerations mean, told anew for the invariants.
 
 Sources: Kubernetes documentation (Labels and Selectors; Taints and Tolerations; Assigning Pods to
-Nodes). This module is written from the documentation, not from the model. It uses only the classes
-of ``model/api/selectors.py``, so that the invariants can detect a bug there.
+Nodes). Rules of this file: written from the documentation and not from the model; nothing of
+``model/api/selectors.py`` but its classes is used, so that a mistake there is seen.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from wavetank.model.api.selectors import (
 )
 
 KEEP_PODS_OFF = ("NoSchedule", "NoExecute")
-"""Taint effects that prevent scheduling of a pod without a matching toleration."""
+"""The effects of taints that no scheduler places a pod against."""
 
 
 def _number(text: str) -> int | None:
@@ -28,10 +28,8 @@ def _number(text: str) -> int | None:
 def _is_beyond(value: str | None, bound: str, above: bool) -> bool:
     if value is None:
         return False
-    number, limit = _number(value), _number(bound)
-    return (
-        number is not None and limit is not None and (number > limit if above else number < limit)
-    )
+    one, two = _number(value), _number(bound)
+    return one is not None and two is not None and (one > two if above else one < two)
 
 
 _OPERATORS: Mapping[str, Callable[[str | None, tuple[str, ...]], bool]] = {
@@ -51,7 +49,7 @@ def _all_hold(requirements: Iterable[Requirement], labels: Mapping[str, str]) ->
 
 
 def selects(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
-    """Return whether the selector matches these labels. A selector of None matches nothing."""
+    """Whether the selector selects an object with these labels. None selects nothing."""
     return (
         selector is not None
         and selector.match_labels.items() <= labels.items()
@@ -65,9 +63,9 @@ def node_is_wanted(
     labels: Mapping[str, str],
     name: str,
 ) -> bool:
-    """Return whether a node's name and labels satisfy a pod's nodeSelector and node affinity.
+    """Whether a pod may run on a node of this name and with these labels.
 
-    ``required`` holds the terms of the pod's required node affinity, or None if it has none.
+    ``required``: the terms of its required node affinity, None where it has none.
     """
     if not node_selector.items() <= labels.items():
         return False
@@ -80,7 +78,7 @@ def node_is_wanted(
 
 
 def stands(toleration: Toleration, taint: Taint) -> bool:
-    """Return whether the toleration tolerates the taint."""
+    """Whether a pod with this toleration stands the taint."""
     is_any = toleration.operator == "Exists"
     return (
         toleration.effect in ("", taint.effect)
@@ -90,14 +88,13 @@ def stands(toleration: Toleration, taint: Taint) -> bool:
 
 
 def first_against(taints: Iterable[Taint], tolerations: Iterable[Toleration]) -> Taint | None:
-    """Return the first NoSchedule or NoExecute taint that is not tolerated, or None."""
-    all_tolerations = tuple(tolerations)
+    """The first taint that keeps a pod with these tolerations off, None where none does."""
+    stood = tuple(tolerations)
     return next(
         (
             taint
             for taint in taints
-            if taint.effect in KEEP_PODS_OFF
-            and not any(stands(each, taint) for each in all_tolerations)
+            if taint.effect in KEEP_PODS_OFF and not any(stands(each, taint) for each in stood)
         ),
         None,
     )

@@ -1,6 +1,6 @@
-"""Validation of user-defined invariants: they must yield a finite number of strings.
+"""An invariant of the user's own is held to what it promises: sentences, and an end to them.
 
-Built-in invariants are not wrapped, to avoid the overhead at every step.
+Those that come with wavetank are asked as they are, for they are asked after every step.
 """
 
 from __future__ import annotations
@@ -11,20 +11,20 @@ from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction
 from typing import Any
 
 SENTENCES_MOST = 10_000
-"""Maximum number of messages per evaluation. An invariant that yields more is assumed to loop."""
+"""Sentences of one invariant about one step at most: one that yields more never ends."""
 
 
 class NoInvariant(Exception):
-    """A function declared as an invariant does not follow the invariant protocol.
+    """The function of an invariant does not do what one does.
 
-    The message starts with the file and line, and says what is expected.
+    The text begins with file and line, and says what would be right.
     """
 
 
 def why_no_invariant(function: Callable[..., Any], *, yields: bool) -> str | None:
-    """Return an error that is detectable without calling the function, or None.
+    """What is wrong with the function as it is written; None where that cannot be seen yet.
 
-    ``yields`` is true if invariants of its kind yield evidence, and false if they return a bool.
+    ``yields``: whether invariants of its kind yield sentences, or say True.
     """
     if iscoroutinefunction(function) or isasyncgenfunction(function):
         return "is async; write def, without async"
@@ -34,9 +34,9 @@ def why_no_invariant(function: Callable[..., Any], *, yields: bool) -> str | Non
 
 
 def held_to_sentences(function: Callable[..., Any], *, has_result: bool) -> Callable[..., Any]:
-    """Wrap an invariant so that it raises :class:`NoInvariant` unless it yields strings.
+    """The same function, which raises :class:`NoInvariant` where it yields no sentences.
 
-    ``has_result`` is true if its return value is used too, in which case it must be a generator.
+    ``has_result``: whether what it returns at its end is used too, so that it must be a generator.
     """
 
     def broken(what: str, line: int | None = None) -> NoInvariant:
@@ -45,21 +45,21 @@ def held_to_sentences(function: Callable[..., Any], *, has_result: bool) -> Call
         return NoInvariant(f"{at}: invariant {function.__name__} {what}")
 
     def begun(*arguments: Any) -> Any:
-        result = function(*arguments)
-        fits = isinstance(result, Generator if has_result else Iterable)
-        if not fits or isinstance(result, str | bytes):
-            raise broken(f"returns {_named(result)}; it yields sentences")
-        return result
+        said = function(*arguments)
+        fits = isinstance(said, Generator if has_result else Iterable)
+        if not fits or isinstance(said, str | bytes):
+            raise broken(f"returns {_named(said)}; it yields sentences")
+        return said
 
-    def checked(result: Any) -> Generator[str, None, Any]:
+    def checked(said: Any) -> Generator[str, None, Any]:
         count = 0
-        messages = iter(result)
+        words = iter(said)
         while True:
             try:
-                sentence = next(messages)
+                sentence = next(words)
             except StopIteration as end:
                 return end.value
-            line = result.gi_frame.f_lineno if isinstance(result, Generator) else None  # type: ignore[attr-defined]
+            line = said.gi_frame.f_lineno if isinstance(said, Generator) else None  # type: ignore[attr-defined]
             if not isinstance(sentence, str):
                 raise broken(f"yields {sentence!r:.60}; it yields sentences, strings", line)
             count += 1

@@ -1,8 +1,8 @@
-"""The states before and after a step, projected into the views that invariants read.
+"""Both sides of a step, part by part, as the invariants are shown them.
 
-Each view is extracted from a state once, and each change is computed once, however many invariants
-read it. Views of an unchanged component are not extracted again. Changes are detected by identity:
-a value that a step does not change remains the same object.
+Rules of this file: nothing is taken out of a world twice, what has changed is worked out once,
+however many invariants look at it, and nothing is taken out of a component that a step has left
+alone. All of it is by identity: what a step leaves alone stays the same object.
 """
 
 from __future__ import annotations
@@ -16,18 +16,16 @@ from attrs import frozen
 from wavetank.model.frozen_map import FrozenMap
 
 View = Callable[[Any], Any]
-"""A function that selects an invariant's input from a component. A tuple result counts as unchanged
-if all its items are the same objects as before.
-"""
+"""Takes out of a component what some invariants read. A tuple stands for its items: it is the same
+as before while they are."""
 
 
 @frozen
 class Branch:
-    """A component of the state and its views, each with an index in the list of all views.
+    """A component of a world, and what is read of it, each with its place in a row.
 
-    - ``of``: extracts the component from the state.
-    - ``place``: the index of the component.
-    - ``views``: (index, projection) for each view of the component.
+    ``of``: takes it out of the world; ``place``: where it is; ``views``: (place, view) of what is
+    taken out of it in turn.
     """
 
     of: View
@@ -36,7 +34,7 @@ class Branch:
 
 
 Moved = tuple[tuple[Any, Any, Any], ...]
-"""The changed entries of a map as (key, before, after). An absent value is None."""
+"""Of a map, (key, before, after) of each value that is not the same object; None for not there."""
 
 
 def _moved(was: Mapping[Any, Any] | None, now: Mapping[Any, Any]) -> Moved:
@@ -46,10 +44,10 @@ def _moved(was: Mapping[Any, Any] | None, now: Mapping[Any, Any]) -> Moved:
 
 
 class Sides:
-    """The views of the states ``before`` and ``after`` a step.
+    """The worlds ``before`` and ``after`` a step, by what a row of views shows of them.
 
-    ``was`` and ``now`` hold the value of each view, by index; before the initial state every value
-    is None. ``changed`` is a bit mask of the indexes at which they differ.
+    ``was`` and ``now``: what each view shows, in the order of their places; before the first world
+    None. ``changed``: has the bit of each place where these differ.
     """
 
     __slots__ = ("_moved", "after", "before", "changed", "now", "was")
@@ -76,12 +74,10 @@ class Sides:
         self._moved: dict[int, Moved] = {}
 
     def moved(self, place: int) -> Moved:
-        """Return the changed entries of the map in the view at index ``place``."""
-        changes = self._moved.get(place)
-        if changes is None:
+        """What has changed in the map that the view in this place shows."""
+        found = self._moved.get(place)
+        if found is None:
             was, now = self.was[place], self.now[place]
-            are_frozen_maps = isinstance(now, FrozenMap) and isinstance(was, FrozenMap)
-            changes = self._moved[place] = (
-                now.changes_from(was) if are_frozen_maps else _moved(was, now)
-            )
-        return changes
+            know = isinstance(now, FrozenMap) and isinstance(was, FrozenMap)
+            found = self._moved[place] = now.changes_from(was) if know else _moved(was, now)
+        return found

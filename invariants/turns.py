@@ -1,7 +1,7 @@
-"""Dispatch: selects the invariants to evaluate from a step's changes and observations.
+"""Whose turn it is after a step: by what it has changed, and by what was observed in it.
 
-This module evaluates nothing itself. The same few patterns of changes and observations recur, so
-the selection is cached, and an invariant costs nothing in steps that do not affect it.
+Rules of this file: it asks nobody. Steps change and show the same few things over and over, so
+whom that concerns is worked out once, and an invariant costs nothing where it is not its turn.
 """
 
 from __future__ import annotations
@@ -20,21 +20,19 @@ from wavetank.invariants.sides import Branch, Sides, View
 from wavetank.model.world import Observation
 
 _KEPT = 4096
-"""Maximum number of step patterns for which the selection is cached."""
+"""Kinds of step for which it is kept whom they concern."""
 
 Folded = tuple[tuple[Ghost[Any], int], ...]
-"""Ghost variables, each with the view index of its component."""
+"""Ghosts, each with the place of its part."""
 
 
 @frozen
 class Concerned:
-    """The ghost variables and invariants that receive a sequence of observations.
+    """Whom it concerns that such observations were made, one after the other.
 
-    - ``ghosts``: for each observation, the ghost variables that receive it.
-    - ``shown``: functions that each select a subsequence of the observations.
-    - ``seeing``: the ``transition`` invariants that receive any, each with its view index and its
-      index in ``shown``.
-    - ``histories``: the monitors that receive any, each with the indexes of its observations.
+    ``ghosts``: for each observation those that see it. ``shown``: each takes a row out of
+    them. ``seeing``: the ``transition`` invariants that see some, each with the place of its part
+    and the number of its row. ``histories``: the monitors that see some, and which.
     """
 
     ghosts: tuple[Folded, ...] = ()
@@ -44,15 +42,12 @@ class Concerned:
 
 
 def _taking(places: tuple[int, ...]) -> View:
-    """Return a function that selects the items at these indexes of a tuple, as a tuple."""
+    """What takes the items in these places out of a tuple, as a tuple."""
     return itemgetter(*places) if len(places) > 1 else itemgetter(slice(places[0], places[0] + 1))
 
 
 def _ghosts_of(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
-    """Return the distinct ghost variables that the invariants read.
-
-    Raises ``TypeError`` if two have the same name.
-    """
+    """Every ghost that one of them reads, once. Raises ``TypeError`` for two of one name."""
     found: dict[str, Ghost[Any]] = {}
     for inv in invariants:
         for ghost in inv.ghosts:
@@ -66,11 +61,10 @@ def _ghosts_of(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
 
 
 class Turns:
-    """An index of invariants and their ``ghosts`` by the views of the ``parts`` that they read.
+    """Some invariants and their ``ghosts``, by what they read of the ``parts`` of a world.
 
-    Each view and each ghost variable has a bit. Given the mask of changed bits, ``asked`` returns
-    the invariants to evaluate, ``sought`` the coverage targets, and ``folded`` the ghost variables
-    to update.
+    Each view and each ghost has a bit. Given those of what has changed, ``asked`` tells the
+    invariants whose turn it is, ``sought`` the situations, ``folded`` the ghosts.
     """
 
     def __init__(self, parts: Mapping[str, View], invariants: tuple[Invariant, ...]) -> None:
@@ -81,12 +75,12 @@ class Turns:
         self._needs: dict[Any, int] = {}
         views: dict[tuple[str, View | None], int] = {}
         readers: tuple[Invariant | Ghost[Any], ...] = (*invariants, *self.ghosts)
-        for reader in readers:
-            reads = None if isinstance(reader, Ghost) else reader.reads or reader.each
-            views.setdefault((reader.component, None), len(views))
-            place = self._places[reader] = views.setdefault((reader.component, reads), len(views))
-            trigger = views.setdefault((reader.component, reader.when or reads), len(views))
-            self._needs[reader] = 1 << place | 1 << trigger
+        for who in readers:
+            reads = None if isinstance(who, Ghost) else who.reads or who.each
+            views.setdefault((who.component, None), len(views))
+            place = self._places[who] = views.setdefault((who.component, reads), len(views))
+            turn = views.setdefault((who.component, who.when or reads), len(views))
+            self._needs[who] = 1 << place | 1 << turn
         self._nothing = [None] * len(views)
         self._branches = tuple(
             Branch(
@@ -98,9 +92,9 @@ class Turns:
             if whole is None
         )
         self._last = Sides(self._branches, None, self._nothing, None)
-        state_checks = [i for i in invariants if i.kind in (Kind.ALWAYS, Kind.SOMETIMES)]
-        self._bits = {g.name: 1 << at for at, g in enumerate(_ghosts_of(state_checks), len(views))}
-        self._woken_by = {i: sum({self._bits[g.name] for g in i.ghosts}) for i in state_checks}
+        haunted = [i for i in invariants if i.kind in (Kind.ALWAYS, Kind.SOMETIMES)]
+        self._bits = {g.name: 1 << at for at, g in enumerate(_ghosts_of(haunted), len(views))}
+        self._woken_by = {i: sum({self._bits[g.name] for g in i.ghosts}) for i in haunted}
         self._watchers: dict[tuple[Any, ...], list[int]] = {}
         self._concerned: dict[tuple[Any, ...], Concerned] = {}
         self.asked = self._by_change(
@@ -112,7 +106,7 @@ class Turns:
         self.folded = lru_cache(_KEPT)(self._folded)
 
     def sides(self, before: Any, after: Any) -> Sides:
-        """Return the views before and after a step, reusing those of the previous call."""
+        """Both sides of a step; what was taken out of them already is kept for the next."""
         last = self._last
         if last.before is before:
             if last.after is after:
@@ -126,7 +120,7 @@ class Turns:
         return last
 
     def moved(self, had: Values | None, ghosts: Values) -> int:
-        """Return the mask of ghost variables that differ from ``had``, or of all if it is None."""
+        """The bits of the ghosts that have changed; ``had``: as they were, if that is known."""
         bits = 0
         for name, bit in self._bits.items():
             if had is None or had[name] is not ghosts[name]:
@@ -155,7 +149,7 @@ class Turns:
         return tuple((g, self._places[g]) for g in due)
 
     def concerned_by(self, observed: tuple[Observation, ...]) -> Concerned:
-        """Return the subscribers to these observations, cached by type, process and kind."""
+        """Whom these observations concern; worked out once for the same kinds and processes."""
         row: tuple[Any, ...] = ()
         for seen in observed:
             row += type(seen), getattr(seen, "process", None), getattr(seen, "kind", None)
@@ -168,11 +162,11 @@ class Turns:
         return found
 
     def _concerned_by(self, observed: tuple[Observation, ...], row: tuple[Any, ...]) -> Concerned:
-        received: dict[int, tuple[int, ...]] = {}
+        told: dict[int, tuple[int, ...]] = {}
         for at, seen in enumerate(observed):
             for number in self._watchers_of(seen, row[3 * at : 3 * at + 3]):
-                received[number] = (*received.get(number, ()), at)
-        watchers = [(self._invariants[number], received[number]) for number in sorted(received)]
+                told[number] = (*told.get(number, ()), at)
+        watchers = [(self._invariants[number], told[number]) for number in sorted(told)]
         rows: dict[tuple[int, ...], int] = {}
         seeing = [
             (inv, self._places[inv], rows.setdefault(places, len(rows)))
@@ -190,7 +184,7 @@ class Turns:
         )
 
     def _watchers_of(self, seen: Observation, sort: tuple[Any, ...]) -> list[int]:
-        """Return the indexes of the monitors and transition invariants that receive ``seen``."""
+        """The numbers of the monitors and ``transition`` invariants that are told of it."""
         found = self._watchers.get(sort)
         if found is None:
             found = self._watchers[sort] = [

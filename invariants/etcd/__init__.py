@@ -1,1 +1,1 @@
-"""Invariants of etcd: servers, responses, watches and leases."""
+"""What must hold of etcd: its servers, its answers, its watches."""

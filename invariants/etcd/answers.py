@@ -1,4 +1,4 @@
-"""Consistency of etcd's responses: linearizability and serializable reads.
+"""What must hold of etcd's answers: linearizability, and serializable reads.
 
 Sources: etcd documentation, "KV API guarantees"; etcd ``tests/robustness/validate``; Jepsen's
 report on etcd 3.4.3.
@@ -37,23 +37,22 @@ _OF_ONE = Compact | LeaseRequest
 
 
 def _may_wait(state: Any, request: Any, result: Any) -> bool:
-    """Return whether other requests can be linearized before this one, which returned ``result``.
+    """Whether other requests may take effect before this one, which was answered with ``result``.
 
-    Revisions only grow, so once the state has reached the response's revision, the request must
-    come next. Compactions, lease requests and rejected requests do not advance the revision, so
-    several of them can occur at one revision.
+    Revisions only grow: where they have reached the answer's, the request is next or it is late.
+    Compactions and leases come and go at one revision, and so does what is refused for them.
     """
-    keeps_revision = isinstance(request, _OF_ONE) or isinstance(result, Refused)
-    return bool(state.revision < result.revision + keeps_revision)
+    is_of_one = isinstance(request, _OF_ONE) or isinstance(result, Refused)
+    return bool(state.revision < result.revision + is_of_one)
 
 
 def origin_of(world: EtcdWorld) -> KeySpace:
-    """Return the key space of the most advanced server in the initial state, after any warm-up."""
+    """What the server has that is furthest in the initial world, which may be warmed up."""
     return state_of(furthest(world).store)
 
 
 def furthest(world: EtcdWorld) -> Server:
-    """Return the server with the highest applied index. At least one server must be running."""
+    """The server that has applied most; one must run."""
     return max((server for _, server in world.servers()), key=attrgetter("applied"))
 
 
@@ -61,19 +60,17 @@ def furthest(world: EtcdWorld) -> Server:
 def what_there_was_at_first(
     origin: KeySpace, before: EtcdWorld, seen: Invoked, after: EtcdWorld
 ) -> KeySpace:
-    """The state of the atomic store before the first request."""
+    """The atomic store as it was before anything was asked."""
     return origin
 
 
 @frozen
 class Asked:
-    """The state of the linearizability monitor.
+    """What the clients have asked and seen, with all explanations of it.
 
-    - ``known``: all linearizations of the client history so far.
-    - ``executed``: results of requests that a server has applied but not yet returned.
-    - ``given_up``: requests that the client has abandoned and no server has applied. Their effects
-      cannot be visible.
-    - ``own_index``: the index of the last log entry with a request that a server issued itself.
+    ``executed``: outcomes of requests that a server has applied and nobody was told yet.
+    ``given_up``: requests that nobody waits for and no server has applied: they cannot be seen.
+    ``own_index``: of the last log entry with a request that a server has made of its own accord.
     """
 
     known: Explanations
@@ -94,10 +91,10 @@ _OF_REQUESTS = (Invoked, Executed, Returned, GaveUp)
 def linearizable_reads_and_writes(
     asked: Asked | None, seen: Invoked | Executed | Returned | GaveUp, origin: KeySpace
 ) -> Generator[str, None, Asked | None]:
-    """Each read, write and transaction takes effect once, between its request and its response.
+    """Reads, writes and transactions take effect once each, between request and answer.
 
-    A request without a response may take effect at any later time, or never. If it takes effect, a
-    server has applied it.
+    One without an answer may take effect at any later time, or never; when it does, a server has
+    applied it.
     """
     if asked is None:
         if not isinstance(seen, Invoked):
@@ -111,15 +108,15 @@ def linearizable_reads_and_writes(
         and seen.request.client == ITSELF
         and seen.index > asked.own_index
     ):
-        with_internal = asked.given_up.set(request_id, seen.request)
-        asked = evolve(asked, given_up=with_internal, own_index=seen.index)
+        unasked = asked.given_up.set(request_id, seen.request)
+        asked = evolve(asked, given_up=unasked, own_index=seen.index)
     if isinstance(seen, Invoked):
         return evolve(asked, known=invoked(known, request_id, seen.request.request))
     if isinstance(seen, Executed):
         if request_id in asked.given_up:
-            remaining = asked.given_up.discard(request_id)
+            left = asked.given_up.discard(request_id)
             asked = evolve(
-                asked, known=invoked(known, request_id, seen.request.request), given_up=remaining
+                asked, known=invoked(known, request_id, seen.request.request), given_up=left
             )
             return (yield from _outcome(asked, seen, seen.result))
         if request_id in known.open and request_id not in asked.executed:
@@ -139,17 +136,17 @@ def linearizable_reads_and_writes(
 
 
 def was_not_taken(reply: Reply) -> bool:
-    """Return whether the server rejected the request before it reached the store."""
+    """Whether a server has refused the request without asking its store."""
     return isinstance(reply, Refused) and not reply.revision
 
 
 def _outcome(
-    state: Asked, seen: Executed | GaveUp | Returned, result: Reply
+    asked: Asked, seen: Executed | GaveUp | Returned, result: Reply
 ) -> Generator[str, None, Asked | None]:
-    """Record that a request has taken effect with this result, and yield any violation."""
-    known = state.known
+    """A request is known to have taken effect by now, with this result."""
+    known = asked.known
     if isinstance(result, LeaseTimeToLiveReply) and 0 <= result.ttl <= result.granted_ttl + 1:
-        result = evolve(result, ttl=result.granted_ttl)  # the specification has no clock
+        result = evolve(result, ttl=result.granted_ttl)  # the specification knows no time
     if was_not_taken(result):
         after = forgotten(known, seen.request.id)
     else:
@@ -158,7 +155,7 @@ def _outcome(
         states = sorted({describe(c.state) for c in known.configurations})
         yield f"{seen.sentence()}; possible were only: {'; '.join(states)}"
         return None
-    return Asked(after, state.executed.discard(seen.request.id), state.given_up, state.own_index)
+    return Asked(after, asked.executed.discard(seen.request.id), asked.given_up, asked.own_index)
 
 
 Past = FrozenMap[int, FrozenMap[str, KeyValue]]
@@ -170,7 +167,7 @@ Past = FrozenMap[int, FrozenMap[str, KeyValue]]
     sees=(Executed,),
 )
 def past_states(past: Past, before: EtcdWorld, seen: Executed, after: EtcdWorld) -> Past:
-    """The contents of the key space at each revision."""
+    """All keys as they once were together, by revision."""
     store = seen.store
     return past if store.revision in past else past.set(store.revision, store.keys)
 
@@ -184,7 +181,7 @@ def past_states(past: Past, before: EtcdWorld, seen: Executed, after: EtcdWorld)
 def serializable_reads_see_a_past_state(
     nothing: None, seen: Returned, past: Past
 ) -> Generator[str, None, None]:
-    """A serializable read may be stale, but returns a consistent snapshot of some past revision."""
+    """A serializable read may be stale, but finds all keys as they once were together."""
     if seen.request.is_serializable and not was_not_taken(seen.result):
         keys = past.get(seen.result.revision)
         if keys is None or seen.result != _read(seen, keys):
@@ -192,9 +189,9 @@ def serializable_reads_see_a_past_state(
 
 
 def _read(seen: Returned, keys: FrozenMap[str, KeyValue]) -> Reply:
-    """Return the reply that the request would get from a store with these keys."""
-    key_space = KeySpace(seen.result.revision, keys)
-    return answer_to(key_space, seen.request.request)[1]
+    """What the request would have found among these keys."""
+    there = KeySpace(seen.result.revision, keys)
+    return answer_to(there, seen.request.request)[1]
 
 
 @history(
@@ -206,7 +203,7 @@ def _read(seen: Returned, keys: FrozenMap[str, KeyValue]) -> Reply:
 def serializable_reads_never_go_back(
     shown: FrozenMap[MemberId, int], seen: Restarted | Returned
 ) -> Generator[str, None, FrozenMap[MemberId, int]]:
-    """Serializable reads from one server are monotonic until that server restarts."""
+    """While a server runs, a serializable read shows no older state than one before it did."""
     if isinstance(seen, Restarted):
         return shown.discard(seen.member)
     if seen.request.is_serializable and not was_not_taken(seen.result):
@@ -225,10 +222,7 @@ def serializable_reads_never_go_back(
     sees=(Returned,),
 )
 def serializable_reads_are_fresh(answered_upto: int, seen: Returned) -> Generator[str, None, int]:
-    """A serializable read reflects all previously acknowledged writes.
-
-    etcd does not guarantee this.
-    """
+    """A serializable read shows all writes that were answered before. Not so in etcd."""
     if seen.request.is_serializable and 0 < seen.result.revision < answered_upto:
         yield f"{seen.sentence()}, after a client was told of revision {answered_upto}"
     return max(answered_upto, seen.result.revision)

@@ -1,10 +1,8 @@
-"""Earliest and latest expiry of etcd leases, for simulated and recorded client histories.
+"""From when to when a lease may end, by what its client was told: for modelled and live histories.
 
-Times are seconds on a single clock. The earliest expiry counts from the time at which an
-acknowledged grant or keepalive was requested. The latest expiry counts from the last moment at
-which the lease may have been renewed, and counts only *calm* seconds, in which a leader was able to
-expire it.
-
+Rules of this file: times are seconds on one clock. *Not early* counts from when a grant or a
+keepalive that was answered was asked for. *Not late* counts only *calm* seconds, in which a leader
+could have ended the lease, from the last moment at which it may have been renewed.
 Source: etcd documentation, "Lease API" and "KV API guarantees".
 """
 
@@ -20,14 +18,11 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class Span:
-    """The expiry bounds of one lease.
+    """What is known of one lease of ``ttl`` seconds.
 
-    - ``ttl``: its TTL in seconds.
-    - ``due``: the total number of calm seconds after which it must have expired.
-    - ``unextended``: the value of ``due`` if new leaders did not restart the TTL.
-    - ``checkpoint``: the remaining seconds from which a new leader starts counting.
-    - ``promised``: the time before which it must not expire.
-    - ``expired``: a time by which it had expired, or None if it has not.
+    ``promised``: it does not expire before then. ``expired``: it had by then; None: not yet.
+    ``due``: it does once so many calm seconds have passed in all. ``unextended``: the same if new
+    leaders did not count anew. ``checkpoint``: the seconds that they begin with.
     """
 
     ttl: int
@@ -40,11 +35,9 @@ class Span:
 
 @frozen
 class LeaseTimes:
-    """The expiry bounds of all leases.
+    """The ``spans`` of the leases that no client has revoked, and the ``calm`` seconds so far.
 
-    - ``slack``: the number of calm seconds by which a lease may expire late.
-    - ``calm``: the number of calm seconds so far.
-    - ``spans``: the bounds of each lease that no client has revoked, by lease ID.
+    ``slack``: calm seconds by which a lease may be late.
     """
 
     slack: float
@@ -52,16 +45,16 @@ class LeaseTimes:
     spans: FrozenMap[int, Span] = FrozenMap()
 
     def granted(self, lease: int, ttl: int) -> LeaseTimes:
-        """Record that the lease has been granted."""
+        """There is such a lease by now."""
         due = self.calm + ttl
         return evolve(self, spans=self.spans.set(lease, Span(ttl, due, due, ttl)))
 
     def revoked(self, lease: int) -> LeaseTimes:
-        """Record that a client has revoked the lease, which is allowed at any time."""
+        """A client has ended it, which it may at any time."""
         return evolve(self, spans=self.spans.discard(lease))
 
     def perhaps_renewed(self, lease: int) -> LeaseTimes:
-        """Record that a keepalive may take effect now."""
+        """A keepalive may take effect now."""
         return self._with(
             lease,
             lambda s: evolve(
@@ -70,23 +63,23 @@ class LeaseTimes:
         )
 
     def promised(self, lease: int, until: float) -> LeaseTimes:
-        """Record a response that guarantees the lease until the time ``until``."""
+        """A client was told that it lives until then."""
         return self._with(lease, lambda span: evolve(span, promised=max(span.promised, until)))
 
     def checkpointed(self, lease: int, remaining: int) -> LeaseTimes:
-        """Record a lease checkpoint in the log, with the ``remaining`` TTL in seconds."""
+        """The log says how long it has left."""
         return self._with(lease, lambda span: evolve(span, checkpoint=remaining))
 
     def expired(self, lease: int, by: float) -> LeaseTimes:
-        """Record that the lease has expired by the time ``by``, without a client revoking it."""
+        """It is over at this time at the latest, and no client has asked for that."""
         return self._with(lease, lambda span: evolve(span, expired=by))
 
     def calm_for(self, seconds: float) -> LeaseTimes:
-        """Advance the count of calm seconds."""
+        """So many calm seconds have passed."""
         return evolve(self, calm=self.calm + seconds)
 
     def failed_over(self) -> LeaseTimes:
-        """Record a possible leader change, which restarts each TTL from its checkpoint."""
+        """There may be a new leader, which counts anew."""
         spans = {
             n: evolve(s, due=max(s.due, self.calm + s.checkpoint)) for n, s in self.spans.items()
         }
@@ -97,7 +90,7 @@ class LeaseTimes:
         return self if span is None else evolve(self, spans=self.spans.set(lease, change(span)))
 
     def early(self) -> Iterator[str]:
-        """Yield a message for each lease that expired too early."""
+        """The leases that have expired before their time, in words."""
         for lease, span in self.spans.items():
             if span.expired is not None and span.expired < span.promised:
                 yield (
@@ -106,7 +99,7 @@ class LeaseTimes:
                 )
 
     def late(self, lease: int, *, whoever_leads: bool = False) -> Iterator[str]:
-        """Yield a message if the lease should have expired by now but has not."""
+        """Why a lease that has not expired by now should have."""
         span = self.spans[lease]
         over = self.calm - (span.unextended if whoever_leads else span.due)
         if span.expired is None and over > self.slack:

@@ -1,4 +1,4 @@
-"""Invariants for lease expiry and for a distributed lock built on leases.
+"""What must hold of leases in time, and of a lock that stands on them.
 
 Sources: etcd documentation, "Lease API"; Jepsen's report on etcd 3.4.3, "Locks".
 """
@@ -35,18 +35,14 @@ from wavetank.model.raft.group.observed import BecameLeader
 from wavetank.model.world import Observation
 
 SLACK = 1
-"""Seconds by which a lease may expire late: the election timeout that a new leader adds."""
+"""Seconds by which a lease may be late: the election timeout that a new leader adds."""
 
 
 @frozen
 class Timed:
-    """The lease history of a run.
+    """``times`` of the leases at second ``now``, after the log entry ``index``.
 
-    - ``times``: the expiry bounds of the leases.
-    - ``now``: the current time in seconds.
-    - ``index``: the index of the last log entry taken into account.
-    - ``asked``: the time at which each grant and keepalive was requested, by call ID.
-    - ``used``: all lease IDs ever granted.
+    ``asked``: when grants and keepalives were, by call. ``used``: the ids that were ever granted.
     """
 
     times: LeaseTimes = LeaseTimes(SLACK)
@@ -62,7 +58,7 @@ class Timed:
     sees=(Invoked, Returned, Executed, BecameLeader, SecondPassed),
 )
 def lease_times(timed: Timed, before: EtcdWorld, seen: Observation, after: EtcdWorld) -> Timed:
-    """The earliest and latest permitted expiry of each lease."""
+    """From when to when each lease may end."""
     if not after.config.servers.counts_leases:
         return timed
     times = timed.times
@@ -84,11 +80,7 @@ def lease_times(timed: Timed, before: EtcdWorld, seen: Observation, after: EtcdW
 
 
 def _executed(timed: Timed, seen: Executed) -> Timed:
-    """Update the lease history for an applied request.
-
-    A lease ID that is granted again is no longer tracked, because the expiry of the first lease may
-    still be in flight.
-    """
+    """Of an id that is granted again nothing is promised: the end of the first may be under way."""
     times = timed.times
     match seen.request.request, seen.result:
         case _, LeaseGrantReply(_, lease, ttl) if lease not in timed.used:
@@ -105,10 +97,7 @@ def _executed(timed: Timed, seen: Executed) -> Timed:
 
 
 def _is_calm(world: EtcdWorld) -> bool:
-    """Return whether the latest term has a leader that has applied its whole log.
-
-    A leader that is transferring leadership does not count.
-    """
+    """Whether the newest term has a leader that stays one, and has applied all of its log."""
     members = world.group.members
     term = max(member.disk.written.term for member in members.values())
     return any(
@@ -123,20 +112,20 @@ _config = attrgetter("config")
 
 @always("lease", source="etcd Lease API; etcd issue 15247", reads=_config, ghosts=(lease_times,))
 def a_lease_does_not_end_early(config: EtcdConfig, timed: Timed) -> Iterator[str]:
-    """A lease lives for at least its TTL after the last acknowledged grant or keepalive."""
+    """A lease lives its time from the last grant or keepalive that was answered."""
     yield from timed.times.early()
 
 
 @always("lease", source="etcd Lease API; etcd issue 9888", reads=_config, ghosts=(lease_times,))
 def a_lease_does_not_end_late(config: EtcdConfig, timed: Timed) -> Iterator[str]:
-    """A lease expires on time, and a new leader extends it by at most its last checkpointed TTL."""
+    """One leader ends a lease in its time; a new one gives it no more than its last checkpoint."""
     for lease in timed.times.spans:
         yield from timed.times.late(lease)
 
 
 @always("lease", source="etcd issue 9888", reads=_config, ghosts=(lease_times,), anomaly="E16")
 def a_lease_ends_in_time_whoever_leads(config: EtcdConfig, timed: Timed) -> Iterator[str]:
-    """A leader change does not restart the TTL of a lease. etcd does not guarantee this."""
+    """A change of the leader does not give a lease its whole time again. Not so in etcd."""
     for lease in timed.times.spans:
         yield from timed.times.late(lease, whoever_leads=True)
 
@@ -147,7 +136,7 @@ def a_lease_ends_in_time_whoever_leads(config: EtcdConfig, timed: Timed) -> Iter
     within=lambda world: rounds_to_serve(world) + world.config.lease_ttl,
 )
 def leases_expire(world: EtcdWorld) -> Iterator[str]:
-    """Client leases that are not kept alive are eventually removed from every member."""
+    """The leases of clients' own that nobody keeps alive are gone from every member."""
     for server_id, store in stores_to_converge(world).items() if counts_leases(world) else ():
         for number, lease in store.leases.items():
             if lease.ttl <= world.config.lease_ttl:
@@ -155,7 +144,7 @@ def leases_expire(world: EtcdWorld) -> Iterator[str]:
 
 
 def _locks(call: Call, result: Reply) -> bool | None:
-    """Return whether a successful transaction on the lock acquires it; None for other requests."""
+    """Of a transaction on the lock that has succeeded: whether it takes it; else None."""
     request = call.request
     if not isinstance(result, TxnReply) or not isinstance(request, Txn) or not result.succeeded:
         return None
@@ -163,7 +152,7 @@ def _locks(call: Call, result: Reply) -> bool | None:
 
 
 def _holder_after(holder: str, seen: Invoked | Returned) -> str:
-    """Return the client that believes it holds the lock after this observation, or ""."""
+    """The client that got the lock and has no reason to think it lost; "" for none."""
     call = seen.request
     if isinstance(seen, Invoked):
         return "" if call.client == holder and isinstance(call.request, LeaseRequest) else holder
@@ -176,10 +165,7 @@ def _holder_after(holder: str, seen: Invoked | Returned) -> str:
     "lease", source="Jepsen etcd 3.4.3: locks", start="", sees=(Invoked, Returned), anomaly="E17"
 )
 def a_lock_has_one_holder(holder: str, seen: Invoked | Returned) -> Generator[str, None, str]:
-    """No client acquires the lock while another client believes it holds the lock.
-
-    etcd does not guarantee this.
-    """
+    """Nobody gets the lock while another has no reason to think it lost. Not so in etcd."""
     now = _holder_after(holder, seen)
     if holder and now not in ("", holder):
         yield f"{now} is told that it has the lock, and {holder} thinks the same"
@@ -188,13 +174,13 @@ def a_lock_has_one_holder(holder: str, seen: Invoked | Returned) -> Generator[st
 
 @ghost("lease", start=lambda world: "", sees=(Invoked, Returned))
 def lock_holder(holder: str, before: EtcdWorld, seen: Invoked | Returned, after: EtcdWorld) -> str:
-    """The client that believes it holds the lock."""
+    """Who thinks that it has the lock."""
     return _holder_after(holder, seen) if counts_leases(after) else holder
 
 
 @history("lease", source="Jepsen etcd 3.4.3: fencing tokens", sees=(Executed,))
 def a_fenced_write_is_by_the_holder(nothing: None, seen: Executed) -> Generator[str, None, None]:
-    """The lock is acquired only when it is free, and only its holder's fenced writes succeed."""
+    """The lock is taken only when it is free, and a write that names it only from who has it."""
     if _locks(seen.request, seen.result) is not None:
         lock = seen.store.get(LOCK)
         if lock is None or lock.value != seen.request.client or lock.version != 1:
@@ -205,7 +191,7 @@ def a_fenced_write_is_by_the_holder(nothing: None, seen: Executed) -> Generator[
     "lease", source="etcd Lease API", needs=counts_leases, reads=_config, ghosts=(lease_times,)
 )
 def a_lease_is_promised(config: EtcdConfig, timed: Timed) -> bool:
-    """A client has received a response that guarantees its lease."""
+    """A client was told of a lease of its own."""
     return any(
         span.promised and span.ttl <= config.lease_ttl for span in timed.times.spans.values()
     )
@@ -213,7 +199,7 @@ def a_lease_is_promised(config: EtcdConfig, timed: Timed) -> bool:
 
 @sometimes("lease", source="etcd issue 9888", needs=counts_leases, ghosts=(lease_times,))
 def a_lease_outlives_its_leader(world: EtcdWorld, timed: Timed) -> bool:
-    """A new leader has restarted the TTL of a lease."""
+    """A new leader counts the seconds of a lease anew."""
     return _is_calm(world) and any(
         span.promised
         and span.ttl <= world.config.lease_ttl
@@ -225,12 +211,12 @@ def a_lease_outlives_its_leader(world: EtcdWorld, timed: Timed) -> bool:
 
 @sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases)
 def the_lock_is_held(world: EtcdWorld) -> bool:
-    """The lock's key exists on a server."""
+    """A server has the key of the lock."""
     return any(LOCK in server.store.keys for _, server in world.servers())
 
 
 def _have_run_out(timed: Timed) -> list[Span]:
-    """Return the leases that still exist although their guaranteed lifetime is over."""
+    """The leases that are still there, though all that their clients were promised is over."""
     spans = timed.times.spans.values()
     return [span for span in spans if 0 < span.promised <= timed.now and span.expired is None]
 
@@ -239,27 +225,23 @@ def _have_run_out(timed: Timed) -> list[Span]:
     "lease", source="etcd Lease API", needs=counts_leases, reads=_config, ghosts=(lease_times,)
 )
 def a_lease_has_run_out(config: EtcdConfig, timed: Timed) -> bool:
-    """A lease's TTL has elapsed but its expiry is not committed, so a keepalive can race with
-    it.
-    """
+    """Its time is over, and its end is not committed: a keepalive races with the expiry."""
     return bool(_have_run_out(timed))
 
 
 @sometimes("lease", source="etcd issue 15247", needs=counts_leases, ghosts=(lease_times,))
 def a_new_leader_revives_a_lease(world: EtcdWorld, timed: Timed) -> bool:
-    """A lease whose TTL elapsed under one leader has been extended by the next leader."""
+    """A lease that had run out under one leader has its time again under the next."""
     return any(span.due > span.unextended for span in _have_run_out(timed)) and _is_calm(world)
 
 
 @sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))
 def a_client_is_sure_of_the_lock(world: EtcdWorld, holder: str) -> bool:
-    """A client believes it holds the lock, there is a stable leader, and two more requests
-    remain.
-    """
+    """It has the lock and has not asked since; a leader serves, and another may ask twice."""
     return bool(holder) and world.asked + 2 <= world.config.requests and _is_calm(world)
 
 
 @sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))
 def the_lock_has_expired(world: EtcdWorld, holder: str) -> bool:
-    """A client believes it holds the lock, but the lock's key no longer exists on any server."""
+    """A client is sure of the lock, and no server has its key any more."""
     return a_client_is_sure_of_the_lock(world, holder) and not the_lock_is_held(world)

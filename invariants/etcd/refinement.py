@@ -1,7 +1,7 @@
-"""Refinement: each step of an etcd server is a step of the atomic store, or a no-op.
+"""The replicated servers refine the atomic store: each step is one of its steps, or none.
 
-The atomic store is the specification, applied to the requests in log order. ``administration.py``
-checks whether alarms and permissions should admit a request.
+Rules of this file: the atomic store is the specification, given the calls in the order of the log.
+Whether alarms and permissions let a call through to it is asked in ``administration.py``.
 """
 
 from __future__ import annotations
@@ -28,12 +28,11 @@ from wavetank.model.world import Action
 
 @frozen
 class AtomicStore:
-    """The states of the atomic store that some server may still be compared with.
+    """The atomic store as some server may still have to find it.
 
-    - ``indexes``: the indexes of the applied log entries, from the last one that every disk has.
-    - ``states``: the state after each of these entries.
-    - ``results``: the reply of the first server to apply each entry.
-    - ``began``: the applied index in the initial state. Earlier states are unknown.
+    ``indexes``: of the log entries that it has taken, from the last that every disk has.
+    ``states``: what it was after each. ``results``: what the first server answered.
+    ``began``: the index in the initial world; what was before is not known.
     """
 
     states: tuple[KeySpace, ...]
@@ -42,7 +41,7 @@ class AtomicStore:
     began: int = 0
 
     def place_of(self, index: int) -> int:
-        """Return the position in ``states`` that corresponds to this applied index."""
+        """Where in its rows it stands once the log is applied up to there."""
         return max(bisect_right(self.indexes, index) - 1, 0)
 
 
@@ -55,7 +54,7 @@ def _at_first(world: EtcdWorld) -> AtomicStore:
 def atomic_store(
     atomic: AtomicStore, before: EtcdWorld, seen: Executed, after: EtcdWorld
 ) -> AtomicStore:
-    """The state of the atomic store at each log index that some server may still be at."""
+    """The atomic store after each log index that some server may yet be at."""
     if seen.index <= atomic.indexes[-1]:
         return atomic
     latest = atomic.states[-1]
@@ -72,7 +71,7 @@ def atomic_store(
 
 @transition(
     "etcd",
-    source="wavetank design: each server step is a step of the atomic store, or a no-op",
+    source="design: each server's step is a step of the atomic store, or none",
     reads=members_of,
     when=servers_and_disks,
     ghosts=(atomic_store,),
@@ -80,7 +79,7 @@ def atomic_store(
 def refines_the_atomic_store(
     before: Members, action: Action, after: Members, atomic: AtomicStore
 ) -> Iterator[str]:
-    """Each server's store, in memory and on disk, equals the atomic store at its applied index."""
+    """In memory and on disk every server has what the atomic store has at that index of the log."""
     for server_id, old, new in changed(before, after):
         was, now, held = server_of(old), server_of(new), []
         if now and (not was or now.store is not was.store or now.applied != was.applied):
@@ -88,34 +87,30 @@ def refines_the_atomic_store(
         if new.saved is not old.saved:
             disk = backend_of(new)
             held.append(("the disk of server", disk.store, disk.consistent_index))
-        for label, store, index in held:
-            difference = _difference(store, atomic.states[atomic.place_of(index)])
-            if difference and index >= atomic.began:
-                yield f"at index {index} {label} {server_id} {difference}"
+        for who, store, index in held:
+            words = _difference(store, atomic.states[atomic.place_of(index)])
+            if words and index >= atomic.began:
+                yield f"at index {index} {who} {server_id} {words}"
 
 
 @once
 def _difference(store: Store, expected: KeySpace) -> str:
     if store.revision != expected.revision or store.keys != expected.keys:
-        actual_text, expected_text = describe(store, expected), describe(expected, store)
-        if actual_text == expected_text:
+        ours, theirs = describe(store, expected), describe(expected, store)
+        if ours == theirs:
             key = next(key for key, kv in store.keys.items() if kv != expected.keys[key])
-            actual_text, expected_text = (f"{each.keys[key]!s:.200}" for each in (store, expected))
-        return f"has {actual_text}; the atomic store {expected_text}"
+            ours, theirs = (f"{each.keys[key]!s:.200}" for each in (store, expected))
+        return f"has {ours}; the atomic store {theirs}"
     if store.compact_revision != expected.compact_revision:
         return f"is compacted at {store.compact_revision}, not at {expected.compact_revision}"
     if not store.leases and not expected.leases:
         return ""
-    leases = {number: (lease.ttl, lease.keys) for number, lease in store.leases.items()}
-    expected_leases = {
+    has = {number: (lease.ttl, lease.keys) for number, lease in store.leases.items()}
+    right = {
         number: (ttl, tuple(key for key, kv in expected.keys.items() if kv.lease == number))
         for number, ttl in expected.leases.items()
     }
-    return (
-        ""
-        if leases == expected_leases
-        else f"has the leases {leases}; the atomic store {expected_leases}"
-    )
+    return "" if has == right else f"has the leases {has}; the atomic store {right}"
 
 
 @history(
@@ -127,7 +122,7 @@ def _difference(store: Store, expected: KeySpace) -> str:
 def members_answer_alike(
     nothing: None, seen: Executed, atomic: AtomicStore
 ) -> Generator[str, None, None]:
-    """At each log index, all servers execute the request or all reject it with the same error."""
+    """What one server has done or refused at an index of the log, all do or refuse."""
     if atomic.began < seen.index <= atomic.indexes[-1]:
         first = atomic.results[atomic.place_of(seen.index)]
         if first is not seen.result and _error(first) != _error(seen.result):

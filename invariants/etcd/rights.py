@@ -1,7 +1,7 @@
-"""Expected effects of requests on etcd's users and roles.
+"""What requests do to users and roles (etcd documentation, "Role-based access control").
 
-The auth state is represented as a set of facts, which each request adds to or removes from. Source:
-etcd documentation, "Role-based access control".
+Rules of this file: all that is known of them is a set of facts, which a request adds to or takes
+from.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def _facts(auth: Auth) -> set[Fact]:
 
 
 def _ended(auth: Auth, request: Request | None) -> list[Fact]:
-    """Return the prefixes of the facts that the request removes."""
+    """How the facts begin that are no more."""
     match request:
         case asked.AuthDisable():
             return [("enabled",), *(("user", user, "has a token") for user in auth.users)]
@@ -64,17 +64,14 @@ def _begun(request: Request | None) -> set[Fact]:
 
 
 def wrong_rights(old: Auth, done: Request | None, new: Auth) -> Iterator[str]:
-    """Yield each difference between the new auth state and the expected one.
+    """What is amiss after a request was ``done`` (None: refused), in words.
 
-    ``done`` is the applied request, or None if it was rejected. If a role has several permissions
-    that start at the same key, a grant need not replace any of them.
+    Of a role with several permissions that begin at one key, a grant need not replace any.
     """
-    old_facts, now, removed = _facts(old), _facts(new), _ended(old, done)
-    expected = {fact for fact in old_facts if all(fact[: len(e)] != e for e in removed)} | _begun(
-        done
-    )
+    had, has, ended = _facts(old), _facts(new), _ended(old, done)
+    due = {fact for fact in had if all(fact[: len(e)] != e for e in ended)} | _begun(done)
     if isinstance(done, asked.RoleGrantPermission):
         keys = [each.key for each in old.roles.get(done.name, ())]
-        expected |= old_facts & now if keys.count(done.permission.key) > 1 else set()
-    for fact in sorted(now ^ expected):
-        yield f"{' '.join(fact)!r} is {'so' if fact in now else 'not so'}, against what was asked"
+        due |= had & has if keys.count(done.permission.key) > 1 else set()
+    for fact in sorted(has ^ due):
+        yield f"{' '.join(fact)!r} is {'so' if fact in has else 'not so'}, against what was asked"

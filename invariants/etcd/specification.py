@@ -1,9 +1,9 @@
-"""Sequential specification of etcd's key-value and lease API.
+"""What etcd's store must answer, written once more and as plainly as possible.
 
-This is the oracle for the linearizability, refinement and watch checks. It shares only the request
-and reply types with the model's store (``model/etcd/mvcc.py``), so a bug in the store cannot hide
-itself. For simplicity it keeps a full copy of every past state and writes to plain dicts. Source:
-etcd documentation, "KV API guarantees" and the API reference.
+The oracle of the linearizability and refinement checks, and of what watches tell. It shares no code
+with the store of the model (``model/etcd/mvcc.py``), only the types of requests and results: a
+wrong store cannot excuse itself. It keeps every past state whole, and writes into plain dicts.
+Source: etcd documentation, "KV API guarantees" and the API reference.
 """
 
 from __future__ import annotations
@@ -65,21 +65,18 @@ _RELATIONS: Mapping[str, Callable[[Any, Any], bool]] = {
 
 OfLease = LeaseGrant | LeaseRevoke | LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
 SPECIFIED = Operation | Compact | OfLease
-"""The key and lease requests. No other request changes the state of the specification."""
+"""The requests about keys and leases; no other changes anything that is kept here."""
 
 Keys = FrozenMap[str, KeyValue]
 Change = tuple[str, KeyValue, KeyValue | None]
-"""The event type (``put`` or ``delete``), the key-value (the old one for a delete), and the
-previous key-value.
-"""
+"""``put`` or ``delete``, the key (for a delete as it was), and the key before it."""
 
 
 @frozen(eq=False)
 class KeySpace:
-    """The keys at one revision, their history since the last compaction, and the leases.
+    """All keys at one revision, what they were since the last compaction, and the leases.
 
-    ``past`` holds the keys at each revision that can still be read. ``leases`` maps each lease ID
-    to its TTL in seconds.
+    ``past``: the keys at each revision that can still be asked for. ``leases``: seconds by id.
     """
 
     revision: int = 1
@@ -97,25 +94,25 @@ class KeySpace:
         )
 
     def __hash__(self) -> int:
-        return self.revision  # states rarely share a revision, and hashing keys is slow
+        return self.revision  # two states at one revision are rare, and keys are dear to hash
 
 
 @once
 def state_of(store: Store) -> KeySpace:
-    """Convert a store of the model to a key space, for use as the initial state."""
+    """What a store has: what the world begins with."""
     leases = FrozenMap({number: lease.ttl for number, lease in store.leases.items()})
     return KeySpace(store.revision, store.keys, store.compact_revision, FrozenMap(), leases)
 
 
 def answer_to(state: KeySpace, request: Request) -> tuple[KeySpace, Reply]:
-    """Apply a request and return the new state and the reply."""
+    """The state after the request, and the answer to it."""
     after, reply, _ = outcome_of(state, request)
     return after, reply
 
 
 @once
 def outcome_of(state: KeySpace, request: Request) -> tuple[KeySpace, Reply, tuple[Change, ...]]:
-    """Apply a request and return the new state, the reply, and the changes in order."""
+    """The state after the request, the answer to it, and what has changed, in order."""
     if isinstance(request, Compact):
         return *_compacted(state, request.revision), ()
     if not isinstance(request, SPECIFIED):
@@ -125,9 +122,9 @@ def outcome_of(state: KeySpace, request: Request) -> tuple[KeySpace, Reply, tupl
         leases, reply = _of_lease(state, keys, changes, request)
         return _after(state, keys, changes, leases), reply, tuple(changes)
     for operation in _chosen(state, request):
-        error = _refusal(state, operation, in_txn=isinstance(request, Txn))
-        if error:
-            return state, Refused(state.revision, error), ()
+        why = _refusal(state, operation, in_txn=isinstance(request, Txn))
+        if why:
+            return state, Refused(state.revision, why), ()
     reply = _done(state, keys, changes, request)
     if isinstance(reply, TxnReply):
         reply = TxnReply(state.revision + bool(changes), reply.succeeded, reply.replies)
@@ -150,7 +147,7 @@ def _after(
 
 
 def _chosen(state: KeySpace, request: Operation) -> Iterator[Operation]:
-    """Yield the operations that will be executed, including those of nested transactions."""
+    """The operations that will be done, those of nested transactions too."""
     if not isinstance(request, Txn):
         yield request
         return
@@ -160,7 +157,7 @@ def _chosen(state: KeySpace, request: Operation) -> Iterator[Operation]:
 
 
 def _refusal(state: KeySpace, operation: Operation, in_txn: bool) -> str:
-    """Return the error with which this operation fails the whole request, or "" if it is valid."""
+    """Why nothing of it may be done; "" when it may."""
     if isinstance(operation, Put):
         if operation.key not in state.keys and (operation.ignore_value or operation.ignore_lease):
             return KEY_NOT_FOUND
@@ -177,7 +174,7 @@ def _refusal(state: KeySpace, operation: Operation, in_txn: bool) -> str:
 def _done(
     state: KeySpace, keys: dict[str, KeyValue], changes: list[Change], request: Operation
 ) -> Reply:
-    """Apply one operation to ``keys``, append its writes to ``changes``, and return the reply."""
+    """What one operation does to ``keys``, and the answer; ``changes`` gets what it writes."""
     before, after = state.revision, state.revision + 1
     match request:
         case Txn():
@@ -198,17 +195,17 @@ def _done(
             changes.append(("put", new, old))
             return PutReply(after, old if request.prev_kv else None)
         case Range():
-            visible: Mapping[str, KeyValue] = keys
+            now: Mapping[str, KeyValue] = keys
             if request.revision > 0 and request.revision < before:
-                visible = state.past[request.revision]
+                now = state.past[request.revision]
             elif request.revision > 0:
-                visible = state.keys
-            return _found(request, _inside(visible, request), after if changes else before)
+                now = state.keys
+            return _found(request, _inside(now, request), after if changes else before)
         case DeleteRange():
-            deleted = _inside(keys, request)
-            _delete(deleted, keys, changes)
-            previous = tuple(deleted) if request.prev_kv else ()
-            return DeleteRangeReply(after if changes else before, len(deleted), previous)
+            gone = _inside(keys, request)
+            _delete(gone, keys, changes)
+            told = tuple(gone) if request.prev_kv else ()
+            return DeleteRangeReply(after if changes else before, len(gone), told)
 
 
 def _delete(gone: list[KeyValue], keys: dict[str, KeyValue], changes: list[Change]) -> None:
@@ -225,17 +222,15 @@ def _inside(keys: Mapping[str, KeyValue], request: Range | DeleteRange | Compare
 
 
 def lies_in(name: str, first: str, end: str) -> bool:
-    """Return whether ``name`` is in the range [first, end), or equals ``first`` if ``end`` is
-    empty.
-    """
+    """Whether a range has this key: it is half open, or without an ``end`` only the ``first``."""
     return name >= first and (end == "\0" or name < end) if end else name == first
 
 
 def _found(request: Range, inside: list[KeyValue], revision: int) -> RangeReply:
-    """Build the reply to a Range request from the keys in its range."""
+    """What is told of the keys of a range."""
     if request.count_only:
         return RangeReply(revision, (), len(inside))
-    kvs = [
+    told = [
         kv
         for kv in inside
         if kv.mod_revision >= request.min_mod_revision
@@ -244,13 +239,13 @@ def _found(request: Range, inside: list[KeyValue], revision: int) -> RangeReply:
         and (request.max_create_revision == 0 or kv.create_revision <= request.max_create_revision)
     ]
     descending = request.order == "descending"
-    kvs.sort(key=lambda kv: getattr(kv, request.sorted_by), reverse=descending)
-    more = request.limit > 0 and len(kvs) > request.limit
+    told.sort(key=lambda kv: getattr(kv, request.sorted_by), reverse=descending)
+    more = request.limit > 0 and len(told) > request.limit
     if more:
-        del kvs[request.limit :]
+        del told[request.limit :]
     if request.keys_only:
-        kvs = [_without_value(kv) for kv in kvs]
-    return RangeReply(revision, tuple(kvs), len(inside) - len(kvs), more)
+        told = [_without_value(kv) for kv in told]
+    return RangeReply(revision, tuple(told), len(inside) - len(told), more)
 
 
 def _without_value(kv: KeyValue) -> KeyValue:
@@ -258,10 +253,7 @@ def _without_value(kv: KeyValue) -> KeyValue:
 
 
 def _holds(keys: Keys, compare: Compare) -> bool:
-    """Return whether the comparison holds for every key in its range.
-
-    A missing key has no value, and all its other fields are zero.
-    """
+    """Of every key in the range; a key that is not there has no value, and zeros else."""
     inside = _inside(keys, compare)
     if not inside and compare.target == "value":
         return False
@@ -272,31 +264,28 @@ def _holds(keys: Keys, compare: Compare) -> bool:
 def _of_lease(
     state: KeySpace, keys: dict[str, KeyValue], changes: list[Change], request: OfLease
 ) -> tuple[FrozenMap[int, int], Reply]:
-    """Apply a lease request and return the new leases and the reply.
-
-    Revoking a lease deletes its keys.
-    """
-    revision, leases = state.revision, state.leases
+    """The leases after the request, and the answer; a lease takes its keys with it."""
+    now, leases = state.revision, state.leases
     if isinstance(request, LeaseLeases):
-        return leases, LeaseLeasesReply(revision, tuple(leases))
+        return leases, LeaseLeasesReply(now, tuple(leases))
     lease, ttl = request.id, leases.get(request.id)
-    attached = [kv for kv in keys.values() if kv.lease == lease]
+    held = [kv for kv in keys.values() if kv.lease == lease]
     match request:
         case LeaseGrant() if ttl is not None:
-            return leases, Refused(revision, LEASE_EXISTS)
+            return leases, Refused(now, LEASE_EXISTS)
         case LeaseGrant():
-            return leases.set(lease, request.ttl), LeaseGrantReply(revision, lease, request.ttl)
+            return leases.set(lease, request.ttl), LeaseGrantReply(now, lease, request.ttl)
         case LeaseRevoke() if ttl is None:
-            return leases, Refused(revision, LEASE_NOT_FOUND)
+            return leases, Refused(now, LEASE_NOT_FOUND)
         case LeaseRevoke():
-            _delete(attached, keys, changes)
-            return leases.discard(lease), LeaseRevokeReply(revision + bool(changes))
+            _delete(held, keys, changes)
+            return leases.discard(lease), LeaseRevokeReply(now + bool(changes))
         case LeaseKeepAlive():
-            return leases, LeaseKeepAliveReply(revision, lease, ttl or 0)
+            return leases, LeaseKeepAliveReply(now, lease, ttl or 0)
     if ttl is None:
-        return leases, LeaseTimeToLiveReply(revision, lease, -1)
-    attached_keys = tuple(kv.key for kv in attached) if request.keys else ()
-    return leases, LeaseTimeToLiveReply(revision, lease, ttl, ttl, attached_keys)
+        return leases, LeaseTimeToLiveReply(now, lease, -1)
+    told = tuple(kv.key for kv in held) if request.keys else ()
+    return leases, LeaseTimeToLiveReply(now, lease, ttl, ttl, told)
 
 
 def _compacted(state: KeySpace, revision: int) -> tuple[KeySpace, Reply]:

@@ -1,9 +1,8 @@
-"""Invariants of etcd watches: ordered, unique, atomic, reliable and bookmarkable.
+"""What must hold of watches (etcd documentation, "Watch API guarantees").
 
-Source: etcd documentation, "Watch API guarantees". Each guarantee is one invariant. All read one
-ghost variable, which records what was written and what each client has received. The "resumable"
-guarantee is part of each: a client opens its next watch at the revision up to which it has received
-everything, and the checks continue from there.
+Ordered, unique, atomic, reliable, bookmarkable; one invariant each, over one ghost: the record of
+what was written and what every client has seen. "Resumable" is in all of them: a client opens its
+next watch where it has seen everything, and the promises go on from there.
 """
 
 from __future__ import annotations
@@ -37,12 +36,10 @@ GUARANTEES = "etcd Watch API guarantees"
 
 @frozen
 class Seen:
-    """The progress of one client's watch.
+    """A client's watch: its prefix, and up to which revision it has shown everything.
 
-    - ``prefix``: the watched key prefix.
-    - ``upto``: the revision up to which it has delivered everything.
-    - ``last_batch``: the revision of the most recently delivered events.
-    - ``filters``: the event types that it filters out.
+    ``last_batch``: the revision of the events that it has shown last.
+    ``filters``: the kinds of event that it does not want.
     """
 
     prefix: str
@@ -51,7 +48,7 @@ class Seen:
     filters: tuple[str, ...] = ()
 
     def wanted(self, events: tuple[Event, ...]) -> tuple[Event, ...]:
-        """Return the events that match the watch's prefix and filters."""
+        """Those of the events that it has asked for."""
         return tuple(
             [e for e in events if e.key.startswith(self.prefix) and e.kind not in self.filters]
         )
@@ -59,12 +56,9 @@ class Seen:
 
 @frozen
 class Watches:
-    """The history of all writes and the progress of all watches.
+    """What was ever written, by revision, and what each watch of each client has shown.
 
-    - ``state``: the specification's state after the log entry ``index``. The expected events come
-      from the specification, not from the model's store.
-    - ``written``: the events of each revision.
-    - ``watches``: the progress of each watch, by client and watch ID.
+    ``state``: the specification after the log entry ``index``; what it writes is what counts.
     """
 
     state: KeySpace
@@ -73,9 +67,7 @@ class Watches:
     watches: FrozenMap[tuple[str, str], Seen] = FrozenMap()
 
     def missed(self, watch: Seen, upto: int) -> tuple[int, ...]:
-        """Return the revisions up to ``upto`` with matching events not yet delivered to the
-        watch.
-        """
+        """The revisions up to ``upto`` that concern the watch and that it has not shown."""
         return tuple(
             revision
             for revision, events in self.written.items_between(watch.upto + 1, upto + 1)
@@ -83,7 +75,7 @@ class Watches:
         )
 
     def after(self, seen: Observation) -> Watches:
-        """Return the history updated with one observation."""
+        """The record with one more observation."""
         if isinstance(seen, Executed):
             is_new = seen.index > self.index and not was_not_taken(seen.result)
             return self.with_request(seen.index, seen.request.request) if is_new else self
@@ -106,7 +98,7 @@ class Watches:
         return evolve(self, watches=self.watches.set((seen.client, seen.watch), watch))
 
     def with_request(self, index: int, request: Request) -> Watches:
-        """Return the history after applying the request at this log index."""
+        """The record once the request at this index of the log has taken effect."""
         state, _, changes = outcome_of(self.state, request)
         revision = state.revision
         events = tuple([Event(kind, revision, kv, before) for kind, kv, before in changes])
@@ -120,7 +112,7 @@ class Watches:
     sees=(Executed, WatchOpened, WatchCancelled, Watched, ProgressSeen),
 )
 def watches(so_far: Watches, before: EtcdWorld, seen: Observation, after: EtcdWorld) -> Watches:
-    """All events written so far, and the progress of each client's watch."""
+    """What was ever written, and what each client's watch has shown."""
     return so_far.after(seen)
 
 
@@ -134,7 +126,7 @@ Monitor = Generator[str, None, None]
     ghosts=(watches,),
 )
 def watch_ordered(nothing: None, seen: Watched, had: Watches) -> Monitor:
-    """A watch delivers events in revision order, and none from before its start revision."""
+    """A watch shows changes in the order of their revisions, none from before where it began."""
     watch = had.watches[seen.client, seen.watch]
     revision = seen.events[0].revision
     if revision <= watch.upto and revision != watch.last_batch:
@@ -143,7 +135,7 @@ def watch_ordered(nothing: None, seen: Watched, had: Watches) -> Monitor:
 
 @history("watch", source=f"{GUARANTEES}: unique", sees=(Watched,), ghosts=(watches,))
 def watch_unique(nothing: None, seen: Watched, had: Watches) -> Monitor:
-    """A watch never delivers an event twice."""
+    """A watch shows no change twice."""
     keys = [event.key for event in seen.events]
     if seen.events[0].revision == had.watches[seen.client, seen.watch].last_batch:
         yield f"{seen.sentence()}, for the second time"
@@ -153,7 +145,7 @@ def watch_unique(nothing: None, seen: Watched, had: Watches) -> Monitor:
 
 @history("watch", source=f"{GUARANTEES}: atomic", sees=(Watched,), ghosts=(watches,))
 def watch_atomic(nothing: None, seen: Watched, had: Watches) -> Monitor:
-    """A watch delivers exactly the matching events of a revision, unchanged and in one response."""
+    """A watch shows all changes of one revision together, as they were made, and no others."""
     written = had.written.get(seen.events[0].revision, ())
     expected = had.watches[seen.client, seen.watch].wanted(written)
     if seen.events != expected:
@@ -169,7 +161,7 @@ def watch_atomic(nothing: None, seen: Watched, had: Watches) -> Monitor:
     ghosts=(watches,),
 )
 def watch_reliable(nothing: None, seen: Watched | WatchCancelled, had: Watches) -> Monitor:
-    """A watch skips no event, and is cancelled only if events that it needs have been compacted."""
+    """A watch leaves no change out, and is cancelled only where changes were compacted away."""
     watch = had.watches.get((seen.client, seen.watch))
     if watch is None:
         return
@@ -190,7 +182,7 @@ def watch_reliable(nothing: None, seen: Watched | WatchCancelled, had: Watches) 
     ghosts=(watches,),
 )
 def watch_bookmarkable(nothing: None, seen: ProgressSeen, had: Watches) -> Monitor:
-    """A progress notification follows all events up to its revision and never moves backwards."""
+    """A progress notification comes after all changes up to its revision, and never goes back."""
     watch = had.watches[seen.client, seen.watch]
     missed = had.missed(watch, seen.revision)
     if missed:
@@ -201,13 +193,11 @@ def watch_bookmarkable(nothing: None, seen: ProgressSeen, had: Watches) -> Monit
 
 @always(
     "watch",
-    source="etcd server/storage/mvcc: chanBufLen; a cancelled watch sends no more responses",
+    source="etcd server/storage/mvcc: chanBufLen; a watch that is cancelled is gone",
     when=servers_and_disks,
 )
 def streams_are_bounded_and_end(world: EtcdWorld) -> Iterator[str]:
-    """A watch stream holds at most its capacity plus one response, and none after a
-    cancellation.
-    """
+    """A stream holds what it has room for and a notification, and nothing after its end."""
     for server_id, server in world.servers():
         for (client, name), watch in server.watches.items():
             whose = f"watch {name} of {client} on server {server_id}"
@@ -219,7 +209,7 @@ def streams_are_bounded_and_end(world: EtcdWorld) -> Iterator[str]:
 
 @sometimes("watch", source="etcd API: a watch delivers events", when=servers_and_disks)
 def a_watch_has_events_on_its_way(world: EtcdWorld) -> bool:
-    """A watch stream holds a response that the client has not yet received."""
+    """A watch has something on its stream that its client has not received."""
     return any(watch.stream for _, server in world.servers() for watch in server.watches.values())
 
 
@@ -229,7 +219,7 @@ def a_watch_has_events_on_its_way(world: EtcdWorld) -> bool:
     when=servers_and_disks,
 )
 def a_watch_needs_what_was_compacted(world: EtcdWorld) -> bool:
-    """A watch is about to be cancelled because it lags behind a compaction."""
+    """A watch is about to be cancelled, because it lags behind a compaction."""
     return any(
         has_lost_history(watch.sent, server.store.compact_revision)
         for _, server in world.servers()
@@ -239,13 +229,13 @@ def a_watch_needs_what_was_compacted(world: EtcdWorld) -> bool:
 
 
 def _rounds_to_catch_up(world: EtcdWorld) -> int:
-    """Return the bound in rounds: each drains one full stream, and each call may add a revision."""
+    """A round delivers what a stream holds, and each call may have written a revision."""
     return rounds_to_serve(world) + world.asked // world.config.stream_capacity
 
 
 @eventually("watch", source="etcd API: a watch delivers every event", within=_rounds_to_catch_up)
 def watches_catch_up(world: EtcdWorld) -> Iterator[str]:
-    """Every watch on a running server eventually delivers all of that server's events."""
+    """Every client with a watch on a running server has seen all changes of that server."""
     for name, client in world.clients.items():
         for watch_id in client.watches:
             found = world.watch_of(name, watch_id)

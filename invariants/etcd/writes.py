@@ -1,4 +1,4 @@
-"""Invariants of etcd writes: at-most-once execution, durability and revision numbering.
+"""What must hold of writes to etcd: they take effect once, last, and count revisions.
 
 Sources: etcd documentation, "KV API guarantees"; Jepsen's report on etcd 3.4.3.
 """
@@ -26,14 +26,11 @@ Repeated = FrozenMap[str, tuple[int, ...]]
 
 
 def _once(
-    done: Repeated, seen: Executed, is_relevant: Callable[[Call], bool]
+    done: Repeated, seen: Executed, concerned: Callable[[Call], bool]
 ) -> Generator[str, None, Repeated]:
-    """Yield a violation if a request and its retries succeed at more than one log index.
-
-    ``done`` holds those indexes by the ID of the original request.
-    """
+    """By first request, the log indexes at which it or a repetition of it has written."""
     request = seen.request
-    if not _succeeded(seen.result) or not is_relevant(request):
+    if not _succeeded(seen.result) or not concerned(request):
         return done
     first = request.retry_of or request.id
     indexes: tuple[int, ...] = done.get(first, ())
@@ -49,7 +46,7 @@ def _succeeded(reply: Reply) -> bool:
 
 
 def _is_guarded(call: Call) -> bool:
-    """Return whether the call is conditional on a key's mod_revision, which never recurs."""
+    """Whether it writes only over one version of a key, which never comes again."""
     request = call.request
     return isinstance(request, Txn) and any(
         c.target == "mod_revision" and c.relation == "=" and c.value > 0 for c in request.compares
@@ -72,10 +69,7 @@ def _puts(call: Call) -> bool:
 def a_repeated_write_takes_effect_once(
     done: Repeated, seen: Executed
 ) -> Generator[str, None, Repeated]:
-    """A write that a client retries after a timeout takes effect at most once.
-
-    etcd does not guarantee this.
-    """
+    """What a client sends again after a timeout takes effect once. Not so in etcd."""
     return (yield from _once(done, seen, _puts))
 
 
@@ -88,9 +82,7 @@ def a_repeated_write_takes_effect_once(
 def a_guarded_write_takes_effect_once(
     done: Repeated, seen: Executed
 ) -> Generator[str, None, Repeated]:
-    """A write that compares a key's mod_revision takes effect at most once, even if it is
-    retried.
-    """
+    """A write that compares a key's mod_revision takes effect once, however often it is sent."""
     return (yield from _once(done, seen, lambda r: _puts(r) and _is_guarded(r)))
 
 
@@ -98,7 +90,7 @@ def a_guarded_write_takes_effect_once(
 def applied_at(
     indexes: FrozenMap[str, int], before: EtcdWorld, seen: Executed, after: EtcdWorld
 ) -> FrozenMap[str, int]:
-    """The log index at which each request was applied, by request ID."""
+    """The log index at which each request was applied, by its id."""
     return indexes if seen.request.id in indexes else indexes.set(seen.request.id, seen.index)
 
 
@@ -106,7 +98,7 @@ def applied_at(
 def configurations(
     known: tuple[Configuration, ...], before: EtcdWorld, seen: Committed, after: EtcdWorld
 ) -> tuple[Configuration, ...]:
-    """The Raft configurations under which entries were committed, if membership can change."""
+    """Those in which entries were committed, where the members change."""
     node = after.group.node(seen.member) if after.group.config.changes else None
     return known if node is None or node.configuration in known else (*known, node.configuration)
 
@@ -125,10 +117,9 @@ def acknowledged_write_is_durable(
     indexes: FrozenMap[str, int],
     formerly: tuple[Configuration, ...],
 ) -> Iterator[str]:
-    """A write is acknowledged only after a majority of the voters have synced it to disk.
+    """A write is answered only once a majority of the voters has it on disk, synced.
 
-    If membership changes, a majority of any configuration under which entries were committed
-    suffices.
+    Where the members change: of a configuration in which entries were committed.
     """
     members = after.group.members
     for seen in observed:
@@ -157,13 +148,13 @@ def acknowledged_write_is_durable(
 def revisions_count_write_transactions(
     stores: FrozenMap[MemberId, Store], seen: Restarted | Restored | Executed
 ) -> Generator[str, None, FrozenMap[MemberId, Store]]:
-    """Each transaction that writes increments the revision by one, and no other request does.
+    """A transaction that writes takes one revision, all others take none.
 
-    A key's create_revision, mod_revision and version record its creation, its last write and its
-    number of writes. Deleting the key resets them.
+    A key remembers the revisions of its creation and of its last write, and counts its writes; a
+    key that was deleted starts afresh.
     """
     if isinstance(seen, Restarted | Restored):
-        return stores.discard(seen.member)  # it continues from a different store
+        return stores.discard(seen.member)  # it goes on from another store
     before = stores.get(seen.server)
     after = seen.store
     if before is not None and after is not before:

@@ -1,4 +1,4 @@
-"""Decides whether pods can be placed on nodes, and explains why not. See docs/feasibility.md."""
+"""Can these pods be placed on these nodes, and if not, why not? See docs/feasibility.md."""
 
 from wavetank.invariants.feasibility.answers import Answer as Answer
 from wavetank.invariants.feasibility.answers import Feasible as Feasible

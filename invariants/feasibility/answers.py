@@ -1,4 +1,4 @@
-"""Feasibility results: feasible with a witness, infeasible with reasons, or undecided."""
+"""The three answers: yes with a witness, no with reasons, undecided with what is known."""
 
 from __future__ import annotations
 
@@ -10,10 +10,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class Step:
-    """The placement of ``count`` pods of ``group`` on ``node``.
-
-    If ``count`` is -1, the pod named ``pod`` is removed from the node instead.
-    """
+    """``count`` pods of the ``group`` come to the ``node``; at -1 the one called ``pod`` leaves."""
 
     group: PodGroup
     node: str
@@ -23,12 +20,10 @@ class Step:
 
 @frozen
 class Feasible:
-    """A result in which all pods can be placed.
+    """All pods can be placed.
 
-    - ``assignment``: the number of pods for each (group index, node); empty if pods are also
-      removed.
-    - ``steps``: the order in which the placement checker accepted the pods.
-    - ``by``: the decider that found the placement.
+    ``assignment``: (number of the group, node) -> pods; empty where pods leave too. ``steps``: the
+    order in which the checker has let each pod in. ``by``: the decider that found it.
     """
 
     assignment: FrozenMap[tuple[int, str], int] = FrozenMap()
@@ -38,14 +33,12 @@ class Feasible:
 
 @frozen
 class Infeasible:
-    """A result in which the pods cannot all be placed.
+    """They cannot.
 
-    - ``reasons``: a set of constraints that cannot be satisfied together.
-    - ``further``: more such sets, independent of the first and about other pods.
-    - ``minimal``: whether every set is proved minimal: without any one reason, a placement exists.
-    - ``summary``: a one-sentence counting argument, if there is one.
-    - ``stay_out``: a lower bound on the number of pods that cannot be placed.
-    - ``by``: the decider that proved infeasibility.
+    ``reasons``: together a contradiction. ``further``: sets of reasons about other pods, each a
+    contradiction of its own. ``minimal``: for each reason of each set a placement was found that
+    keeps all others of the set. ``summary``: the count that shows it, in a sentence, if one does.
+    ``stay_out``: so many pods at least have no place. ``by``: the decider that refuted it.
     """
 
     reasons: tuple[str, ...]
@@ -58,7 +51,7 @@ class Infeasible:
 
 @frozen
 class Undecided:
-    """A result without a verdict, for the reason ``why``. At least ``placed`` pods fit together."""
+    """It could not be decided: ``why``. ``placed``: so many pods at least fit together."""
 
     why: str
     placed: int = 0
@@ -71,12 +64,10 @@ NO_TIME = "the time limit was reached"
 
 @frozen
 class Outcome:
-    """The result of a check over many cases: node losses, or the states of a drain or rollout.
+    """The answer to a question about many cases: losses, the states of a drain or of rollouts.
 
-    - ``answer``: the verdict.
-    - ``when``: a description of the case that the verdict is about.
-    - ``nodes``: the nodes that are lost or drained in that case.
-    - ``cases``: the number of cases found to be feasible.
+    ``when``: the case that the ``answer`` is about, in words. ``nodes``: those that are gone or
+    drained in it. ``cases``: how many were found to have a placement.
     """
 
     answer: Answer

@@ -1,4 +1,4 @@
-"""Transformations of a placement problem: lose, cordon or drain nodes, or apply steps."""
+"""The problem as it is after something has happened: nodes lost or cordoned, steps taken."""
 
 from __future__ import annotations
 
@@ -30,30 +30,28 @@ UNREACHABLE = Taint("node.kubernetes.io/unreachable", "", "NoSchedule")
 
 
 def moves(group: PodGroup) -> bool:
-    """Return whether a pod of this group must be rescheduled when its node is lost."""
+    """Whether such a pod needs another place when its node is gone."""
     return not group.tied and not group.stopping
 
 
 def displaced(pods: Iterable[Running]) -> tuple[PodGroup, ...]:
-    """Group the pods that must be rescheduled. A group of ownerless pods is named after its
-    pods.
-    """
+    """Those of the pods that need another place, as groups; without an owner by their names."""
     names: dict[PodGroup, list[str]] = defaultdict(list)
     for pod in pods:
         if moves(pod.group):
             names[pod.group].append(pod.name)
     return tuple(
-        evolve(group, count=len(pod_names), name=named("Pod", group.namespace, some(pod_names)))
-        if group.name.startswith("Pod ") and all(pod_names)
-        else evolve(group, count=len(pod_names))
-        for group, pod_names in names.items()
+        evolve(group, count=len(own), name=named("Pod", group.namespace, some(own)))
+        if group.name.startswith("Pod ") and all(own)
+        else evolve(group, count=len(own))
+        for group, own in names.items()
     )
 
 
 def without_nodes(problem: Problem, names: Collection[str], *, not_ready: bool = False) -> Problem:
-    """Return the problem after losing these nodes. Their pods become pending, unless tied to them.
+    """The nodes are lost, and their pods are to be placed, but those that end with their node.
 
-    With ``not_ready`` the Node objects remain, so their domains still count for topology spread.
+    ``not_ready``: their Node objects stay, and so their domains still count for topology spread.
     """
     gone = set(names)
     lost = [room for room in problem.nodes if room.name in gone]
@@ -67,12 +65,12 @@ def without_nodes(problem: Problem, names: Collection[str], *, not_ready: bool =
     for room in lost if not_ready else ():
         spec = evolve(room.node.spec, taints=(*room.node.spec.taints, UNREACHABLE))
         nodes.append(NodeRoom(evolve(room.node, spec=spec), FrozenMap()))
-    rescheduled = displaced(pod for room in lost for pod in room.running)
-    return Problem((*waiting, *rescheduled), tuple(nodes), problem.whole)
+    more = displaced(pod for room in lost for pod in room.running)
+    return Problem((*waiting, *more), tuple(nodes), problem.whole)
 
 
 def cordoned(problem: Problem, names: Collection[str]) -> Problem:
-    """Return the problem with these nodes marked unschedulable and tainted accordingly."""
+    """The nodes take no more pods but those that tolerate it; they get the taint for that too."""
 
     def cordon(room: NodeRoom) -> NodeRoom:
         spec = evolve(room.node.spec, unschedulable=True, taints=(*room.node.spec.taints, CORDON))
@@ -82,7 +80,7 @@ def cordoned(problem: Problem, names: Collection[str]) -> Problem:
 
 
 def drained(problem: Problem, names: Collection[str]) -> Problem:
-    """Return the problem with these nodes cordoned and their pods pending, unless tied to them."""
+    """The nodes are cordoned, and their pods are to be placed, but those that are tied to them."""
     evicted = [
         (room.name, pod)
         for room in problem.nodes
@@ -95,18 +93,18 @@ def drained(problem: Problem, names: Collection[str]) -> Problem:
 
 
 def in_a_while(problem: Problem) -> Problem:
-    """Return the problem after all terminating pods are gone."""
+    """The pods that are terminating are gone."""
     gone = [leaves(pod, r.name) for r in problem.nodes for pod in r.running if pod.group.stopping]
     return after(problem, gone, problem.groups) if gone else problem
 
 
 def leaves(pod: Running, node: str) -> Step:
-    """Return the step that removes the pod from the node."""
+    """The step by which the pod leaves its node."""
     return Step(pod.group, node, -1, pod.name)
 
 
 def after(problem: Problem, steps: Iterable[Step], groups: Iterable[PodGroup] = ()) -> Problem:
-    """Return the problem of placing ``groups`` after applying ``steps``. New pods have no name."""
+    """The problem of placing these groups once the steps are taken. New pods have no name."""
     change: dict[str, Counter[Running]] = defaultdict(Counter)
     for step in steps:
         change[step.node][Running(step.pod, step.group)] += step.count
@@ -121,17 +119,17 @@ def after(problem: Problem, steps: Iterable[Step], groups: Iterable[PodGroup] = 
 
 
 def unaided(group: PodGroup, helpers: Sequence[PodGroup]) -> PodGroup:
-    """Return the group without the pod affinity and spread constraints that ``helpers`` count for.
+    """The group without the affinity and spread that these pods count for.
 
-    Those pods could have satisfied the constraints before they were removed. If the relaxed group
-    has no placement without them, the original has none, whenever they are removed.
+    They may have let it in before they left. What has no placement without them even so has none
+    whenever they leave.
     """
     spec, terms = group.spec, affinity_of(group.spec)
     if not terms and not spec.topology_spread_constraints:
         return group
     spreads = spreads_of(spec)
     if any(spread_counts(s, it.namespace, it.labels, group) for s in spreads for it in helpers):
-        spec = evolve(spec, topology_spread_constraints=())  # each restricts the others' domains
+        spec = evolve(spec, topology_spread_constraints=())  # each narrows the others' domains
     if spec.affinity and any(
         applies(term, group.namespace, it.namespace, it.labels) for term in terms for it in helpers
     ):

@@ -1,8 +1,8 @@
-"""Independent placement checker: verifies each pod as it is placed, without a solver.
+"""The independent checker: is each pod let in when it comes? Plain Python, no solver.
 
-It applies the scheduler's filters to each new pod, including the anti-affinity of pods already
-placed. It does not use the numeric encoding of the deciders. Counts are updated incrementally, so a
-check costs the same with ten pods as with 150,000.
+It asks of each pod what the scheduler's filters would ask, and of those already there whether they
+stand it. It knows nothing of the numbers that the deciders work on. Counts are kept as pods come
+and go, so that a question costs the same among ten pods as among 150,000.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from wavetank.model.api.selectors import LabelSelector
 
 
 def _add(counts: dict[Any, int], key: Hashable, count: int) -> None:
-    """Add ``count`` to ``counts[key]``, and delete the key if the sum is zero."""
+    """What comes to 0 is taken out."""
     counts[key] = now = counts.get(key, 0) + count
     if not now:
         del counts[key]
@@ -46,12 +46,7 @@ def _add(counts: dict[Any, int], key: Hashable, count: int) -> None:
 
 @define(eq=False)
 class Domains:
-    """The domains of one topology key.
-
-    - ``key``: the node label.
-    - ``of``: the label's value for each eligible node.
-    - ``nodes``: the number of nodes with each value.
-    """
+    """The value of the label ``key`` ``of`` each node that counts; how many ``nodes`` have each."""
 
     key: str
     of: Mapping[str, str]
@@ -60,12 +55,9 @@ class Domains:
 
 @define(eq=False)
 class Tally:
-    """Pod counts per topology domain for one constraint.
+    """By domain: the ``number`` of pods that a rule ``counts``, and of pods that ``repel`` them.
 
-    - ``counts``: whether a group's pods match the constraint.
-    - ``number``: the number of matching pods in each domain.
-    - ``repel``: the number of pods in each domain that have anti-affinity to matching pods.
-    - ``levels``: for each positive count, the number of domains that have it.
+    ``levels``: how many domains have each number above 0.
     """
 
     domains: Domains
@@ -75,7 +67,7 @@ class Tally:
     levels: dict[int, int] = field(factory=dict)
 
     def add(self, node: str, count: int) -> None:
-        """Add ``count`` matching pods on the node."""
+        """So many more pods that count are on the node."""
         value = self.domains.of.get(node)
         if value is not None:
             before = self.number.get(value, 0)
@@ -86,20 +78,14 @@ class Tally:
                 _add(self.levels, before + count, 1)
 
     def least(self, min_domains: int | None) -> int:
-        """Return the smallest count of any domain, or 0 if there are fewer than ``min_domains``."""
+        """The number in the emptiest domain; 0 while there are too few domains."""
         is_full = len(self.number) == len(self.domains.nodes) >= (min_domains or 1)
         return min(self.levels) if is_full else 0
 
 
 @define(eq=False)
 class Pods:
-    """The placed pods of one ``group``.
-
-    - ``where``: the number of pods on each node.
-    - ``counted_by``: the counters whose constraint these pods match.
-    - ``apart``, ``near``, ``spread``: the counters for the group's own anti-affinity, affinity and
-      topology spread constraints.
-    """
+    """The pods of a ``group``: ``where`` they are, who counts them, and their own rules."""
 
     group: PodGroup
     where: dict[str, int] = field(factory=dict)
@@ -110,10 +96,7 @@ class Pods:
 
 
 class Placing:
-    """A mutable cluster in which pods are checked, placed and removed.
-
-    The constructor raises ``OutOfTime`` at the deadline.
-    """
+    """Nodes to which pods come, and from which they go. Raises ``OutOfTime`` when it is made."""
 
     def __init__(self, problem: Problem, left: Left = unlimited) -> None:
         self.problem = problem
@@ -136,7 +119,7 @@ class Placing:
                 self._count(self.pods(pod.group), name, 1)
 
     def pods(self, group: PodGroup) -> Pods:
-        """Return the state of a group's pods, creating it on first use."""
+        """What is known of the pods of a group."""
         found = self._pods.get(group)
         if found is None:
             found = self._pods[group] = Pods(group)
@@ -150,13 +133,13 @@ class Placing:
         return found
 
     def selected(self, selector: LabelSelector | None) -> list[Pods]:
-        """Return a small superset of the groups that the selector matches."""
+        """The pods that the selector may select, and few others."""
         return [pods for label in anchors(selector) for pods in self._pods_with[label]]
 
     def _of_terms(
         self, terms: tuple[PodAffinityTerm, ...], term: PodAffinityTerm, space: str
     ) -> Tally:
-        """Return the counter of pods that match all ``terms``, over the domains of ``term``."""
+        """The pods that all of the terms are about, in the domains of one of them."""
         return self._tally(
             (terms, space),
             self._over(term.topology_key, None, lambda room: True),
@@ -166,11 +149,11 @@ class Placing:
 
     def _of_spread(self, spread: TopologySpreadConstraint, group: PodGroup) -> Tally:
         spec, keys = group.spec, tuple(each.topology_key for each in self.problem.spreads(group))
-        affinity_key = spread.node_affinity_policy == "Honor" and (
+        wanted = spread.node_affinity_policy == "Honor" and (
             spec.node_selector,
             node_terms_of(spec),
         )
-        tolerations_key = spread.node_taints_policy == "Honor" and spec.tolerations
+        stood = spread.node_taints_policy == "Honor" and spec.tolerations
 
         def has_a_say(room: NodeRoom) -> bool:
             keyed = all(domain(room.node, key) is not None for key in keys)
@@ -178,32 +161,32 @@ class Placing:
 
         return self._tally(
             (spread, group.namespace, tuple(map(group.labels.get, spread.match_label_keys))),
-            self._over(spread.topology_key, (keys, affinity_key, tolerations_key), has_a_say),
+            self._over(spread.topology_key, (keys, wanted, stood), has_a_say),
             spread.label_selector,
             lambda it: not it.stopping and spread_counts(spread, it.namespace, it.labels, group),
         )
 
-    def _over(self, key: str, cache_key: Hashable, counts: Callable[[NodeRoom], bool]) -> Domains:
-        if (key, cache_key) not in self._domains:
+    def _over(self, key: str, same: Hashable, counts: Callable[[NodeRoom], bool]) -> Domains:
+        if (key, same) not in self._domains:
             of = {
                 name: value
                 for name, room in self.rooms.items()
                 if (value := domain(room.node, key)) is not None and counts(room)
             }
             nodes = Counter(value for name, value in of.items() if name not in self.gone)
-            self._domains[key, cache_key] = Domains(key, of, nodes)
-        return self._domains[key, cache_key]
+            self._domains[key, same] = Domains(key, of, nodes)
+        return self._domains[key, same]
 
     def _tally(
         self,
-        cache_key: Hashable,
+        same: Hashable,
         domains: Domains,
         selector: LabelSelector | None,
         counts: Callable[[PodGroup], bool],
     ) -> Tally:
-        found = self._tallies.get((cache_key, domains))
+        found = self._tallies.get((same, domains))
         if found is None:
-            found = self._tallies[cache_key, domains] = Tally(domains, counts)
+            found = self._tallies[same, domains] = Tally(domains, counts)
             for label in anchors(selector):
                 self._tallies_of[label].append(found)
                 for pods in self._pods_with[label]:
@@ -216,11 +199,11 @@ class Placing:
     # -- the filters ------------------------------------------------------------------------------
 
     def objection(self, group: PodGroup, name: str) -> str | None:
-        """Return why one more pod of the group cannot be placed on the node, or None if it can."""
+        """Why one more pod of the group may not go to the node; None when it may."""
         return self.objection_of_node(group, name) or self._of_spreads(self.pods(group), name)
 
     def objection_of_node(self, group: PodGroup, name: str, count: int = 1) -> str | None:
-        """Like :meth:`objection`, without topology spread and with resources for ``count`` pods."""
+        """The same for all but topology spread; of resources for ``count`` pods."""
         room = self.rooms.get(name)
         if room is None or name in self.gone:
             return f"there is no node {name}"
@@ -271,26 +254,21 @@ class Placing:
                 return f"claim {claim.key} {claim.refusal}"
             if claim.one_pod and claim in self._users:
                 return f"claim {claim.key} is for one pod, and another has it"
-            reach_terms = (claim.reach, *(each.reach for each in self._bound.get((claim, ""), ())))
-            if not all(reaches(each, room.node) for each in reach_terms):
+            ways = (claim.reach, *(each.reach for each in self._bound.get((claim, ""), ())))
+            if not all(reaches(each, room.node) for each in ways):
                 return f"{room.name} cannot have the volume of claim {claim.key}"
         for claim, volume in self._choose(group, room):
             if volume is None:
                 return f"{room.name} has no free volume for claim {claim.key}"
-        for driver, limit in room.attachable.items():
-            attached = self._attached[room.name, driver]
-            additional = sum(
-                c.driver == driver and (c.each or c not in attached) for c in group.claims
-            )
-            if (
-                additional
-                and additional + sum(n if c.each else 1 for c, n in attached.items()) > limit
-            ):
+        for driver, most in room.attachable.items():
+            there = self._attached[room.name, driver]
+            more = sum(c.driver == driver and (c.each or c not in there) for c in group.claims)
+            if more and more + sum(n if c.each else 1 for c, n in there.items()) > most:
                 return f"{room.name} can attach no more volumes of {driver}"
         return None
 
     def _choose(self, group: PodGroup, room: NodeRoom) -> Iterator[tuple[Claim, Volume | None]]:
-        """For each unbound claim, yield the smallest free volume that the node can use, or None."""
+        """For each claim that still needs one, the smallest volume that is left for the node."""
         chosen: list[Volume | None] = []
         for claim in sorted(group.claims, key=lambda claim: len(claim.choices or ())):
             if claim.choices is not None and (claim.each or claim not in self._users):
@@ -298,12 +276,10 @@ class Placing:
                 chosen.append(next((v for v in left if reaches(v.reach, room.node)), None))
                 yield claim, chosen[-1]
 
-    # -- placing and removing pods ----------------------------------------------------------------
+    # -- coming and going -------------------------------------------------------------------------
 
     def place(self, group: PodGroup, name: str, count: int = 1) -> None:
-        """Place ``count`` pods of the group on the node unchecked. A negative count removes
-        pods.
-        """
+        """Pods of the group come to the node, unasked; below 0 they leave it."""
         free = self.free[name]
         for resource, amount in group.requests.items():
             free[resource] = free.get(resource, 0) - amount * count
@@ -333,18 +309,16 @@ class Placing:
             _add(self._attached[name, claim.driver], claim, count)
 
     def set_gone(self, name: str, is_gone: bool) -> None:
-        """Remove an empty node from the cluster, or restore it."""
+        """A node without pods is taken out of the cluster, or put back."""
         (self.gone.add if is_gone else self.gone.remove)(name)
         for domains in self._domains.values():
             if name in domains.of:
                 _add(domains.nodes, domains.of[name], -1 if is_gone else 1)
 
     def take(self, steps: Iterable[Step], left: Left = unlimited) -> str | None:
-        """Apply the steps until one is rejected, and return the reason, or None if all are
-        accepted.
+        """Takes the steps up to the first that is refused, and says why. Raises ``OutOfTime``.
 
-        Pods without anti-affinity, spread constraints, host ports or claims are placed on a node in
-        one batch, so a million cost the same as one. Raises ``OutOfTime`` at the deadline.
+        Pods without a rule of their own come to a node all at once: a million cost as one does.
         """
         for step in steps:
             go_on(left)
@@ -354,15 +328,15 @@ class Placing:
                     return f"no pod of {group.name} is on {name}"
                 self.place(group, name, step.count)
                 continue
-            is_constrained = pods.apart or pods.spread or group.ports or group.claims
-            for count in (1,) * step.count if is_constrained else (step.count,):
-                reason = self.objection_of_node(group, name, count) or self._of_spreads(pods, name)
-                if reason is not None:
-                    return reason
+            ruled = pods.apart or pods.spread or group.ports or group.claims
+            for count in (1,) * step.count if ruled else (step.count,):
+                wrong = self.objection_of_node(group, name, count) or self._of_spreads(pods, name)
+                if wrong is not None:
+                    return wrong
                 self.place(group, name, count)
         return None
 
     def undo(self, steps: Sequence[Step]) -> None:
-        """Revert ``steps``, which must be the most recently applied ones."""
+        """Takes back the steps that were taken last."""
         for step in reversed(steps):
             self.place(step.group, step.node, -step.count)

@@ -1,8 +1,7 @@
-"""Search for an order of pod placements and removals that reaches a goal.
+"""Pods that come and go one at a time, and the search for an order that gets to the end.
 
-Drains, rollouts and preemption differ only in which pods may be removed when, so they share this
-search, which runs on the placement checker. A known placement is tried first, so most searches
-never backtrack.
+Drains, rollouts and preemption differ in who may leave when; all are searched alike, on the
+checker. A placement that is known is tried first, so that most searches never turn back.
 """
 
 from __future__ import annotations
@@ -26,10 +25,7 @@ Move = tuple[Step, ...]
 
 
 class Course:
-    """A backtracking search over placements and removals.
-
-    ``waiting`` counts the pending pods by group. ``hints`` are the steps to try first.
-    """
+    """A search. ``waiting``: pods to be placed, by group. ``hints``: steps to be tried first."""
 
     def __init__(
         self, placing: Placing, waiting: Iterable[PodGroup], hints: Iterable[Step], left: Left
@@ -47,27 +43,27 @@ class Course:
         self.stuck: tuple[tuple[Step, ...], PodGroup] | None = None
 
     def moves(self) -> Iterator[Move]:
-        """Yield the possible next moves. By default, each places one pending pod."""
+        """What may happen next; here, that a waiting pod comes."""
         for group in list(self.waiting):
             yield from self.arrivals(group)
 
     def note(self, step: Step, sign: int) -> None:
-        """Update the search state when a step is applied (``sign`` 1) or reverted (-1)."""
+        """The step is taken (1) or taken back (-1)."""
         if step.count > 0:
             self.wait(step.group, -sign)
 
     def is_done(self) -> bool:
-        """Return whether the goal is reached."""
+        """Whether the end is reached."""
         return not self.waiting
 
     def wait(self, group: PodGroup, pods: int) -> None:
-        """Add ``pods`` to the group's number of pending pods."""
+        """So many more pods of the group wait."""
         self.waiting[group] += pods
         if not self.waiting[group]:
             del self.waiting[group]
 
     def nodes_for(self, group: PodGroup) -> Iterator[str]:
-        """Yield all nodes: the hinted ones first, then the rest from the last node tried."""
+        """All nodes: those of the hints, then from where the last pod went."""
         go_on(self.left)
         hints, first = self._hints_of(group), self.at
         yield from (name for name, pods in hints.items() if pods > 0)
@@ -77,7 +73,7 @@ class Course:
                 yield self.names[at]
 
     def arrivals(self, group: PodGroup, nodes: Iterable[str] | None = None) -> Iterator[Move]:
-        """Yield a move for each node that currently accepts a pod of the group."""
+        """A pod of the group on each node that lets it in now."""
         for name in self.nodes_for(group) if nodes is None else nodes:
             if self.placing.objection(group, name) is None:
                 yield (Step(group, name),)
@@ -85,17 +81,15 @@ class Course:
             self.stuck = tuple(self.path), group
 
     def search(self) -> tuple[Step, ...] | None:
-        """Return steps that reach the goal, or None if there are none.
+        """Steps to the end, None where there are none. Raises ``OutOfTime``.
 
-        The placement checker is restored afterwards. Raises ``OutOfTime`` at the deadline.
+        The checker is left as it was found.
         """
         found = some_order(self._made, self.is_done, self.left)
         return None if found is None else tuple(chain(*found))
 
     def dead_end(self, rule: str, left: Left) -> Infeasible:
-        """Explain why the longest order found is stuck. ``rule`` describes the limit on
-        removals.
-        """
+        """Why the order that came furthest goes no further; ``rule``: who may leave when."""
         assert self.stuck is not None
         steps, group = self.stuck
         answer = feasible(after(self.placing.problem, steps, [evolve(group, count=1)]), left=left)

@@ -1,7 +1,7 @@
-"""The deadline of a feasibility check, and shares of it for individual deciders.
+"""One time limit for a whole answer, and shares of it.
 
-This is the only clock in the invariants. It determines whether there is a verdict, never which
-verdict.
+Rules of this file: the only clock of the invariants. It decides whether there is an answer, never
+which.
 """
 
 from __future__ import annotations
@@ -11,33 +11,31 @@ from math import inf
 from time import monotonic
 
 Left = Callable[[], float]
-"""A deadline: a function that returns the remaining seconds."""
+"""The seconds that are left."""
 
 
 class OutOfTime(Exception):
-    """The deadline has passed. The caller that set it reports the result as undecided."""
+    """No time is left; whoever gave the limit makes *undecided* of it."""
 
 
 def within(seconds: float) -> Left:
-    """Return a deadline ``seconds`` from now."""
+    """A limit of so many seconds from now."""
     ends = monotonic() + seconds
     return lambda: ends - monotonic()
 
 
 def unlimited() -> float:
-    """Return infinity. This function serves as a deadline that never passes."""
+    """The limit that is none."""
     return inf
 
 
 def share(left: Left, part: float, at_most: float = inf) -> Left:
-    """Return a deadline after the fraction ``part`` of the remaining time, or ``at_most``
-    seconds.
-    """
+    """A ``part`` (0 to 1) of what is left now, and ``at_most`` so many seconds."""
     own = within(min(left() * part, at_most))
     return lambda: min(own(), left())
 
 
 def go_on(left: Left) -> None:
-    """Raise :class:`OutOfTime` if the deadline has passed."""
+    """Raises :class:`OutOfTime` when nothing is left."""
     if left() <= 0:
         raise OutOfTime

@@ -1,8 +1,7 @@
-"""Drain feasibility: searches for an eviction order in which every state has a placement.
+"""Is there an order of evictions in which every state of a drain has a placement?
 
-All nodes are cordoned first, as ``kubectl drain`` does. A replacement pod is created after its pod
-is evicted, and is placed alongside the pods not yet evicted. A PodDisruptionBudget limits how many
-replacements may be pending at once.
+All nodes are cordoned first, as ``kubectl drain`` does. A pod's successor is made when it has left,
+and is placed beside the pods that have not left yet. A budget says how many may wait at once.
 """
 
 from __future__ import annotations
@@ -33,16 +32,15 @@ from wavetank.invariants.selection import selects
 from wavetank.model.api.selectors import LabelSelector
 
 NOT_READY = "wavetank.example/not-ready"
-"""A label that distinguishes unready pods from the other pods of their workload."""
+"""A label that tells such pods from the others of their workload."""
 
 
 @frozen
 class Budget:
-    """A PodDisruptionBudget: at most ``allowed`` of the pods that it selects may be without a node.
+    """Of the pods that it selects in its namespace, ``allowed`` many may be without a node.
 
-    - ``free``: the names of unready pods, which can be evicted regardless of ``allowed``.
-    - ``unstarted``: the pods in ``free`` for which the eviction API checks no budget at all.
-    - ``why``: an explanation of why it allows no more disruptions.
+    ``free``: names of pods that are not ready, and may go whatever it allows; ``unstarted``: those
+    of them about which no budget is asked. ``why``: it allows no more, in words.
     """
 
     name: str
@@ -54,11 +52,11 @@ class Budget:
     why: str = ""
 
     def guards(self, group: PodGroup) -> bool:
-        """Return whether the budget selects the group's pods."""
+        """Whether it is about these pods."""
         return group.namespace == self.namespace and selects(self.selector, group.labels)
 
     def sentence(self) -> str:
-        """Format the budget as a reason for infeasibility."""
+        """As a reason."""
         why = self.why and f" ({self.why})"
         return f"{self.name} lets {counted(max(self.allowed, 0), 'pod')} go at a time{why}"
 
@@ -69,10 +67,10 @@ def during_drain(
     budgets: Sequence[Budget] = (),
     left: Left | None = None,
 ) -> Outcome:
-    """Return evictions and placements that empty the nodes, or the reasons why there are none.
+    """Evictions and placements that empty the nodes, or why there are none.
 
-    The final state must also be feasible on its own: no pod may depend on affinity to a pod that is
-    about to be evicted. The deadline ``left`` defaults to 20 seconds.
+    The end must also have a placement by itself: no pod may count on being near one that is about
+    to be evicted. ``left``: 20 seconds unless given.
     """
     try:
         answer = _drain(cordoned(problem, names), set(names), budgets, left or within(20))
@@ -86,10 +84,8 @@ def during_drain(
 
 def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: Left) -> Answer:
     rooms = [room for room in problem.nodes if room.name in names]
-    removals = [
-        leaves(pod, room.name) for room in rooms for pod in room.running if not pod.group.tied
-    ]
-    evictions = [step for step in removals if not step.group.stopping]
+    every = [leaves(pod, room.name) for room in rooms for pod in room.running if not pod.group.tied]
+    evictions = [step for step in every if not step.group.stopping]
     guards: dict[PodGroup, list[Budget]] = {}
     for group in dict.fromkeys((*problem.groups, *(step.group for step in evictions))):
         go_on(left)
@@ -105,28 +101,24 @@ def _drain(problem: Problem, names: set[str], budgets: Sequence[Budget], left: L
     end = feasible(drained(problem, names), left=share(left, 0.8))
     if not isinstance(end, Feasible):
         return end
-    budget_reasons = dict.fromkeys(
-        each.sentence() for step in evictions for each in guards[step.group]
-    )
-    if not budget_reasons:
-        return Feasible(steps=(*removals, *end.steps), by=end.by)
-    stopped = [*(step for step in removals if step.group.stopping), *free]
-    unready = _successors(free)
-    guards.update({group: [] for group in unready})
+    said = dict.fromkeys(each.sentence() for step in evictions for each in guards[step.group])
+    if not said:
+        return Feasible(steps=(*every, *end.steps), by=end.by)
+    stopped = [*(step for step in every if step.group.stopping), *free]
+    unwell = _successors(free)
+    guards.update({group: [] for group in unwell})
     drain = _Drain(Placing(after(problem, stopped), left), problem.groups, end.steps, left)
     drain.begin([step for step in evictions if step not in free], guards)
-    for group, pods in unready.items():
+    for group, pods in unwell.items():
         drain.wait(group, pods)
     steps = drain.search()
     if steps is None:
-        return drain.dead_end(some(list(budget_reasons)), left)
+        return drain.dead_end(some(list(said)), left)
     return Feasible(steps=(*stopped, *steps), by="search")
 
 
 def _successors(free: Sequence[Step]) -> Counter[PodGroup]:
-    """Return the replacements of unready pods. They need a node but stay unready for every
-    budget.
-    """
+    """They need a place, and are no more ready than these were: no budget gains by them."""
     return Counter(evolve(step.group, labels=step.group.labels.set(NOT_READY, "")) for step in free)
 
 

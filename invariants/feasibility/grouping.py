@@ -1,8 +1,8 @@
-"""Builds a placement problem from nodes and pods, grouping pods that schedule identically.
+"""From nodes and pods to a problem: pods that placement cannot tell apart become one group.
 
-A pod's *shape* is everything that a filter reads from it. It excludes the image, the environment
-and the name of the token volume. For a pending pod without an owner, labels that no rule refers to
-are ignored too.
+Rules of this file: a pod's *shape* is all that a filter reads of it. Its image, its environment
+and the name of its token's volume are not part of it; nor, for a waiting pod without an owner, are
+labels that no rule asks about.
 """
 
 from __future__ import annotations
@@ -29,12 +29,10 @@ from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.frozen_map import FrozenMap
 
 PODS_A_NODE = 110
-"""The kubelet's default maximum number of pods."""
+"""How many pods a kubelet takes unless it says otherwise."""
 
 Admit = Callable[[PodGroup, bool], PodGroup]
-"""A hook that applies the effects of other objects to a group. Its second argument is true if the
-pods have not been created yet.
-"""
+"""Adds what other objects say of pods; it is told whether they are yet to be created."""
 
 
 def problem_of(
@@ -46,27 +44,27 @@ def problem_of(
     storage: Storage | None = None,
     admit: Admit = lambda group, is_new: group,
 ) -> Problem:
-    """Build the problem of placing the unbound pods and ``groups`` on the nodes.
+    """The problem of placing the pods that are not bound, and the groups, on the nodes.
 
-    Without ``storage``, claims are ignored. Pods bound to nodes that are not listed are omitted.
+    Without ``storage`` claims are in nobody's way. Pods on nodes that are not there are left out.
     """
 
     def complete(group: PodGroup, is_new: bool = True) -> PodGroup:
         return with_claims(admit(group, is_new), storage)
 
     alike: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
-    by_identity: dict[Hashable, list[Pod]] = {}
+    met: dict[Hashable, list[Pod]] = {}
     for pod in pods:
         if pod.status.phase in ("Succeeded", "Failed"):
             continue
         parts = _parts(pod)
-        if parts not in by_identity:
+        if parts not in met:
             group = complete(_group_of(pod), not pod.metadata.uid)
             key = (group.name, group.labels, bool(pod.spec.node_name), shape_of(group))
-            by_identity[parts] = alike.setdefault(key, (group, []))[1]
-        by_identity[parts].append(pod)
+            met[parts] = alike.setdefault(key, (group, []))[1]
+        met[parts].append(pod)
     given = [complete(group) for group in groups]
-    visible_labels = _seen_of_labels([*given, *(group for group, _ in alike.values())])
+    seen = _seen_of_labels([*given, *(group for group, _ in alike.values())])
     running: dict[str, list[Running]] = {}
     waiting: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
     for group, members in alike.values():
@@ -75,12 +73,8 @@ def problem_of(
             for pod in members:
                 running.setdefault(pod.spec.node_name, []).append(Running(pod.metadata.name, group))
         elif not group.stopping:
-            waiting_key = (
-                group.name,
-                group.labels if group.name else visible_labels(group),
-                shape_of(group),
-            )
-            waiting.setdefault(waiting_key, (group, []))[1].extend(members)
+            same = (group.name, group.labels if group.name else seen(group), shape_of(group))
+            waiting.setdefault(same, (group, []))[1].extend(members)
     rooms = []
     for node in sorted(nodes, key=lambda node: node.metadata.name):
         name = node.metadata.name
@@ -92,13 +86,13 @@ def problem_of(
 
 
 def with_claims(group: PodGroup, storage: Storage | None) -> PodGroup:
-    """Return the group with the node requirements of its volumes."""
+    """The group with what its volumes ask of a node."""
     claims = () if storage is None else storage.claims_of(group.namespace, group.spec)
     return evolve(group, claims=claims) if claims else group
 
 
 def with_running(room: NodeRoom, running: Iterable[Running]) -> NodeRoom:
-    """Return the node with its pods replaced by ``running``, and its free capacity updated."""
+    """The node with these pods instead of its own, and with what is free then."""
     now, free = tuple(running), dict(room.free)
     for sign, pods in ((1, room.running), (-1, now)):
         for pod in pods:
@@ -108,7 +102,7 @@ def with_running(room: NodeRoom, running: Iterable[Running]) -> NodeRoom:
 
 
 def shape_of(group: PodGroup) -> Hashable:
-    """Return everything that filters and preemption read from the pods, except their labels."""
+    """All that filters and preemption read of the pods, but their labels."""
     spec = group.spec
     return (
         (group.namespace, tuple(group.requests.items()), group.ports, group.claims),
@@ -120,7 +114,7 @@ def shape_of(group: PodGroup) -> Hashable:
 
 
 def _parts(pod: Pod) -> Hashable:
-    """Return a cheap key from the identity of a pod's fields. Pods with equal keys are alike."""
+    """Pods that share all their parts are alike; that is seen without a look into any."""
     meta, spec = pod.metadata, pod.spec
     shared = (
         *(meta.labels, meta.owner_references, meta.annotations, spec.rest, spec.overhead),
@@ -132,7 +126,7 @@ def _parts(pod: Pod) -> Hashable:
 
 
 def _group_of(pod: Pod) -> PodGroup:
-    """Return a group of just this pod, named after its owner, or "" if it has none."""
+    """The pod alone, by the name of its owner, "" for none."""
     meta, owner = pod.metadata, controller_of(pod)
     spec: PodSpec = evolve(pod.spec, node_name="") if pod.spec.node_name else pod.spec
     name = "" if owner is None else named(owner.kind, meta.namespace, owner.name)
@@ -140,21 +134,21 @@ def _group_of(pod: Pod) -> PodGroup:
 
 
 def is_tied(pod: Pod) -> bool:
-    """Return whether the pod ends with its node, as DaemonSet pods and static pods do."""
+    """Whether it ends with its node: it is a DaemonSet's, or static."""
     owner = controller_of(pod)
     is_static = "kubernetes.io/config.mirror" in pod.metadata.annotations
     return is_static or (owner is not None and owner.kind in ("DaemonSet", "Node"))
 
 
 def _of_members(group: PodGroup, pods: Sequence[Pod]) -> PodGroup:
-    """Set the group's count. Name an ownerless group ``Pod a`` or ``Pod a and 3 like it``."""
+    """Counted; without an owner called ``Pod a``, or ``Pod a and 3 like it``."""
     name = named("Pod", group.namespace, pods[0].metadata.name)
     alike = name if len(pods) == 1 else f"{name} and {len(pods) - 1:,} like it"
     return evolve(group, name=group.name or alike, count=len(pods))
 
 
 def _seen_of_labels(groups: Iterable[PodGroup]) -> Callable[[PodGroup], Hashable]:
-    """Return a function that reduces a group's labels to what these groups' rules distinguish."""
+    """What the rules of these groups can see of the labels of a group."""
     values: dict[str, set[str]] = {}
     compared: set[str] = set()
     for group in groups:

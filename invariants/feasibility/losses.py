@@ -1,8 +1,8 @@
-"""Node loss feasibility: checks for a placement after losing any k nodes or any one zone.
+"""Is there a placement after any k nodes are lost, or all nodes of any one zone?
 
-Pods on the surviving nodes do not move. Three optimisations keep the cases few and cheap.
-Equivalent nodes are treated as interchangeable. Pods with more candidate nodes than any loss can
-remove are skipped. For the rest, first fit is tried before the full solver.
+Pods on the other nodes stay where they are. Three things keep the cases few and cheap: nodes that
+nothing tells apart are lost in one way only; pods with more places than any loss can take away are
+not looked at again; and for the rest first fit is tried before the problem is solved anew.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ from wavetank.invariants.feasibility.solve import feasible
 from wavetank.invariants.feasibility.words import some
 
 Loss = tuple[str, tuple[str, ...], int]
-"""A description of the loss, the lost nodes, and the number of equivalent cases it represents."""
+"""What is lost in words, its nodes, and for how many cases it stands."""
 
 
 def after_losing(
@@ -51,12 +51,11 @@ def after_losing(
     not_ready: bool = False,
     preempt: bool = False,
 ) -> Outcome:
-    """Return the first loss that leaves no placement, or a feasible result if there is none.
+    """The first loss after which there is no placement, or that there is none such.
 
-    - ``lose``: a number of nodes, or a label key, to lose all nodes with any one value of it.
-    - ``left``: the deadline, 20 seconds by default.
-    - ``not_ready``: see :func:`without_nodes`.
-    - ``preempt``: allow preemption, as in :func:`with_preemption`.
+    ``lose``: so many nodes, whichever; or a label, for all nodes with any one value of it.
+    ``left``: 20 seconds unless given. ``not_ready``: see :func:`without_nodes`. ``preempt``: the
+    pods may push out others, as in :func:`with_preemption`.
     """
     left = left or within(20)
     done, open_case = 0, None
@@ -71,22 +70,18 @@ def after_losing(
         if repair is not None and repair.is_never_needed:
             return Outcome(Feasible(by="spare places"), when, cases=cases)
         losses = zones if isinstance(lose, str) else _sets(problem, lose, left)
-        for description, names, weight in losses:
+        for words, names, alike in losses:
             go_on(left)
             if repair is None or not repair.works(names):
-                remaining = without_nodes(problem, names, not_ready=not_ready)
-                case_deadline = left if done + weight == cases else share(left, 0.6)
-                answer = (
-                    with_preemption(remaining, case_deadline).answer
-                    if preempt
-                    else feasible(remaining, left=case_deadline)
-                )
+                rest = without_nodes(problem, names, not_ready=not_ready)
+                its = left if done + alike == cases else share(left, 0.6)
+                answer = with_preemption(rest, its).answer if preempt else feasible(rest, left=its)
                 if isinstance(answer, Infeasible):
-                    return Outcome(answer, f"after losing {description}", names, done)
+                    return Outcome(answer, f"after losing {words}", names, done)
                 if isinstance(answer, Undecided):
-                    open_case = open_case or Outcome(answer, f"after losing {description}", names)
+                    open_case = open_case or Outcome(answer, f"after losing {words}", names)
                     continue
-            done += weight
+            done += alike
     except OutOfTime:
         open_case = open_case or Outcome(Undecided(NO_TIME), when)
     return evolve(open_case or Outcome(Feasible(), when), cases=done)
@@ -104,18 +99,17 @@ def _domains(problem: Problem, key: str) -> list[Loss]:
 
 
 def _sets(problem: Problem, size: int, left: Left) -> Iterator[Loss]:
-    """Yield each set of ``size`` nodes up to equivalence, largest nodes first.
+    """Each way to lose so many nodes, but for those that are alike; the largest nodes first.
 
-    With many node classes, a first pass covers every node once, so that no node waits for all sets
-    that contain the first one.
+    Every node has its turn early, before all sets with the first one are gone through.
     """
-    signature = _likeness(problem)
+    same = _likeness(problem)
     alike: dict[Hashable, list[str]] = defaultdict(list)
     for room in sorted(
         problem.nodes, key=lambda r: (-r.node.status.allocatable.get("cpu", 0), -len(r.running))
     ):
         go_on(left)
-        alike[signature(room)].append(room.name)
+        alike[same(room)].append(room.name)
     classes = list(alike.values())
     names = [name for own in classes for name in own]
     of = [number for number, own in enumerate(classes) for _ in own]
@@ -128,7 +122,7 @@ def _sets(problem: Problem, size: int, left: Left) -> Iterator[Loss]:
         lost = tuple(names[n] for n in chosen)
         taken = Counter(of[n] for n in chosen).items()
         yield some(lost, "more nodes"), lost, prod(comb(len(classes[c]), n) for c, n in taken)
-        # Advance the last position that can move to the next class. The later positions follow it.
+        # The last one that can goes on to the next class, and those after it follow it closely.
         while chosen and ends[of[chosen[-1]]] + size - len(chosen) >= len(names):
             chosen.pop()
         if not chosen:
@@ -138,9 +132,7 @@ def _sets(problem: Problem, size: int, left: Left) -> Iterator[Loss]:
 
 
 def _likeness(problem: Problem) -> Callable[[NodeRoom], Hashable]:
-    """Return a function that gives a node's signature. Nodes with equal ones are
-    interchangeable.
-    """
+    """All that any pod's rules can see of a node: two that agree in it can change places."""
     named: dict[str, set[str]] = defaultdict(set)
     keys: set[str] = set()
     compared: set[str] = set()
@@ -175,9 +167,9 @@ def _likeness(problem: Problem) -> Callable[[NodeRoom], Hashable]:
 
 
 class _Repair:
-    """A base placement that is repaired by first fit after each loss, and then restored.
+    """One placement, mended by first fit after each loss and then put back as it was.
 
-    It excludes pending pods whose placement depends on order. They are placed after each loss.
+    Waiting pods for which the order matters are not part of it: they come after each loss.
     """
 
     @classmethod
@@ -220,10 +212,10 @@ class _Repair:
         self.is_never_needed = len(self.safe) == len(groups)
 
     def _has_places(self, group: PodGroup, spare: int) -> bool:
-        """Return whether ``spare`` nodes accept a pod of the group, in each of its spread domains.
+        """Whether ``spare`` nodes let such a pod in, in each domain that it is spread over.
 
-        Each lost node and each moved pod rules out at most one of them, and the emptiest domain
-        always accepts a pod. The pod therefore fits after any loss.
+        A node that is lost and a pod that is moved each spoil one of them at most, and the emptiest
+        domain always takes a pod: so it finds a place whatever came before.
         """
         go_on(self.left)
         pods = self.placing.pods(group)
@@ -244,7 +236,7 @@ class _Repair:
         return True
 
     def works(self, names: Sequence[str]) -> bool:
-        """Return whether first fit can place every pod after these nodes are lost."""
+        """Whether first fit finds a place for each pod when these nodes are lost."""
         placing = self.placing
         steps = [step for name in names for step in self.on[name]]
         waiting = [(step.group, -step.count) for step in steps if moves(step.group)]
@@ -263,7 +255,7 @@ class _Repair:
         return works
 
     def _place(self, group: PodGroup, steps: list[Step]) -> bool:
-        """Place one pod on the next node that accepts it, starting from the group's last node."""
+        """On the next node that lets it in, from where the last such pod went."""
         go_on(self.left)
         first = self.at.get(group, len(self.at) % len(self.names))
         for at in chain(range(first, len(self.names)), range(first)):

@@ -1,8 +1,8 @@
-"""Feasibility with preemption: pending pods may evict pods of lower priority.
+"""Is there a placement when pods may push out pods of lower priority?
 
-Source: Kubernetes documentation (Pod Priority and Preemption). Pods are placed in descending order
-of priority. To choose victims on a node that rejects a pod, all lower-priority pods are removed,
-and as many as possible are reprieved, highest priority first. Victims are not rescheduled.
+Source: Kubernetes documentation (Pod Priority and Preemption). Pods come by priority, the highest
+first. One that a node does not let in may have victims there: all pods of lower priority are taken
+off, and as many as can be are put back, the most important first. Victims are not placed again.
 """
 
 from __future__ import annotations
@@ -34,10 +34,9 @@ RULE = "a pod pushes out only pods of lower priority, on its own node, and no mo
 
 
 def with_preemption(problem: Problem, left: Left | None = None) -> Outcome:
-    """Return steps that place all pods and remove their victims, or the reasons why there are none.
+    """Steps that place all pods, with their victims, or why there are none.
 
-    No pod is preempted if a placement is found without preemption. The deadline ``left`` defaults
-    to 20 seconds.
+    Nobody is pushed out where all are found to fit as it is. ``left``: 20 seconds unless given.
     """
     try:
         answer = _decide(problem, left or within(20))
@@ -47,45 +46,43 @@ def with_preemption(problem: Problem, left: Left | None = None) -> Outcome:
 
 
 def possible_victims(problem: Problem, groups: Sequence[PodGroup]) -> list[Step]:
-    """Return removal steps for the running pods that any of these groups can preempt."""
+    """The running pods that one of these groups outranks."""
     rank = max(map(_rank, groups), default=-inf)
     rooms = problem.nodes
     return [leaves(p, r.name) for r in rooms for p in r.running if p.group.spec.priority < rank]
 
 
 def _rank(group: PodGroup) -> float:
-    """Return the priority below which the group can preempt pods."""
+    """Pods of a priority below this may have to go for it."""
     return -inf if group.spec.rest.get("preemptionPolicy") == "Never" else group.spec.priority
 
 
 def _decide(problem: Problem, left: Left) -> Answer:
     victims = possible_victims(problem, problem.groups)
-    unpreempted = feasible(
-        problem, left=share(left, 0.25) if victims else left, explain=not victims
-    )
-    if isinstance(unpreempted, Feasible) or not victims:
-        return unpreempted
+    plain = feasible(problem, left=share(left, 0.25) if victims else left, explain=not victims)
+    if isinstance(plain, Feasible) or not victims:
+        return plain
     helpers = list(dict.fromkeys(step.group for step in victims))
     emptied = after(problem, victims, (unaided(group, helpers) for group in problem.groups))
-    relaxed = feasible(emptied, left=share(left, 0.4))
-    if isinstance(relaxed, Infeasible):
+    most = feasible(emptied, left=share(left, 0.4))
+    if isinstance(most, Infeasible):
         gone = f"even without the {counted(len(victims), 'pod')} of lower priority"
-        return evolve(relaxed, summary=", ".join(filter(None, (relaxed.summary, gone))))
+        return evolve(most, summary=", ".join(filter(None, (most.summary, gone))))
     found: Answer = Undecided(NO_TIME)
     with suppress(OutOfTime):
         found = _by_priority(problem, share(left, 0.6))
     if isinstance(found, Feasible):
         return found
     with suppress(OutOfTime):
-        course = _Preempting(problem, relaxed.steps if isinstance(relaxed, Feasible) else (), left)
+        course = _Preempting(problem, most.steps if isinstance(most, Feasible) else (), left)
         if (steps := course.search()) is not None:
             return Feasible(steps=steps, by="search")
-        return course.dead_end(RULE, left) if isinstance(unpreempted, Infeasible) else unpreempted
+        return course.dead_end(RULE, left) if isinstance(plain, Infeasible) else plain
     return found
 
 
 def _by_priority(problem: Problem, left: Left) -> Feasible | Undecided:
-    """Place one priority level at a time, with victims of the lowest priority that suffices."""
+    """Each priority by itself, with victims of as low a priority as will do."""
     steps: tuple[Step, ...] = ()
     for level in sorted({group.spec.priority for group in problem.groups}, reverse=True):
         now = after(problem, steps, (g for g in problem.groups if g.spec.priority == level))
@@ -116,9 +113,7 @@ class _Preempting(Course):
         self.gone: set[Step] = set()
 
     def moves(self) -> Iterator[Move]:
-        """Yield moves for the highest priority that can be placed, skipping pods that fit
-        nowhere.
-        """
+        """The highest priority that can come at all; who finds no node lets others go first."""
         level = None
         for group in sorted(self.waiting, key=lambda group: -group.spec.priority):
             if level is not None and group.spec.priority < level:
@@ -131,13 +126,13 @@ class _Preempting(Course):
             yield from self.arrivals(group, ())
 
     def _victims(self, group: PodGroup, name: str) -> list[Step] | None:
-        """Return the victims that make room for the pod on the node, or None if none would help."""
+        """Who has to leave the node for the pod; None where that does not help."""
         placing, rank = self.placing, _rank(group)
         if placing.objection(group, name) is None:
             return []
-        removals = (leaves(pod, name) for pod in placing.rooms[name].running)
+        there = (leaves(pod, name) for pod in placing.rooms[name].running)
         lower = [
-            step for step in removals if step.group.spec.priority < rank and step not in self.gone
+            step for step in there if step.group.spec.priority < rank and step not in self.gone
         ]
         placing.take(lower)
         if placing.objection(group, name) is not None:

@@ -1,7 +1,8 @@
-"""The placement problem: groups of identical pods, and nodes with their free capacity.
+"""The placement problem: groups of equal pods, nodes with what is left of them.
 
-This module uses no solver. Pods that are identical for scheduling form one group. Running pods are
-part of their nodes: they use resources and host ports, and repel other pods by anti-affinity.
+Rules of this file: no solver. Pods that are alike in all that placement looks at form one group.
+What runs already is part of the nodes: it takes resources and host ports, and keeps others away by
+anti-affinity.
 """
 
 from __future__ import annotations
@@ -24,19 +25,18 @@ HOSTNAME = "kubernetes.io/hostname"
 CORDON = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
 
 PODS_MAX = 10_000_000
-"""Maximum number of pods to place. The counting decider can refute larger problems."""
+"""So many pods are placed at most; counting refutes any number of them."""
 
 Label = tuple[str, str]
 
 
 @frozen(cache_hash=True)
 class PodGroup:
-    """``count`` identical pods, shown to the user as ``name`` (``Deployment web``, ``Pod db``).
+    """So many equal pods, known to the user as ``name`` (``Deployment web``, ``Pod db``).
 
-    - ``claims``: the node requirements of the volumes in ``spec``.
-    - ``tied``: the pods end with their node, as DaemonSet pods do.
-    - ``stopping``: the pods are terminating. They still use capacity, but do not count for topology
-      spread and are not rescheduled.
+    ``claims``: what the volumes of ``spec`` ask of a node. ``tied``: they end with their node, as
+    those of a DaemonSet do. ``stopping``: they are being deleted; they hold their room, count for
+    no spread, and need no other place.
     """
 
     name: str
@@ -50,36 +50,36 @@ class PodGroup:
 
     @cached_property
     def requests(self) -> Mapping[str, int]:
-        """The non-zero resource requests of one pod."""
+        """What each of the pods asks for, by resource; none of it is 0."""
         return {name: amount for name, amount in requests_of(self.spec).items() if amount}
 
     @cached_property
     def ports(self) -> tuple[HostPort, ...]:
-        """The host ports of one pod."""
+        """The ports of its node that each of the pods takes."""
         return host_ports_of(self.spec)
 
 
 @frozen(order=True)
 class HostPort:
-    """A host port. An empty ``ip`` means all addresses of the node."""
+    """A port on a node's own addresses. ``ip`` "": on all of them."""
 
     port: int
     protocol: str = "TCP"
     ip: str = ""
 
     def clashes(self, other: HostPort) -> bool:
-        """Return whether the two ports conflict on one node."""
+        """Whether the two cannot be on one node."""
         same = (self.port, self.protocol) == (other.port, other.protocol)
         return same and ("" in (self.ip, other.ip) or self.ip == other.ip)
 
     def sentence(self) -> str:
-        """Format the port as ``443/TCP``."""
+        """``443/TCP``."""
         return f"{self.port}/{self.protocol}"
 
 
 @frozen
 class Running:
-    """A pod that is already bound, with its ``name`` and its ``group``."""
+    """A pod that is bound already: its ``name``, and the ``group`` of those like it."""
 
     name: str
     group: PodGroup
@@ -87,9 +87,9 @@ class Running:
 
 @frozen
 class NodeRoom:
-    """A node with its ``free`` resources and its ``running`` pods.
+    """A node: what is free of each resource, and which pods run on it.
 
-    ``attachable`` holds its total volume limit by CSI driver. Other drivers are unlimited.
+    ``attachable``: how many volumes it can have in all, by CSI driver; of other drivers any number.
     """
 
     node: Node
@@ -105,11 +105,11 @@ class NodeRoom:
 
 @frozen
 class Problem:
-    """The problem of placing all ``groups`` on the ``nodes``.
+    """Place all the groups on the nodes.
 
-    With ``whole``, all of the scheduler's filters apply. Otherwise host ports, topology spread and
-    required affinity are ignored, which leaves the rules that also hold at any later time. Those
-    three are checked when a pod is bound, and a later deletion can invalidate the last two.
+    ``whole``: every rule of a real scheduler counts. Without it only those that hold at any later
+    time too: host ports, topology spread and required affinity are asked when a pod is bound, and
+    a pod that is deleted later can undo the last two.
     """
 
     groups: tuple[PodGroup, ...]
@@ -117,28 +117,29 @@ class Problem:
     whole: bool = False
 
     def terms(self, group: PodGroup) -> tuple[PodAffinityTerm, ...]:
-        """Return the required pod affinity terms that apply to the group."""
+        """What a pod of the group must be near to."""
         return affinity_of(group.spec) if self.whole else ()
 
     def spreads(self, group: PodGroup) -> tuple[TopologySpreadConstraint, ...]:
-        """Return the topology spread constraints that apply to the group."""
+        """How evenly the pods of the group must be spread."""
         return spreads_of(group.spec) if self.whole else ()
 
     def ports(self, group: PodGroup) -> tuple[HostPort, ...]:
-        """Return the host ports that apply to the group."""
+        """Which ports of its node a pod of the group takes."""
         return group.ports if self.whole else ()
 
     @property
     def pods(self) -> int:
-        """The number of pods to place."""
+        """How many are to be placed."""
         return sum(group.count for group in self.groups)
 
 
 def requests_of(spec: PodSpec) -> FrozenMap[str, int]:
-    """Return a pod's effective resource requests, including one unit of ``pods``.
+    """What a pod asks for, by resource; each pod also takes one of ``pods``.
 
-    The request is the sum over containers and sidecars or, if larger, that of any init container
-    plus the sidecars before it. Pod-level requests override this. The pod overhead is added.
+    The containers together, with those init containers that keep running (sidecars); or, if that
+    is more, an init container with the sidecars before it. What is asked for the pod as a whole
+    stands instead. The overhead of its runtime comes on top.
     """
     running: dict[str, int] = {}
     for container in spec.containers:
@@ -146,12 +147,12 @@ def requests_of(spec: PodSpec) -> FrozenMap[str, int]:
     sidecars: dict[str, int] = {}
     peak: dict[str, int] = {}
     for init in spec.init_containers:
-        init_requests = init.requests
+        asked = init.requests
         if init.restart_policy == "Always":
-            _add(sidecars, init_requests)
-            init_requests = FrozenMap()
+            _add(sidecars, asked)
+            asked = FrozenMap()
         together = dict(sidecars)
-        _add(together, init_requests)
+        _add(together, asked)
         peak = {name: max(peak.get(name, 0), together.get(name, 0)) for name in peak | together}
     _add(running, sidecars)
     total = {name: max(running.get(name, 0), peak.get(name, 0)) for name in running | peak}
@@ -167,17 +168,17 @@ def _add(total: dict[str, int], more: Mapping[str, int]) -> None:
 
 
 def anti_affinity_of(spec: PodSpec) -> tuple[PodAffinityTerm, ...]:
-    """Return the pod's required pod anti-affinity terms."""
+    """The required anti-affinity terms of a pod."""
     return () if spec.affinity is None else spec.affinity.pod_anti
 
 
 def affinity_of(spec: PodSpec) -> tuple[PodAffinityTerm, ...]:
-    """Return the pod's required pod affinity terms."""
+    """The required affinity terms of a pod."""
     return () if spec.affinity is None else spec.affinity.pod
 
 
 def spreads_of(spec: PodSpec) -> tuple[TopologySpreadConstraint, ...]:
-    """Return the pod's ``DoNotSchedule`` topology spread constraints."""
+    """The topology spread constraints that a scheduler may not break."""
     return tuple(
         each
         for each in spec.topology_spread_constraints
@@ -186,7 +187,7 @@ def spreads_of(spec: PodSpec) -> tuple[TopologySpreadConstraint, ...]:
 
 
 def host_ports_of(spec: PodSpec) -> tuple[HostPort, ...]:
-    """Return the pod's distinct host ports. With hostNetwork, every container port is one."""
+    """The ports of the node that a pod takes, each once: on its network all that are listed."""
     on_its_network = spec.rest.get("hostNetwork") is True
     sidecars = (each for each in spec.init_containers if each.restart_policy == "Always")
     found = {
@@ -201,23 +202,17 @@ def host_ports_of(spec: PodSpec) -> tuple[HostPort, ...]:
 def spread_counts(
     spread: TopologySpreadConstraint, namespace: str, labels: FrozenMap[str, str], own: PodGroup
 ) -> bool:
-    """Return whether a pod with this namespace and labels counts for a spread constraint of
-    ``own``.
-
-    An empty selector counts no pods.
-    """
+    """Whether a pod like this counts for the spread of ``own``'s pods; none for no labels."""
     if namespace != own.namespace or not selects(spread.label_selector, labels):
         return False
     keys = [key for key in spread.match_label_keys if key in own.labels]
-    selector = spread.label_selector
-    is_non_empty = selector is not None and bool(
-        keys or selector.match_labels or selector.match_expressions
-    )
-    return is_non_empty and all(labels.get(key) == own.labels[key] for key in keys)
+    said = spread.label_selector
+    asks = said is not None and bool(keys or said.match_labels or said.match_expressions)
+    return asks and all(labels.get(key) == own.labels[key] for key in keys)
 
 
 def spreads_over(spread: TopologySpreadConstraint, group: PodGroup, node: Node) -> bool:
-    """Return whether the node is eligible for the group's topology spread constraint."""
+    """Whether the node is one of those that the pods are spread over."""
     if domain(node, spread.topology_key) is None:
         return False
     if spread.node_affinity_policy == "Honor" and not selector_allows(group, node):
@@ -227,15 +222,15 @@ def spreads_over(spread: TopologySpreadConstraint, group: PodGroup, node: Node) 
 
 
 def applies(term: PodAffinityTerm, own: str, namespace: str, labels: FrozenMap[str, str]) -> bool:
-    """Return whether an affinity term of a pod in namespace ``own`` matches the given pod."""
+    """Whether a term of a pod in namespace ``own`` is about a pod like this."""
     spaces = term.namespaces or (own,)
     return namespace in spaces and selects(term.label_selector, labels)
 
 
 def anchors(selector: LabelSelector | None) -> tuple[Label | None, ...]:
-    """Return labels of which every matching pod has exactly one, or ``(None,)`` if there are none.
+    """Labels of which whatever is selected has exactly one; ``(None,)`` where there are none such.
 
-    They are keys for an index by label, which avoids matching every selector against every pod.
+    With an index by label, nobody has to hold each selector against each pod.
     """
     if selector is None:
         return ()
@@ -248,31 +243,31 @@ def anchors(selector: LabelSelector | None) -> tuple[Label | None, ...]:
 
 
 def taints_of(node: Node) -> tuple[Taint, ...]:
-    """Return the node's taints, plus the unschedulable taint if it is cordoned."""
+    """Its taints, with that which stands for a cordon."""
     return (CORDON, *node.spec.taints) if node.spec.unschedulable else node.spec.taints
 
 
 def taint_against(group: PodGroup, node: Node) -> Taint | None:
-    """Return the first taint that keeps the group off the node, or None."""
+    """The first taint that keeps the group off the node."""
     if not node.spec.taints and not node.spec.unschedulable:
         return None
     return first_against(taints_of(node), group.spec.tolerations)
 
 
 def node_terms_of(spec: PodSpec) -> tuple[NodeSelectorTerm, ...] | None:
-    """Return the pod's required node affinity terms, or None if it has none."""
+    """The terms of a pod's required node affinity, None where it has none."""
     return None if spec.affinity is None else spec.affinity.node
 
 
 def selector_allows(group: PodGroup, node: Node) -> bool:
-    """Return whether the node matches the group's nodeSelector and required node affinity."""
+    """Whether node selector and required node affinity let the group onto the node."""
     required = node_terms_of(group.spec)
     meta = node.metadata
     return node_is_wanted(group.spec.node_selector, required, meta.labels, meta.name)
 
 
 def domain(node: Node, key: str) -> str | None:
-    """Return the node's value for a topology key. A missing hostname label defaults to its name."""
+    """The node's value for a topology key; its name stands in for a missing hostname label."""
     value: str | None = node.metadata.labels.get(key)
     if value is None and key == HOSTNAME:
         return node.metadata.name
@@ -280,5 +275,5 @@ def domain(node: Node, key: str) -> str | None:
 
 
 def named(kind: str, namespace: str, name: str) -> str:
-    """Format a name as ``Deployment web``, with the namespace unless it is ``default``."""
+    """``Deployment web``; with its namespace where that is not ``default``."""
     return f"{kind} {name}" if namespace in ("", "default") else f"{kind} {namespace}/{name}"

@@ -1,8 +1,8 @@
-"""Rollout feasibility: searches for a rolling update in which every state has a placement.
+"""Is there a way through a rolling update on which every state has a placement?
 
-The rollout starts after all pending pods are placed. A new pod may be created while there are fewer
-than replicas + ``maxSurge`` pods. An old pod may be deleted while more than replicas -
-``maxUnavailable`` pods are scheduled. Each rollout is checked independently.
+It begins when all that waits is placed. A new pod may come while there are fewer than replicas plus
+``maxSurge``; an old one may go while more than replicas less ``maxUnavailable`` have a node. Each
+rollout is taken by itself.
 """
 
 from __future__ import annotations
@@ -36,12 +36,10 @@ from wavetank.model.api.selectors import LabelSelector
 
 @frozen
 class Rollout:
-    """A rolling update that replaces the pods matching ``selector`` with those of ``new``.
+    """The pods that ``selector`` selects give way to those of ``new``, whose count is the replicas.
 
-    - ``new``: the new pods. Its count is the number of replicas.
-    - ``max_surge``, ``max_unavailable``: absolute numbers of pods.
-    - ``keeps``: what each new pod inherits when pods are replaced one at a time: "claims" for a
-      StatefulSet, "node" for a DaemonSet, otherwise "".
+    ``max_surge``, ``max_unavailable``: in pods. ``keeps``: what each new pod has of the one that it
+    replaces, one at a time: "claims" in a StatefulSet, "node" in a DaemonSet, else "".
     """
 
     name: str
@@ -52,12 +50,12 @@ class Rollout:
     keeps: str = ""
 
     def replaces(self, group: PodGroup) -> bool:
-        """Return whether the group consists of old pods of this rollout."""
+        """Whether these are old pods of it."""
         is_there = group.namespace == self.new.namespace and not group.stopping
         return is_there and selects(self.selector, group.labels)
 
     def sentence(self) -> str:
-        """Format the rollout's limits as a reason for infeasibility."""
+        """As a reason."""
         return (
             f"{self.name} is rolled out with maxSurge {self.max_surge} and maxUnavailable "
             f"{self.max_unavailable}"
@@ -67,10 +65,9 @@ class Rollout:
 def during_rollouts(
     problem: Problem, rollouts: Sequence[Rollout], left: Left | None = None
 ) -> Outcome:
-    """Return the first rollout that cannot complete, or a feasible result if all can.
+    """The first rollout that has no way to its end, or that each has; of a single one, its steps.
 
-    For a single rollout, the result includes its steps. The deadline ``left`` defaults to 20
-    seconds.
+    ``left``: 20 seconds unless given.
     """
     left = left or within(20)
     start = answer = feasible(problem, left=share(left, 0.7))
@@ -101,14 +98,14 @@ def during_rollouts(
 
 
 def _decide(problem: Problem, rollout: Rollout, left: Left) -> Answer:
-    """Solve the unavoidable states, for a refutation or for hints, and then search all orders."""
+    """States that no way avoids are solved, to refute or to lead; then all ways are tried."""
     hints: tuple[Step, ...] = ()
     try:
         go_on(left)
-        for description, state in () if rollout.keeps else _unavoidable(problem, rollout):
+        for words, state in () if rollout.keeps else _unavoidable(problem, rollout):
             answer = feasible(state, left=share(left, 0.4))
             if isinstance(answer, Infeasible):
-                return evolve(answer, reasons=(description, *answer.reasons))
+                return evolve(answer, reasons=(words, *answer.reasons))
             if isinstance(answer, Feasible):
                 hints = answer.steps
                 placed = [step for step in hints if step.group in problem.groups]
@@ -129,9 +126,7 @@ def _decide(problem: Problem, rollout: Rollout, left: Left) -> Answer:
 def _from(
     problem: Problem, placed: list[Step], rollout: Rollout, hints: Sequence[Step], left: Left
 ) -> tuple[Step, ...] | None:
-    """Try the rollout without backtracking after ``placed``, if that validly places all pending
-    pods.
-    """
+    """The straight way from this placement of what waits, if it is one and there is one."""
     if sum(step.count for step in placed) != problem.pods or Placing(problem).take(placed, left):
         return None
     placing = Placing(after(problem, placed), left)
@@ -146,7 +141,7 @@ def _old(problem: Problem, rollout: Rollout) -> list[Step]:
 
 
 def _unavoidable(problem: Problem, rollout: Rollout) -> Iterator[tuple[str, Problem]]:
-    """Yield the final state and, if no old pod may go first, the state with one surge pod."""
+    """The end; and the first new pod beside all old ones, where none of them may go before."""
     old, new = _old(problem, rollout), rollout.new
     waiting = [group for group in problem.groups if rollout.replaces(group)]
     others = [group for group in problem.groups if not rollout.replaces(group)]
@@ -166,7 +161,7 @@ def _successor(rollout: Rollout, old: Step) -> PodGroup:
 
 
 def _no_successor(problem: Problem, rollout: Rollout, left: Left) -> Infeasible | None:
-    """Return a refutation if the replacement pods do not fit even with all old pods gone."""
+    """Whether the successors have no room even when all old pods are gone."""
     old = _old(problem, rollout)
     helpers = [*dict.fromkeys(step.group for step in old), *problem.groups]
     new = Counter(_successor(rollout, step) for step in old).items()
@@ -176,10 +171,7 @@ def _no_successor(problem: Problem, rollout: Rollout, left: Left) -> Infeasible 
 
 
 class _Rolling(Course):
-    """The search for a rollout order.
-
-    Without ``turns_back`` it always takes the first move, so a failure proves nothing.
-    """
+    """Unless it ``turns_back`` it takes the first move each time, and failing proves nothing."""
 
     def __init__(
         self,
@@ -222,7 +214,7 @@ class _Rolling(Course):
                     yield (self.order[at],)
 
     def _one_by_one(self) -> Iterator[Move]:
-        """Replace pods from the highest ordinal down. With surge, the new pod is placed first."""
+        """From the highest ordinal down; with a surge the new pod comes before the old one goes."""
         done, is_second = divmod(len(self.path) - self.before, 2)
         old = self.order[-1 - done]
         if bool(is_second) == bool(self.rollout.max_surge):

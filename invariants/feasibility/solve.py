@@ -1,7 +1,7 @@
-"""Entry point for placement problems: returns a placement, minimal reasons, or undecided.
+"""Decides a placement problem: a placement, minimal sets of reasons, or undecided.
 
-One deadline bounds the whole call. Every returned placement has been verified pod by pod by the
-placement checker.
+Rules of this file: one time limit bounds the whole answer, and no placement leaves here that the
+checker has not taken pod by pod.
 """
 
 from __future__ import annotations
@@ -23,18 +23,17 @@ from wavetank.invariants.feasibility.problem import PODS_MAX, Problem
 from wavetank.model.frozen_map import FrozenMap
 
 FIRST_FIT_MAX = 400
-"""Number of pods times nodes up to which first fit is tried before any solver is imported."""
+"""Pods times nodes up to which first fit is tried before any solver is loaded."""
 
 
 def feasible(
     problem: Problem, timeout_ms: int = 20_000, left: Left | None = None, *, explain: bool = True
 ) -> Answer:
-    """Decide whether all pods of the problem can be placed together, and explain why not.
+    """Whether all pods of the problem can be placed at once, and if not why not.
 
-    The whole call is bounded by the deadline ``left`` if given, otherwise by ``timeout_ms``.
-    Without ``explain``, reasons are not minimised and no further sets of reasons are sought. Raises
-    ``AssertionError`` if the placement checker rejects a decider's placement, which is a bug in
-    wavetank.
+    ``timeout_ms``: for the whole answer; or ``left``, which tells the seconds that are left.
+    Without ``explain`` reasons are not made minimal, and no further ones are looked for. Raises
+    ``AssertionError`` if a placement of ours does not pass the checker: that is our bug.
     """
     left = left or within(timeout_ms / 1000)
     if not problem.pods:
@@ -47,9 +46,7 @@ def feasible(
 
 
 def first_fit(problem: Problem) -> Feasible | None:
-    """Place each pod on the first node that accepts it. A failure is a proof only for a single
-    pod.
-    """
+    """Each pod on the first node that lets it in. That it fails is a proof for one pod only."""
     placing, steps = Placing(problem), []
     assignment: Counter[tuple[int, str]] = Counter()
     for number, group in enumerate(problem.groups):
@@ -78,17 +75,17 @@ def _by_the_chain(problem: Problem, left: Left, explain: bool) -> Answer:
     waiting = [group.count for group in problem.groups]
     for g, name, count in placed:
         steps.append(Step(problem.groups[g], name, count))
-        if error := placing.take(steps[-1:], left):
+        if wrong := placing.take(steps[-1:], left):
             binds = any(claim.choices for group in problem.groups for claim in group.claims)
-            assert binds, f"the checker rejects the placement by {by}: {error}"
-            return Undecided(f"no way was found to give each claim a volume of its own: {error}")
+            assert binds, f"the checker rejects the placement by {by}: {wrong}"
+            return Undecided(f"no way was found to give each claim a volume of its own: {wrong}")
         assignment[g, name] = assignment.get((g, name), 0) + count
         waiting[g] -= count
     if not any(waiting):
         return Feasible(FrozenMap(assignment), tuple(steps), by)
-    fitted = problem.pods - sum(waiting)
+    inside = problem.pods - sum(waiting)
     return Undecided(
-        f"{fitted:,} of {pods} fit together; for the other {sum(waiting):,} neither a place nor a "
+        f"{inside:,} of {pods} fit together; for the other {sum(waiting):,} neither a place nor a "
         "reason against one was found within the limit",
-        fitted,
+        inside,
     )

@@ -1,8 +1,8 @@
-"""Node requirements of a pod's volumes, derived from claims, volumes and StorageClasses.
+"""What the claims of a pod ask of its node, read once from claims, volumes and classes.
 
 Sources: Kubernetes documentation (Persistent Volumes; Storage Classes; Node-specific Volume
-Limits). This is implemented independently of the model's scheduler. Anything that the objects do
-not determine is marked as unknown or as assumed.
+Limits). Rules of this file: told anew, the scheduler is not asked. What the objects do not tell is
+marked as unknown or as assumed, never guessed in silence.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ ZONE = "topology.kubernetes.io/zone"
 REGION = "topology.kubernetes.io/region"
 
 Reach = tuple[tuple[NodeSelectorTerm, ...], ...]
-"""The nodes that can use a volume: those that match at least one term of every tuple."""
+"""Which nodes can have a volume: those that match a term of each of these."""
 
 MIGRATED = {
     "awsElasticBlockStore": "ebs.csi.aws.com",
@@ -39,12 +39,12 @@ MIGRATED = {
     "cinder": "cinder.csi.openstack.org",
     "gcePersistentDisk": "pd.csi.storage.gke.io",
 }
-"""In-tree volume sources, and the CSI drivers whose attach limits they count against."""
+"""Sources of volumes from before CSI, and the drivers against whose limits they count."""
 
 
 @frozen(cache_hash=True)
 class Volume:
-    """A PersistentVolume that is not bound to a claim."""
+    """A PersistentVolume that no claim has yet."""
 
     name: str
     reach: Reach
@@ -52,16 +52,12 @@ class Volume:
 
 @frozen(cache_hash=True)
 class Claim:
-    """The scheduling requirements of the PersistentVolumeClaim ``key``.
+    """A claim, by ``key``, as a scheduler sees it.
 
-    - ``reach``: the nodes where its volume is available or can be provisioned.
-    - ``choices``: without dynamic provisioning, the suitable free volumes, smallest first.
-    - ``driver``: the CSI driver whose attach limit it counts against.
-    - ``each``: every pod of the group has its own claim.
-    - ``one_pod``: its access mode is ReadWriteOncePod.
-    - ``refusal``: the reason why no node is suitable.
-    - ``unknown``: the information that is missing for a verdict.
-    - ``assumed``: a volume is assumed to be provisioned for it.
+    ``reach``: where its volume is, or can be made. ``choices``: where none is made, the volumes
+    that would do, the smallest first. ``driver``: against whose limit it counts. ``each``: every
+    pod has one of its own. ``one_pod``: ReadWriteOncePod. ``refusal``: why no node will do.
+    ``unknown``: what is missing to tell. ``assumed``: a volume is taken to be made for it.
     """
 
     key: str
@@ -76,13 +72,13 @@ class Claim:
 
 
 def reaches(reach: Reach, node: Node) -> bool:
-    """Return whether the node can use a volume with this node affinity."""
+    """Whether the node can have the volume."""
     meta = node.metadata
     return all(node_is_wanted({}, terms, meta.labels, meta.name) for terms in reach)
 
 
 class Storage:
-    """An index of the claims, volumes, StorageClasses and CSINodes in a set of objects."""
+    """The claims, volumes, classes and CSINodes among some objects."""
 
     def __init__(self, objects: Iterable[Any]) -> None:
         self.claims: dict[str, PersistentVolumeClaim] = {}
@@ -96,8 +92,8 @@ class Storage:
                 self.volumes[obj.metadata.name] = obj
             elif obj.kind == "StorageClass":
                 self.classes[obj.metadata.name] = obj
-                annotations = obj.metadata.annotations
-                if annotations.get("storageclass.kubernetes.io/is-default-class") == "true":
+                said = obj.metadata.annotations
+                if said.get("storageclass.kubernetes.io/is-default-class") == "true":
                     self.classes.setdefault(None, obj)
             elif obj.kind == "CSINode":
                 self.attachable[obj.metadata.name] = _limits(encode(obj))
@@ -105,37 +101,31 @@ class Storage:
         self.reserved: dict[str, str] = {}
         self.free: list[tuple[PersistentVolume, Volume]] = []
         for name, volume in sorted(self.volumes.items(), key=lambda each: _size(each[1])):
-            if claim_ref := volume.spec.rest.get("claimRef"):
+            if held := volume.spec.rest.get("claimRef"):
                 if volume.status.phase not in ("Released", "Failed"):
-                    self.reserved[
-                        f"{claim_ref.get('namespace', 'default')}/{claim_ref.get('name')}"
-                    ] = name
+                    self.reserved[f"{held.get('namespace', 'default')}/{held.get('name')}"] = name
             elif name not in named and not is_deleting(volume):
                 self.free.append((volume, Volume(name, _reach_of(volume))))
 
     def claims_of(self, namespace: str, spec: PodSpec) -> tuple[Claim, ...]:
-        """Return the distinct claims of a pod."""
+        """The claims of a pod, each once."""
         return tuple(dict.fromkeys(self._claims_of(namespace, spec)))
 
     def _claims_of(self, namespace: str, spec: PodSpec) -> Iterator[Claim]:
         for volume in spec.rest.get("volumes") or ():
-            if volume_source := volume.get("persistentVolumeClaim"):
-                key = f"{namespace}/{volume_source.get('claimName')}"
+            if said := volume.get("persistentVolumeClaim"):
+                key = f"{namespace}/{said.get('claimName')}"
                 if key in self.claims:
                     yield self._read(self.claims[key])
                 elif self.claims:
                     yield Claim(key, refusal="is not there")
                 else:
                     yield Claim(key, unknown="claims that are not among the manifests")
-            elif volume_source := volume.get("ephemeral"):
-                claim_spec = (
-                    thaw((volume_source.get("volumeClaimTemplate") or {}).get("spec")) or {}
-                )
+            elif said := volume.get("ephemeral"):
+                asked = thaw((said.get("volumeClaimTemplate") or {}).get("spec")) or {}
                 meta = ObjectMeta(volume.get("name", ""), namespace)
                 try:
-                    claim = PersistentVolumeClaim(
-                        meta, decode(PersistentVolumeClaimSpec, claim_spec)
-                    )
+                    claim = PersistentVolumeClaim(meta, decode(PersistentVolumeClaimSpec, asked))
                 except Undecodable as error:
                     yield Claim(meta.name, each=True, unknown=f"claim templates with {error}")
                 else:
@@ -157,37 +147,28 @@ class Storage:
         return evolve(found, reach=_reach_of(volume), driver=_driver(volume))
 
     def _unbound(self, claim: PersistentVolumeClaim, found: Claim) -> Claim:
-        """Return the requirements of an unbound claim.
-
-        A claim from a live cluster is taken as it is. A claim that is yet to be applied may still
-        be bound.
-        """
+        """A claim of a cluster is taken as it is; one that is yet to be applied gets its chance."""
         name = _class_name(claim)
-        storage_class = self.classes.get(name)
-        waits = (
-            storage_class is not None
-            and storage_class.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
-        )
+        of = self.classes.get(name)
+        waits = of is not None and of.rest.get("volumeBindingMode") == "WaitForFirstConsumer"
         if claim.metadata.uid and not waits:
             if name != "" and not self.classes:
                 return evolve(found, unknown="claims whose classes are not among the manifests")
             return evolve(found, refusal="is not bound, and its class does not wait for a pod")
-        wanted = (name or "") if storage_class is None else storage_class.metadata.name
+        wanted = (name or "") if of is None else of.metadata.name
         choices = tuple(each for volume, each in self.free if _suffices(volume, claim, wanted))
-        if storage_class is None and name != "" and not choices:
+        if of is None and name != "" and not choices:
             return evolve(found, assumed=True)
-        if storage_class is None or storage_class.provisioner == "kubernetes.io/no-provisioner":
+        if of is None or of.provisioner == "kubernetes.io/no-provisioner":
             return evolve(found, choices=choices, assumed=not waits and len(choices) > 1)
         terms = tuple(
             NodeSelectorTerm(
                 tuple(
-                    Requirement(
-                        expression.get("key", ""), "In", tuple(expression.get("values") or ())
-                    )
-                    for expression in each.get("matchLabelExpressions") or ()
+                    Requirement(one.get("key", ""), "In", tuple(one.get("values") or ()))
+                    for one in each.get("matchLabelExpressions") or ()
                 )
             )
-            for each in storage_class.rest.get("allowedTopologies") or ()
+            for each in of.rest.get("allowedTopologies") or ()
         )
         if terms and choices:
             return evolve(
@@ -196,11 +177,11 @@ class Storage:
         reach: Reach = (terms,) if terms else ()
         if node := claim.metadata.annotations.get("volume.kubernetes.io/selected-node"):
             reach += (only_on(node),)
-        return evolve(found, reach=reach, driver=storage_class.provisioner, assumed=not waits)
+        return evolve(found, reach=reach, driver=of.provisioner, assumed=not waits)
 
 
 def only_on(node: str) -> tuple[NodeSelectorTerm, ...]:
-    """Return node selector terms that match only this node."""
+    """The terms that this node alone matches."""
     return (NodeSelectorTerm((), (Requirement("metadata.name", "In", (node,)),)),)
 
 
@@ -221,48 +202,40 @@ def _modes(obj: PersistentVolume | PersistentVolumeClaim) -> set[str]:
 
 
 def _class_name(obj: PersistentVolume | PersistentVolumeClaim) -> str | None:
-    annotations = obj.metadata.annotations
-    return annotations.get("volume.beta.kubernetes.io/storage-class", obj.spec.storage_class_name)
+    said = obj.metadata.annotations
+    return said.get("volume.beta.kubernetes.io/storage-class", obj.spec.storage_class_name)
 
 
 def _driver(volume: PersistentVolume) -> str:
-    spec = volume.spec.rest
-    migrated = next((driver for source, driver in MIGRATED.items() if source in spec), "")
-    return str((spec.get("csi") or {}).get("driver", migrated))
+    said = volume.spec.rest
+    older = next((driver for source, driver in MIGRATED.items() if source in said), "")
+    return str((said.get("csi") or {}).get("driver", older))
 
 
 def _suffices(volume: PersistentVolume, claim: PersistentVolumeClaim, of_class: str) -> bool:
-    volume_spec, claim_spec = volume.spec.rest, claim.spec.rest
-    selector = claim_spec.get("selector")
+    has, asks = volume.spec.rest, claim.spec.rest
+    selector = asks.get("selector")
     return (
         _class_name(volume) == of_class
         and _size(volume) >= claim.spec.resources.requests.get("storage", 0)
         and _modes(claim) <= _modes(volume)
-        and volume_spec.get("volumeMode", "Filesystem")
-        == claim_spec.get("volumeMode", "Filesystem")
+        and has.get("volumeMode", "Filesystem") == asks.get("volumeMode", "Filesystem")
         and (not selector or selects(decode(LabelSelector, thaw(selector)), volume.metadata.labels))
     )
 
 
 def _reach_of(volume: PersistentVolume) -> Reach:
-    """Return the volume's node affinity, including that implied by its zone and region labels.
-
-    The labels do not restrict a node that has no zone or region label.
-    """
+    """By its node affinity and its labels; those mean nothing to a node of no zone or region."""
     found = []
     if required := (volume.spec.rest.get("nodeAffinity") or {}).get("required"):
         terms = required.get("nodeSelectorTerms") or ()
         found.append(tuple(decode(NodeSelectorTerm, thaw(term)) for term in terms))
-    legacy_keys = {key: key.replace("topology", "failure-domain.beta") for key in (ZONE, REGION)}
-    for key, old in legacy_keys.items():
+    older = {key: key.replace("topology", "failure-domain.beta") for key in (ZONE, REGION)}
+    for key, old in older.items():
         for label in (key, old):
-            if label_value := volume.metadata.labels.get(label):
-                values = tuple(label_value.split("__"))
-                unzoned = (
-                    Requirement(k, "DoesNotExist") for k in (*legacy_keys, *legacy_keys.values())
-                )
-                zone_terms = (
-                    NodeSelectorTerm((Requirement(k, "In", values),)) for k in (label, key)
-                )
-                found.append((*zone_terms, NodeSelectorTerm(tuple(unzoned))))
+            if said := volume.metadata.labels.get(label):
+                values = tuple(said.split("__"))
+                unzoned = (Requirement(k, "DoesNotExist") for k in (*older, *older.values()))
+                there = (NodeSelectorTerm((Requirement(k, "In", values),)) for k in (label, key))
+                found.append((*there, NodeSelectorTerm(tuple(unzoned))))
     return tuple(found)

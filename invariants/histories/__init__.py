@@ -1,1 +1,1 @@
-"""Linearizability checkers for simulated and recorded histories."""
+"""Linearizability of histories, modelled and recorded."""

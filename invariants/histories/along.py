@@ -1,15 +1,15 @@
-"""Online linearizability checker for histories with unknown outcomes (Herlihy and Wing 1990).
+"""Linearizability of a history with unknown outcomes (Herlihy and Wing 1990).
 
-The checker processes the history event by event (Wing and Gong; Lowe, "Testing for
-linearizability", 2017). It keeps every *configuration* consistent with the history so far: a state
-of the specification, plus the requests that have taken effect but have no response yet. A request
-without a response may take effect at any later time, or never. The history is not linearizable once
-no configuration is left.
+A checker that goes along with the history (Wing and Gong; Lowe, "Testing for linearizability",
+2017): it keeps every *configuration* that explains what was seen so far, which is a state of the
+specification and the requests that have taken effect in it but were not answered yet. A request
+without an answer may take effect at any later time, or never. Nothing explains the history any
+more when no configuration is left.
 
-A request that does not change the state (a read, a failed compare-and-set) cannot affect other
-requests, so the checker does not branch on it. Instead, each configuration records the results that
-the request would have had along the way, and its response is looked up there. Orders that no
-pending request can distinguish therefore collapse into one configuration.
+What changes nothing where it takes effect (a read, a compare-and-set that fails) is no choice that
+the others could notice. So it is not tried beforehand: a configuration remembers what it would
+have been answered on the way, and the answer is looked for there. Orders of requests that no open
+request could tell apart thus end in one configuration.
 
 The specification is a pure function ``apply(state, request) -> (state, result)``.
 """
@@ -30,12 +30,11 @@ MayWait = Callable[[Any, Any, Any], bool]
 
 @frozen(cache_hash=True)
 class Configuration:
-    """One possible linearization of the history so far.
+    """One way in which the history can have come about.
 
-    - ``state``: the state of the specification.
-    - ``done``: the pending requests that have changed the state, with their results, sorted by ID.
-    - ``passed``: the results that pending requests would have had in earlier states, without
-      changing them.
+    ``state``: the specification's state; ``done``: requests that changed it and were not answered
+    yet, with their results, ascending by id. ``passed``: the results that open requests would
+    have had, without changing anything, in the states that it came through.
     """
 
     state: Hashable
@@ -43,7 +42,7 @@ class Configuration:
     passed: frozenset[tuple[str, Hashable]] = frozenset()
 
     def without(self, request_id: str) -> Configuration:
-        """Return the configuration with this request no longer pending."""
+        """The same when this request is no longer open."""
         done = tuple(each for each in self.done if each[0] != request_id)
         passed = frozenset(each for each in self.passed if each[0] != request_id)
         return Configuration(self.state, done, passed)
@@ -51,24 +50,24 @@ class Configuration:
 
 @frozen
 class Explanations:
-    """All ``configurations`` consistent with the history, and the pending (``open``) requests."""
+    """All configurations that explain the history, and the requests that were not answered."""
 
     configurations: frozenset[Configuration]
     open: FrozenMap[str, Any] = FrozenMap()
 
     @classmethod
     def of(cls, state: Hashable) -> Explanations:
-        """Return the single configuration of an empty history."""
+        """Nothing has happened: one configuration."""
         return cls(frozenset({Configuration(state)}))
 
 
 def invoked(known: Explanations, request_id: str, request: Any) -> Explanations:
-    """Record that a request was sent and may take effect from now on."""
+    """A request was sent; from now on it may take effect."""
     return evolve(known, open=known.open.set(request_id, request))
 
 
 def forgotten(known: Explanations, request_id: str) -> Explanations:
-    """Record that a request has not taken effect. Call :func:`invoked` again if it still can."""
+    """A request is known not to have taken effect so far; :func:`invoked` again if it may yet."""
     left = frozenset(
         each.without(request_id)
         for each in known.configurations
@@ -84,52 +83,41 @@ def answered(
     apply: Apply,
     may_wait: MayWait = lambda state, request, result: True,
 ) -> Explanations:
-    """Record a response: the request has taken effect by now, with this result.
+    """A request was answered: it has taken effect by now, with this result.
 
-    No configurations remain if the response is not linearizable.
-    ``may_wait(state, request, result)`` can return False to say that the request must come next in
-    this state or never, which prunes the search.
+    No configurations are left when nothing explains that. ``may_wait(state, request, result)``
+    may say that in this state the request comes next or never, which spares looking at all that
+    could come before it.
 
-    Other pending requests may have taken effect before it. Those that could equally come later are
-    deferred, so only paths that lead to ``request_id`` are explored.
+    Others that are open may have taken effect before it; those that might as well come later are
+    left for later, so only what leads to ``request_id`` is explored.
     """
     request, answer = known.open[request_id], (request_id, result)
     found = [each for each in known.configurations if answer in (*each.done, *each.passed)]
     todo = [each for each in known.configurations if request_id not in dict(each.done)]
     seen = set(todo)
     while todo:
-        current = todo.pop()
-        done = dict(current.done)
-        outcomes = {
-            id: apply(current.state, asked) for id, asked in known.open.items() if id not in done
-        }
-        idle = {id: own for id, (state, own) in outcomes.items() if state == current.state}
+        now = todo.pop()
+        done = dict(now.done)
+        outcomes = {id: apply(now.state, asked) for id, asked in known.open.items() if id not in done}
+        idle = {id: own for id, (state, own) in outcomes.items() if state == now.state}
         if outcomes[request_id][1] == result:
             stays = request_id in idle
-            found.append(
-                current if stays else _moved(current, request_id, *outcomes[request_id], idle)
-            )
-        if may_wait(current.state, request, result):
+            found.append(now if stays else _moved(now, request_id, *outcomes[request_id], idle))
+        if may_wait(now.state, request, result):
             for other, outcome in outcomes.items():
                 if other != request_id and other not in idle:
-                    after = _moved(current, other, *outcome, idle)
+                    after = _moved(now, other, *outcome, idle)
                     if after not in seen:
                         seen.add(after)
                         todo.append(after)
-    remaining = frozenset(each.without(request_id) for each in found)
-    return Explanations(remaining, known.open.discard(request_id))
+    left = frozenset(each.without(request_id) for each in found)
+    return Explanations(left, known.open.discard(request_id))
 
 
 def _moved(
-    now: Configuration,
-    request_id: str,
-    state: Hashable,
-    result: Hashable,
-    idle: dict[str, Hashable],
+    now: Configuration, request_id: str, state: Hashable, result: Hashable, idle: dict[str, Hashable]
 ) -> Configuration:
-    """Return the configuration after a request changed the state.
-
-    ``idle`` holds the results of the pending requests that would not have changed it.
-    """
+    """After a request has changed the state; ``idle``: the results of those that would not have."""
     done = tuple(sorted([*now.done, (request_id, result)], key=lambda each: each[0]))
     return Configuration(state, done, now.without(request_id).passed.union(idle.items()))

@@ -1,8 +1,8 @@
-"""Minimises a non-linearizable history to the few responses that contradict each other.
+"""Why a recorded history is not linearizable: the few answers that cannot all be right.
 
-A response is dropped by treating its operation as pending, so that it may take effect at any later
-time or never. This only allows more behaviours, so the remaining responses conflict regardless of
-the rest of the history.
+Rules of this file: an answer is left out by taking the operation for one without an answer, which
+may have taken effect at any later time or never. That only ever allows more, so what is left
+contradicts itself whatever else happened.
 """
 
 from __future__ import annotations
@@ -19,17 +19,16 @@ from wavetank.invariants.histories.recorded import (
 from wavetank.model.evolve import evolve
 
 TRY_LEAST = 20_000
-"""Step limit for checking whether a response can be dropped, in addition to twice the steps of the
-original check. The response is kept if the limit is reached.
-"""
+"""Steps to see whether an answer can be left out, beside twice the verdict's; else it stays."""
 
 
 def conflict(
     operations: Sequence[Operation], specification: Specification, *, steps: int | None = None
 ) -> tuple[Operation, ...]:
-    """Return a minimal set of operations with conflicting responses, in order of invocation.
+    """Operations whose answers contradict each other, in the order of their calls; without any of
+    them the others can be explained.
 
-    The result is empty if the history is linearizable, or undecided within ``steps``.
+    Empty when the history is linearizable, or that was not decided within ``steps``.
     """
     verdict = check(operations, specification, steps=steps)
     if verdict.linearizable is not False:
@@ -41,7 +40,7 @@ def conflict(
     found = _needed(list(known_until(history, until)), specification, steps)
     if set(history) <= set(operations):
         return found
-    needed = {(each.client, each.called) for each in found}  # from a coarsened history
+    needed = {(each.client, each.called) for each in found}  # of a coarser history
     part = known_until((each for each in operations if each.key == verdict.key), until)
     history = [each if (each.client, each.called) in needed else _unanswered(each) for each in part]
     return _needed(history, specification, steps)
@@ -54,7 +53,7 @@ def _unanswered(operation: Operation) -> Operation:
 def _needed(
     history: list[Operation], specification: Specification, steps: int
 ) -> tuple[Operation, ...]:
-    """Return the operations whose responses are needed for the history to be non-linearizable."""
+    """Of a history that is not linearizable the answers that cannot be left out."""
     answered = [number for number, each in enumerate(history) if each.returned is not None]
     size = max(1, len(answered) // 2)
     while True:

@@ -1,6 +1,6 @@
-"""Sequential specifications for recorded histories: a register, strings, and a store.
+"""Specifications that recorded histories are checked against: registers, texts, a whole store.
 
-A request is a tuple ``(kind, argument...)``. A result is the response that the client received.
+Rules of this file: requests are tuples ``(kind, argument...)``, results what the client was told.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 def _register(state: Any, request: Any) -> tuple[Any, Any]:
-    """Apply ``("read",)``, ``("write", v)`` or ``("cas", old, new)``. A cas returns its success."""
+    """``("read",)``, ``("write", v)``, ``("cas", old, new)``; a cas tells whether it was done."""
     match request:
         case ("read",):
             return state, state
@@ -25,7 +25,7 @@ def _register(state: Any, request: Any) -> tuple[Any, Any]:
 
 
 def _text(state: Any, request: Any) -> tuple[Any, Any]:
-    """Apply ``("get",)``, ``("put", text)`` or ``("append", text)`` to one key."""
+    """``("get",)``, ``("put", text)``, ``("append", text)``, for one key."""
     match request:
         case ("get",):
             return state, state
@@ -37,7 +37,7 @@ def _text(state: Any, request: Any) -> tuple[Any, Any]:
 
 
 def _never_written(part: Sequence[Operation]) -> bool:
-    """Return whether a read or a successful cas observed a value that no operation writes."""
+    """Whether somebody has read, or compared with success, a value that nobody writes."""
     written = {None, *(each.request[-1] for each in part if _writes(each.request))}
     answered = [each for each in part if each.returned is not None]
     found = {each.result for each in answered if each.request[0] == "read"}
@@ -64,10 +64,10 @@ _ANOTHER = ("any other value",)
 
 
 def _with_fewer_values(part: Sequence[Operation], stuck: int) -> Iterator[list[Operation]]:
-    """Yield histories in which all values are merged, except a few observed near time ``stuck``.
+    """The history with all values taken for one, but a few that were found near ``stuck``.
 
-    If each value is written only once, two values suffice to show a violation (Gibbons and Korach,
-    "Testing shared memories", 1997).
+    Where each value is written once, two are enough to show what contradicts itself (Gibbons and
+    Korach, "Testing shared memories", 1997).
     """
     answered = (each for each in part if each.returned is not None)
     near = sorted(answered, key=lambda each: abs((each.returned or 0) - stuck))
@@ -81,17 +81,14 @@ def _telling_apart(kept: set[Hashable], part: Sequence[Operation]) -> Iterator[O
     for each in part:
         kind, *values = each.request
         if each.result is False and values and values[0] not in kept:
-            continue  # the value it saw may be one of the merged values
+            continue  # it has found something else, which may be any other value too
         request = (kind, *(value if value in kept else _ANOTHER for value in values))
         result = _ANOTHER if kind == "read" and each.result not in kept else each.result
         yield Operation(each.client, each.called, each.returned, request, result, each.key)
 
 
 def _store(state: FrozenMap[str, Any], request: Any) -> tuple[Any, Any]:
-    """Apply ``("txn", ("r", k), ("w", k, v), ("append", k, v), ...)``.
-
-    The result is the values read, or True if there are no reads.
-    """
+    """``("txn", ("r", k), ("w", k, v), ("append", k, v), ...)``: what it has read, else True."""
     found = []
     for kind, key, *value in request[1:]:
         if kind == "r":
@@ -108,7 +105,7 @@ REGISTER = Specification(
     _never_written,
     Hints(lambda each: each.result is False, _finds, _sets, coarser=_with_fewer_values),
 )
-"""A single register, initially None, with read, write and compare-and-set."""
+"""One register, absent (None) at first: read, write, compare-and-set."""
 
 TEXTS = Specification(
     "",
@@ -116,9 +113,9 @@ TEXTS = Specification(
     _writes,
     hints=Hints(finds=_finds, sets=_sets, grows_to=lambda text, later: later.startswith(text)),
 )
-"""Strings by key, initially empty, with get, put and append. Each key is checked separately."""
+"""Texts by key, all empty at first: get, put, append. Every key is a part of its own."""
 
 STORE = Specification(
     FrozenMap(), _store, lambda request: any(part[0] != "r" for part in request[1:])
 )
-"""A multi-key store, initially empty, with transactions that read, write and append."""
+"""All keys together, none there at first: transactions that read, write and append."""

@@ -1,1 +1,1 @@
-"""Invariants of Service networking: DNS, Ingress, kube-proxy and client requests."""
+"""What must hold of requests on their way to pods."""

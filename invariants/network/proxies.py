@@ -1,7 +1,8 @@
-"""Invariants of the forwarding rules that kube-proxy programs on each node.
+"""What must hold of the rules by which nodes send connections to pods.
 
-Sources: Kubernetes documentation (Virtual IPs and Service Proxies); KEP-1669. The expected backends
-are computed from the EndpointSlices, without calling the model's proxy code.
+Sources: Kubernetes documentation (Virtual IPs and Service Proxies), KEP-1669, and
+``kubernetes_invariants`` names in brackets. Rules of this file: who may be sent requests is told
+here anew, from slices; no proxy is asked.
 """
 
 from __future__ import annotations
@@ -26,11 +27,11 @@ PROXY = "kube-proxy-"
 SERVICE_NAME = "kubernetes.io/service-name"
 
 Ends = frozenset[tuple[str, int]]
-"""A set of pod (address, port) pairs."""
+"""Addresses and ports of pods."""
 
 
 def slices_of(service: Service, slices: Iterable[EndpointSlice]) -> list[EndpointSlice]:
-    """Return the EndpointSlices that are labelled with this Service and are not being deleted."""
+    """Those that say that they are of this Service, and are not on their way out."""
     meta = service.metadata
     return [
         each
@@ -44,44 +45,42 @@ def slices_of(service: Service, slices: Iterable[EndpointSlice]) -> list[Endpoin
 def ends_of(
     port: ServicePort, slices: Iterable[EndpointSlice], node: str = "", near: Near = ()
 ) -> Ends:
-    """Return the backends for a Service port, limited to those on ``node`` if it is given.
+    """Where connections to this port may end; with a node: on that node alone.
 
-    These are the ready endpoints or, if there are none, the terminating ones that are still
-    serving. ``near`` selects endpoints by their node or zone hints, provided that all ready
-    endpoints have them.
+    At pods that are ready. Where there are none, at those that are on their way out and still
+    serve. ``near``: for which node and zone the pods should be meant, where all say for whom.
     """
-    ready, terminating = set(), set()
-    hints_by_backend: dict[tuple[str, int], Mapping[str, Any]] = {}
+    ready, leaving = set(), set()
+    meant: dict[tuple[str, int], Mapping[str, Any]] = {}
     for each in slices:
         numbers = [p.port for p in each.ports if (p.name, p.protocol) == (port.name, port.protocol)]
         for endpoint in each.endpoints:
             if node and endpoint.node_name != node:
                 continue
-            conditions = endpoint.conditions
+            says = endpoint.conditions
             for number in filter(None, numbers):
-                if conditions.ready:
+                if says.ready:
                     ready.add((endpoint.addresses[0], number))
                     hints: Any = endpoint.rest.get("hints")
-                    hints_by_backend[endpoint.addresses[0], number] = hints or {}
-                elif conditions.serving and conditions.terminating:
-                    terminating.add((endpoint.addresses[0], number))
+                    meant[endpoint.addresses[0], number] = hints or {}
+                elif says.serving and says.terminating:
+                    leaving.add((endpoint.addresses[0], number))
     for kind, here in near:
         names = {
-            at: {each["name"] for each in hints.get(kind) or ()}
-            for at, hints in hints_by_backend.items()
+            at: {each["name"] for each in hints.get(kind) or ()} for at, hints in meant.items()
         }
-        preferred = {at for at, hinted in names.items() if here in hinted}
-        if preferred and all(names.values()):
-            return frozenset(preferred)
-    return frozenset(ready or terminating)
+        own = {at for at, said in names.items() if here in said}
+        if own and all(names.values()):
+            return frozenset(own)
+    return frozenset(ready or leaving)
 
 
 Near = tuple[tuple[str, str], ...]
-"""Pairs of (hint field, name) in order of preference: the node, then its zone."""
+"""(kind of hint, for whom): first for the node, then for its zone."""
 
 
 def nearness(labels: Mapping[str, str], node: str) -> Near:
-    """Return the hints that select endpoints for a node with these labels."""
+    """What hints may say of a node with these labels."""
     zone = labels.get("topology.kubernetes.io/zone", "")
     return (("forNodes", node), ("forZones", zone)) if zone else (("forNodes", node),)
 
@@ -89,26 +88,26 @@ def nearness(labels: Mapping[str, str], node: str) -> Near:
 def _nearer(
     port: ServicePort, slices: Iterable[EndpointSlice], node: str, only_here: bool
 ) -> Iterator[Ends]:
-    """Yield the backend sets that topology hints allow, for each zone that the node could be in."""
+    """Where connections may end for the sake of hints, whichever zone the node is in."""
     zones = {each.rest.get("zone") for one in slices for each in one.endpoints if each.rest}
     for zone in filter(None, zones) if not only_here else ():
         yield ends_of(port, slices, "", nearness({"topology.kubernetes.io/zone": str(zone)}, node))
 
 
 def places_of(service: Service) -> Iterator[tuple[str, ServicePort, bool]]:
-    """Yield (destination, port, whether the traffic policy is Local) for each Service frontend."""
+    """(destination, port, whether only the node's own pods may answer) for all that is reached."""
     spec = service.spec
     if spec.type == "ExternalName" or spec.cluster_ip == "None":
         return
-    meta, fields = service.metadata, spec.rest
+    meta, said = service.metadata, spec.rest
     address = spec.cluster_ip or f"{meta.namespace}/{meta.name}"
     for port in spec.ports:
         protocol = "" if port.protocol == "TCP" else f"/{port.protocol}"
         at = f"{address}:{port.port}{protocol}"
-        yield at, port, fields.get("internalTrafficPolicy") == "Local"
+        yield at, port, said.get("internalTrafficPolicy") == "Local"
         if port.rest.get("nodePort"):
             at = f"node:{port.rest['nodePort']}{protocol}"
-            yield at, port, fields.get("externalTrafficPolicy") == "Local"
+            yield at, port, said.get("externalTrafficPolicy") == "Local"
 
 
 def _ends(chain: Chain | None) -> Ends:
@@ -122,14 +121,14 @@ def _listed(ends: Ends) -> str:
 
 @frozen
 class Seen:
-    """Each proxy's informer caches at the start of its last sync, by process name."""
+    """What the proxies knew when they last began to work, by process."""
 
     views: FrozenMap[str, View] = FrozenMap()
 
 
 @history(
     "network",
-    source="Kubernetes documentation: Virtual IPs and Service Proxies; KEP-1669",
+    source="Kubernetes documentation: Virtual IPs and Service Proxies; KEP-1669 [EP-4]",
     start=Seen(),
     sees=(ReconcileBegan, RulesWritten),
     by=(PROXY,),
@@ -137,9 +136,7 @@ class Seen:
 def a_node_sends_where_its_proxy_knows_pods(
     known: Seen, seen: ReconcileBegan | RulesWritten
 ) -> Generator[str, None, Seen]:
-    """The rules that kube-proxy writes match the Service and EndpointSlices in its informer
-    caches.
-    """
+    """The rules that a proxy writes are what its caches show of the Service and its endpoints."""
     if isinstance(seen, ReconcileBegan):
         return Seen(known.views.set(seen.process, seen.view))
     view = known.views[f"{PROXY}{seen.node}"]
@@ -161,13 +158,11 @@ def a_node_sends_where_its_proxy_knows_pods(
 
 @eventually(
     "network",
-    source="Kubernetes documentation: Virtual IPs and Service Proxies",
+    source="Kubernetes documentation: Virtual IPs and Service Proxies [EP-5]",
     within=rounds_to_rest,
 )
 def every_node_knows_every_service(plane: ControlPlane) -> Iterator[str]:
-    """Every node's rules eventually match the current Services and endpoints, with no stale
-    rules.
-    """
+    """Every node sends connections where the endpoints of today are, and knows no others."""
     wanted = {}
     for service in plane.objects(Service.kind):
         slices = slices_of(service, plane.objects(EndpointSlice.kind))
@@ -189,17 +184,15 @@ def every_node_knows_every_service(plane: ControlPlane) -> Iterator[str]:
 
 @transition(
     "network",
-    source="pkg/proxy/iptables: OnEndpointSliceAdd, Update and Delete",
+    source="pkg/proxy/iptables: OnEndpointSliceAdd, Update and Delete [EP-5]",
     sees=(Notified,),
     by=(PROXY,),
 )
 def every_change_wakes_the_proxy(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Notified, ...]
 ) -> Iterator[str]:
-    """Every Service or EndpointSlice event, including a deletion, queues a kube-proxy sync.
-
-    The sync is of the Service that the event concerns.
-    """
+    """A proxy that hears of a Service or of one of its slices, be it of their end, means to write
+    that Service's rules."""
     for seen in (each for each in observed if each.process.startswith(PROXY)):
         for event in seen.events:
             meta = event.obj.metadata

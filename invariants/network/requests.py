@@ -1,8 +1,8 @@
-"""Invariants of client requests to Services: which pod responds, and that one does.
+"""What must hold of requests: who answers them, and that somebody does.
 
-Sources: Kubernetes documentation (Service; DNS for Services and Pods; Ingress). The checks compare
-what clients observe with the pods in the API, and do not inspect the components that carry a
-request.
+Sources: Kubernetes documentation (Service; DNS for Services and Pods; Ingress). Rules of this file:
+it looks at what clients see, and at what the API says of pods; what carries the request is not
+asked.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ from wavetank.model.sorts import Moment
 from wavetank.model.world import Action
 
 Members = FrozenMap[str, frozenset[str]]
-"""The UIDs of all pods that each Service has ever selected, by Service key."""
+"""By Service, the uids of all pods that it has ever selected."""
 
 
 def _selected(members: Members, services: Iterable[Service], pods: Sequence[Pod]) -> Members:
-    """Return ``members`` extended with the ``pods`` that these Services select."""
+    """With these pods, as far as these Services select them."""
     for service in services:
         wanted = dict(service.spec.selector).items()
-        uids = {
+        its = {
             pod.metadata.uid
             for pod in pods
             if wanted
@@ -44,8 +44,8 @@ def _selected(members: Members, services: Iterable[Service], pods: Sequence[Pod]
             and wanted <= dict(pod.metadata.labels).items()
         }
         known = members.get(key_of(service), frozenset())
-        if not uids <= known:
-            members = members.set(key_of(service), known | uids)
+        if not its <= known:
+            members = members.set(key_of(service), known | its)
     return members
 
 
@@ -57,7 +57,7 @@ def _selected_at_first(plane: ControlPlane) -> Members:
 def pods_ever_selected(
     members: Members, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Members:
-    """The UIDs of all pods that each Service has ever selected, by Service key."""
+    """By Service, the uids of all pods that it has ever selected."""
     obj = seen.obj
     if seen.verb == "deleted" or seen.kind not in (Pod.kind, Service.kind):
         return members
@@ -81,7 +81,7 @@ def only_pods_of_a_service_are_asked(
     observed: tuple[Requested, ...],
     members: Members,
 ) -> Iterator[str]:
-    """A request to a Service reaches only a pod that the Service selects or has selected."""
+    """A request to a Service comes to no pod that the Service has never selected."""
     for seen in observed:
         pod = seen.outcome
         if pod.uid and pod.uid not in members.get(seen.service, ()):
@@ -96,7 +96,7 @@ def only_pods_of_a_service_are_asked(
 def a_local_policy_keeps_requests_on_the_node(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
 ) -> Iterator[str]:
-    """If a Service's traffic policy has always been Local, requests stay on the node they enter."""
+    """Where a Service has always had the policy Local, no request leaves the node it came to."""
     for seen in observed:
         where = seen.outcome.node
         if not seen.entry or not where or where == seen.entry:
@@ -119,7 +119,7 @@ NOTHING_ASKED: Latest = FrozenMap()
 def last_requests(
     latest: Latest, before: ControlPlane, seen: Requested, after: ControlPlane
 ) -> Latest:
-    """The last request to each name and URL, separately from inside and outside the cluster."""
+    """What became of the last request for each name and URL, from inside and from outside."""
     return latest.set(f"{seen.to} {'inside' if seen.client else 'outside'}", seen)
 
 
@@ -130,7 +130,7 @@ def last_requests(
     ghosts=(last_requests,),
 )
 def every_service_with_a_ready_pod_answers(plane: ControlPlane, latest: Latest) -> Iterator[str]:
-    """Requests to a Service with a ready pod eventually succeed, by name and through an Ingress."""
+    """Whoever asks a Service that has a ready pod is answered, by name and through an Ingress."""
     for seen in latest.values():
         service = plane.object(Service.kind, seen.service)
         if service is None or seen.outcome.fate == ANSWERED or _is_for_some(service, seen):
@@ -141,15 +141,15 @@ def every_service_with_a_ready_pod_answers(plane: ControlPlane, latest: Latest) 
 
 
 def _is_for_some(service: Service, seen: Requested) -> bool:
-    """Return whether the request is restricted to node-local pods or addressed to a single pod."""
-    fields = service.spec.rest
-    policies = (fields.get("internalTrafficPolicy"), fields.get("externalTrafficPolicy"))
+    """Whether only pods of some nodes may answer, or one pod was meant."""
+    said = service.spec.rest
+    policies = (said.get("internalTrafficPolicy"), said.get("externalTrafficPolicy"))
     return "Local" in policies or (bool(seen.client) and seen.to.count(".") > 1)
 
 
 @frozen
 class _Kept:
-    """The UID of the ``pod`` that last served a client, and the time ``at`` which it did."""
+    """``pod``: uid of who answered a client last, ``at`` a time."""
 
     pod: str
     at: Moment
@@ -157,10 +157,10 @@ class _Kept:
 
 @frozen
 class Clients:
-    """The session affinity of all clients.
+    """Whom clients have been sent to by Services that keep them.
 
-    ``pods`` holds the last pod by client, entry node and destination. ``broken`` holds a message
-    for each request that went to a different pod.
+    ``pods``: by client, node and what was asked for. ``broken``: sentences about those who were
+    sent to somebody else.
     """
 
     pods: FrozenMap[str, _Kept] = FrozenMap()
@@ -171,40 +171,31 @@ class Clients:
 def kept_clients(
     known: Clients, before: ControlPlane, seen: Requested | RulesWritten, after: ControlPlane
 ) -> Clients:
-    """The pod that last served each client. Rewriting a node's rules resets its entries."""
+    """To which pod each client was sent last; all are free when the rules of their node change."""
     if isinstance(seen, RulesWritten):
-        remaining = {
-            client_key: pod
-            for client_key, pod in known.pods.items()
-            if f" {seen.node} " not in client_key
-        }
-        return (
-            known if len(remaining) == len(known.pods) else evolve(known, pods=FrozenMap(remaining))
-        )
+        left = {who: pod for who, pod in known.pods.items() if f" {seen.node} " not in who}
+        return known if len(left) == len(known.pods) else evolve(known, pods=FrozenMap(left))
     seconds = _keeps_for(after, seen)
     if not seconds or not seen.outcome.uid:
         return known
-    client_key = f"{seen.client} {seen.entry} {seen.to}"
-    previous = known.pods.get(client_key)
+    who = f"{seen.client} {seen.entry} {seen.to}"
+    had = known.pods.get(who)
     broken = known.broken
-    if previous and previous.pod != seen.outcome.uid and after.clock - previous.at < seconds:
+    if had and had.pod != seen.outcome.uid and after.clock - had.at < seconds:
         broken = (*broken, f"{seen.sentence()}, and not by the pod that it had before")
-    return Clients(known.pods.set(client_key, _Kept(seen.outcome.uid, after.clock)), broken)
+    return Clients(known.pods.set(who, _Kept(seen.outcome.uid, after.clock)), broken)
 
 
 def _keeps_for(plane: ControlPlane, seen: Requested) -> int:
-    """Return the shortest session affinity timeout of any version of the Service, in seconds.
-
-    0 means no affinity.
-    """
-    timeouts = []
+    """For how many seconds the Service keeps a client, in all its versions; 0: not."""
+    found = []
     for each in (*plane.config.objects, *plane.config.edits):
         if isinstance(each, Service) and key_of(each) == seen.service:
-            fields: Any = each.spec.rest
-            config = fields.get("sessionAffinityConfig") or {"clientIP": {"timeoutSeconds": 10800}}
-            has_affinity = fields.get("sessionAffinity") == "ClientIP" and bool(seen.entry)
-            timeouts.append(config["clientIP"]["timeoutSeconds"] if has_affinity else 0)
-    return min(timeouts, default=0)
+            said: Any = each.spec.rest
+            config = said.get("sessionAffinityConfig") or {"clientIP": {"timeoutSeconds": 10800}}
+            keeps = said.get("sessionAffinity") == "ClientIP" and bool(seen.entry)
+            found.append(config["clientIP"]["timeoutSeconds"] if keeps else 0)
+    return min(found, default=0)
 
 
 @always(
@@ -214,17 +205,17 @@ def _keeps_for(plane: ControlPlane, seen: Requested) -> int:
     ghosts=(kept_clients,),
 )
 def a_client_keeps_its_pod(nothing: None, clients: Clients) -> Iterator[str]:
-    """With sessionAffinity ClientIP, a client reaches the same pod while the rules are
-    unchanged.
-    """
+    """With sessionAffinity ClientIP a client comes to the same pod while the rules stay the
+    same."""
     yield from clients.broken
 
 
 @frozen
 class Failures:
-    """The last requests that failed although their Service had a serving pod, as messages or "".
+    """What became of the last request that failed though a pod of its Service could have answered.
 
-    ``sent_in_vain`` was sent to an address with no listener. ``sent_nowhere`` found no endpoints.
+    ``sent_in_vain``: to an address where nobody listened; ``sent_nowhere``: for want of endpoints.
+    Sentences, "" for none.
     """
 
     sent_in_vain: str = ""
@@ -235,24 +226,21 @@ class Failures:
 def last_failures(
     known: Failures, before: ControlPlane, seen: Requested, after: ControlPlane
 ) -> Failures:
-    """The last requests that failed although their Service had a serving pod."""
+    """The last request that failed though a pod of its Service could have answered."""
     service = after.object(Service.kind, seen.service)
     if seen.outcome.fate == ANSWERED or service is None or _is_for_some(service, seen):
         return known
-    serving_pod = next(serving(after, service), None)
-    if serving_pod is None:
+    serves = next(serving(after, service), None)
+    if serves is None:
         return known
-    message = f"{seen.sentence()}, while pod {serving_pod} runs and is ready"
+    said = f"{seen.sentence()}, while pod {serves} runs and is ready"
     if seen.outcome.address:
-        return evolve(known, sent_in_vain=message)
-    return evolve(known, sent_nowhere=message) if seen.entry else known
+        return evolve(known, sent_in_vain=said)
+    return evolve(known, sent_nowhere=said) if seen.entry else known
 
 
 def serving(plane: ControlPlane, service: Service) -> Iterator[str]:
-    """Yield the keys of the Service's pods that are running and ready on their nodes.
-
-    This uses the state of the node, not the status in the API.
-    """
+    """The pods of a Service that could answer, whatever anybody thinks of them."""
     for pod in pods_behind(service, plane.objects(Pod.kind)):
         machine = plane.machines.get(pod.spec.node_name)
         runs = None if machine is None else machine.pods.get(pod.metadata.uid)
@@ -262,31 +250,31 @@ def serving(plane: ControlPlane, service: Service) -> Iterator[str]:
 
 @always(
     "network",
-    source="kubernetes/kubernetes issues 47597, 85643; KEP-1669",
+    source="kubernetes/kubernetes issues 47597, 85643; KEP-1669 [EP-1]",
     anomaly="N1",
     reads=lambda plane: None,
     ghosts=(last_failures,),
 )
 def no_request_is_sent_to_a_pod_that_has_ended(nothing: None, failures: Failures) -> Iterator[str]:
-    """While a Service has a serving pod, no request is sent to a pod that has stopped serving."""
+    """While a Service has a pod that serves, no request to it is sent to one that does not."""
     if failures.sent_in_vain:
         yield failures.sent_in_vain
 
 
 @always(
     "network",
-    source="kubernetes/kubernetes issue 105617",
+    source="kubernetes/kubernetes issue 105617 [SVC-AVAIL]",
     anomaly="H7",
     reads=lambda plane: None,
     ghosts=(last_failures,),
 )
 def a_service_with_a_serving_pod_has_endpoints(nothing: None, failures: Failures) -> Iterator[str]:
-    """While a Service has a serving pod, no node rejects a request for lack of endpoints."""
+    """While a Service has a pod that serves, no node says that there is nobody."""
     if failures.sent_nowhere:
         yield failures.sent_nowhere
 
 
 @sometimes("network", source="KEP-1669", reads=lambda plane: None, ghosts=(last_requests,))
 def a_request_fails(nothing: None, latest: Latest) -> bool:
-    """A client request has failed."""
+    """Somebody was not answered."""
     return any(seen.outcome.fate != ANSWERED for seen in latest.values())

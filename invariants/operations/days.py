@@ -1,8 +1,8 @@
-"""Availability expectations for rollouts and node drains in a cluster without faults.
+"""What people who run a cluster expect while they roll out and drain, and nothing breaks.
 
-Kubernetes guarantees none of these: whether they hold depends on the manifests. They are therefore
-checked only when one routine operation is applied to a converged cluster, without faults. The first
-evidence message names the affected object and is identical for the same cause.
+None of it is promised by Kubernetes: whether it holds is decided by the manifests. So it is asked
+only where one ordinary thing is done to a cluster at rest, without a fault. Rules of this file:
+the first sentence names the object that it is about and is the same whenever that is the cause.
 """
 
 from __future__ import annotations
@@ -31,25 +31,23 @@ from wavetank.model.sorts import NodeName
 from wavetank.model.world import Action
 
 LACKS_PODS = "does not get its pods ready"
-"""The end of the first evidence message for a workload that lacks ready pods."""
+"""How the first sentence about each such workload ends."""
 
 OF_EACH_POD = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
-"""Labels that identify a single pod of a StatefulSet."""
+"""Labels that tell the pods of a StatefulSet apart."""
 
 SHORTER = ROUNDS - 12
-"""Rounds subtracted from the bound for recovery from faults, some of which take minutes to detect.
-Two minutes remain.
-"""
+"""Rounds less than after faults, of which some are only noticed after minutes: two minutes stay."""
 
 
 def _rounds(plane: ControlPlane) -> int:
-    """Return the rounds needed for every rollout to finish and every grace period to elapse."""
+    """Rounds in which every rollout can end, and every pod that is told to stop can be gone."""
     graces = [pod.spec.termination_grace_period_seconds for pod in plane.objects(Pod.kind)]
     return rounds_to_rest(plane) - SHORTER + max(graces, default=0) // SECONDS_A_ROUND
 
 
 def _answers(pod: Pod | None) -> bool:
-    """Return whether the pod can receive requests: it is ready and not terminating."""
+    """Whether requests may be sent to the pod: it is ready, and nobody has told it to stop."""
     return pod is not None and pod.metadata.deletion_timestamp is None and is_ready(pod)
 
 
@@ -61,12 +59,12 @@ def _answers(pod: Pod | None) -> bool:
 def a_service_keeps_a_ready_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A Service with ready pods keeps at least one during any rollout, drain or scaling."""
+    """A Service that has ready pods keeps one, whatever is rolled out, drained or scaled."""
     for seen in observed:
         if seen.kind != Pod.kind or not _answers(seen.before):
             continue
         if seen.verb != "deleted" and (_answers(seen.obj) or has_ended(seen.obj)):
-            continue  # a pod that has completed is not an outage
+            continue  # one that has done its work is no outage
         space, labels = seen.obj.metadata.namespace, seen.obj.metadata.labels
         for service in after.objects(Service.kind):
             selector = LabelSelector(service.spec.selector)
@@ -81,15 +79,12 @@ def a_service_keeps_a_ready_pod(
 
 
 def _is_its_address(plane: ControlPlane, service: Service, pod: Pod) -> bool:
-    """Return whether the Service selects a single StatefulSet pod that will be recreated."""
+    """Whether the Service is for one member of a StatefulSet, which is to come again."""
     owner, ordinal = controller_of(pod), pod.metadata.name.rpartition("-")[2]
     if owner is None or not any(label in service.spec.selector for label in OF_EACH_POD):
         return False
-    stateful_set = plane.object(StatefulSet.kind, f"{pod.metadata.namespace}/{owner.name}")
-    return (
-        stateful_set is not None
-        and int(ordinal) < stateful_set.spec.start + stateful_set.spec.replicas
-    )
+    its = plane.object(StatefulSet.kind, f"{pod.metadata.namespace}/{owner.name}")
+    return its is not None and int(ordinal) < its.spec.start + its.spec.replicas
 
 
 @eventually(
@@ -98,7 +93,7 @@ def _is_its_address(plane: ControlPlane, service: Service, pod: Pod) -> bool:
     within=_rounds,
 )
 def a_drain_ends(plane: ControlPlane) -> Iterator[str]:
-    """A node drain eventually completes."""
+    """Whoever drains a node gets it empty."""
     process = plane.processes[KUBECTL]
     keys: tuple[Any, ...] = (
         *process.queue,
@@ -106,19 +101,19 @@ def a_drain_ends(plane: ControlPlane) -> Iterator[str]:
         *(program.key for program in process.running.values()),
     )
     for node in sorted({key.node for key in keys if isinstance(key, Drained)}):
-        remaining = _left_on(plane, node)
+        left = _left_on(plane, node)
         for budget in plane.objects(PodDisruptionBudget.kind):
-            guarded = [pod for pod in remaining if _guards(budget, pod)]
-            if guarded:
+            held = [pod for pod in left if _guards(budget, pod)]
+            if held:
                 yield f"PodDisruptionBudget {key_of(budget)} lets no pod go"
                 yield from _waited_for(plane, budget)
-        names = ", ".join(key_of(pod) for pod in remaining[:3])
-        more = f" and {counted(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
+        names = ", ".join(key_of(pod) for pod in left[:3])
+        more = f" and {counted(len(left) - 3, 'other')}" if len(left) > 3 else ""
         yield f"still on {node}: {names or 'no pod'}{more}"
 
 
 def _left_on(plane: ControlPlane, node: NodeName) -> list[Pod]:
-    """Return the pods that the drain must still evict. DaemonSet pods are excluded."""
+    """The pods that have to go; those of DaemonSets stay."""
     return [
         pod
         for pod in plane.objects(Pod.kind)
@@ -129,7 +124,7 @@ def _left_on(plane: ControlPlane, node: NodeName) -> list[Pod]:
 
 
 def _waited_for(plane: ControlPlane, budget: PodDisruptionBudget) -> Iterator[str]:
-    """Yield a message about the unready or unscheduled pods that the budget is waiting for."""
+    """Those that the budget waits for."""
     pods = [each for each in plane.objects(Pod.kind) if _guards(budget, each)]
     waiting = [pod for pod in pods if not pod.spec.node_name and not has_ended(pod)]
     unready = [pod for pod in pods if pod.spec.node_name and not (has_ended(pod) or is_ready(pod))]
@@ -151,10 +146,9 @@ def _guards(budget: PodDisruptionBudget, pod: Pod) -> bool:
     ghosts=(refusals,),
 )
 def a_workload_has_its_pods(plane: ControlPlane, refused: Refusals) -> Iterator[str]:
-    """Every workload eventually has the desired number of ready pods from its current template.
+    """What is rolled out comes to as many ready pods of its current template as it asks for.
 
-    For a DaemonSet, the desired number comes from its status. Paused, OnDelete and partitioned
-    rollouts are not checked.
+    Of a DaemonSet: as its status says. One that is updated by hand, or in part, is not asked.
     """
     for owner in keeping_pods(plane):
         if not _is_held_back(owner):
@@ -162,7 +156,7 @@ def a_workload_has_its_pods(plane: ControlPlane, refused: Refusals) -> Iterator[
 
 
 def keeping_pods(plane: ControlPlane) -> Iterator[Any]:
-    """Yield the Deployments, StatefulSets, DaemonSets and ownerless ReplicaSets, unless deleted."""
+    """The workloads that keep pods running; of a Deployment's ReplicaSets the Deployment."""
     for kind in (Deployment, StatefulSet, DaemonSet, ReplicaSet):
         for owner in plane.objects(kind.kind):
             if not is_deleting(owner) and (kind is not ReplicaSet or controller_of(owner) is None):
@@ -170,9 +164,7 @@ def keeping_pods(plane: ControlPlane) -> Iterator[Any]:
 
 
 def _is_held_back(owner: Any) -> bool:
-    """Return whether old pods are kept on purpose: the rollout is paused, OnDelete or
-    partitioned.
-    """
+    """Whether its author lets old pods stay."""
     if isinstance(owner, Deployment):
         return owner.spec.paused
     if isinstance(owner, ReplicaSet):
@@ -182,13 +174,10 @@ def _is_held_back(owner: Any) -> bool:
 
 
 def missing_pods(plane: ControlPlane, owner: Any, refused: str | None = None) -> Iterator[str]:
-    """Yield messages if a workload lacks ready pods from its current template, with the cause.
-
-    ``refused`` is the API server's rejection, if that is the cause.
-    """
+    """That a workload lacks ready pods of its current template, and why: ``refused``, say."""
     images = [container.image for container in owner.spec.template.spec.containers]
     nodes = {node.metadata.name for node in plane.objects(Node.kind)}
-    pods = [
+    its = [
         pod
         for pod in plane.objects(Pod.kind)
         if pod.metadata.namespace == owner.metadata.namespace
@@ -201,9 +190,9 @@ def missing_pods(plane: ControlPlane, owner: Any, refused: str | None = None) ->
         if isinstance(owner, DaemonSet)
         else owner.spec.replicas
     )
-    new = [pod for pod in pods if [c.image for c in pod.spec.containers] == images]
+    new = [pod for pod in its if [c.image for c in pod.spec.containers] == images]
     ready = sum(map(_answers, new))
     if ready < wanted:
         yield f"{owner.kind} {key_of(owner)} {LACKS_PODS}"
         yield f"{ready} of {wanted:,} pods are ready with its current template"
-        yield from (refused,) if refused else why_missing(plane, pods)
+        yield from (refused,) if refused else why_missing(plane, its)

@@ -1,7 +1,7 @@
-"""Checks that each object has its intended effect, such as a claim being bound to a volume.
+"""What people write an object for: a budget is to guard pods, a claim to get a volume.
 
-As in ``days.py``, Kubernetes guarantees none of these: they depend on the manifests. Each is
-checked on its own, in a small converged cluster that contains only the relevant objects.
+As in ``days.py``, none of it is promised by Kubernetes: the manifests decide. Rules of this file:
+each is asked by itself, in a small cluster that has just what it is about and has come to rest.
 """
 
 from __future__ import annotations
@@ -30,20 +30,20 @@ from wavetank.model.services.outcome import ANSWERED, Requested
 from wavetank.model.world import Action
 
 MINUTE = 6
-"""Rounds in one simulated minute, enough for a small cluster to converge."""
+"""Rounds in which a small cluster does whatever it is going to do."""
 
 
 @eventually("operations", source="Kubernetes documentation: Pod Lifecycle", within=2 * MINUTE)
 def what_is_asked_for_runs(plane: ControlPlane) -> Iterator[str]:
-    """Every workload, paused or not, eventually has its pods, and no pod stays Pending."""
+    """Every workload has its pods, paused or not, and no pod waits to be started."""
     for owner in keeping_pods(plane):
         yield from missing_pods(plane, owner)
     for job in plane.objects(Job.kind):
         if not (job.status.active or job.status.succeeded or job.status.failed):
             yield f"Job {key_of(job)} gets no pod"
     for pod in plane.objects(Pod.kind):
-        pod_owner = controller_of(pod)
-        if pod.status.phase == "Pending" and (pod_owner is None or pod_owner.kind == Job.kind):
+        made_by = controller_of(pod)
+        if pod.status.phase == "Pending" and (made_by is None or made_by.kind == Job.kind):
             yield f"Pod {key_of(pod)} is not started"
             yield from why_missing(plane, (pod,))
 
@@ -52,7 +52,7 @@ def what_is_asked_for_runs(plane: ControlPlane) -> Iterator[str]:
 def pods_are_let_in(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
-    """The API server admits the pods that controllers create from their templates."""
+    """The API server takes the pods that controllers make of their templates."""
     for seen in observed:
         request, answer = seen.request, seen.response
         if isinstance(request, Create) and isinstance(request.obj, Pod) and answer.code >= 400:
@@ -63,7 +63,7 @@ def pods_are_let_in(
 def manifests_are_let_in(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
-    """The API server admits the objects that users apply."""
+    """The API server takes what users apply."""
     for seen in observed:
         if seen.process == KUBECTL and seen.response.code == 403:
             yield f"the user is told: {seen.response.message}"
@@ -77,13 +77,13 @@ def manifests_are_let_in(
 def containers_keep_running(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A healthy container is not restarted repeatedly."""
+    """A container that works is not stopped and started again and again."""
     for seen in observed:
-        for status in containers_of(seen.obj) if seen.kind == Pod.kind else ():
-            if status.restart_count > 1:
-                last = status.last_state.terminated
+        for told in containers_of(seen.obj) if seen.kind == Pod.kind else ():
+            if told.restart_count > 1:
+                last = told.last_state.terminated
                 why = " (OOMKilled)" if last is not None and last.reason == "OOMKilled" else ""
-                yield f"container {status.name} of pod {seen.key} is killed again and again{why}"
+                yield f"container {told.name} of pod {seen.key} is killed again and again{why}"
 
 
 @eventually(
@@ -92,19 +92,19 @@ def containers_keep_running(
     within=MINUTE,
 )
 def a_container_that_hangs_is_restarted(plane: ControlPlane) -> Iterator[str]:
-    """A container that stops responding is restarted by its liveness probe."""
+    """A liveness probe ends a container that has ceased to answer."""
     for pod in plane.objects(Pod.kind):
-        restarts = {status.name: status.restart_count for status in containers_of(pod)}
+        restarts = {told.name: told.restart_count for told in containers_of(pod)}
         for each in (*pod.spec.init_containers, *pod.spec.containers):
-            behaviour = plane.config.behaviours.get(each.image)
-            hangs = behaviour is not None and behaviour.hangs_after is not None
+            does = plane.config.behaviours.get(each.image)
+            hangs = does is not None and does.hangs_after is not None
             if hangs and restarts.get(each.name) == 0:
                 yield f"container {each.name} of pod {key_of(pod)} hangs, and is left running"
 
 
 @eventually("operations", source="Kubernetes documentation: Disruptions", within=MINUTE)
 def a_budget_guards_somebody(plane: ControlPlane) -> Iterator[str]:
-    """A PodDisruptionBudget selects at least one pod."""
+    """A disruption budget counts pods."""
     for budget in plane.objects(PodDisruptionBudget.kind):
         if not budget.status.expected_pods:
             yield f"PodDisruptionBudget {key_of(budget)} counts 0 pods: no eviction asks it"
@@ -112,7 +112,7 @@ def a_budget_guards_somebody(plane: ControlPlane) -> Iterator[str]:
 
 @eventually("operations", source="Kubernetes documentation: Disruptions", within=MINUTE)
 def a_budget_keeps_a_pod(plane: ControlPlane) -> Iterator[str]:
-    """A PodDisruptionBudget that covers several pods does not allow all of them to be evicted."""
+    """A disruption budget over several pods does not let all of them go."""
     for budget in plane.objects(PodDisruptionBudget.kind):
         if 1 < (pods := budget.status.expected_pods) <= budget.status.disruptions_allowed:
             yield f"PodDisruptionBudget {key_of(budget)} allows {pods} disruptions of {pods} pods"
@@ -122,7 +122,7 @@ def a_budget_keeps_a_pod(plane: ControlPlane) -> Iterator[str]:
     "operations", source="Kubernetes documentation: Horizontal Pod Autoscaling", within=MINUTE
 )
 def more_load_brings_more_pods(plane: ControlPlane) -> Iterator[str]:
-    """Under heavy load, a HorizontalPodAutoscaler scales above minReplicas."""
+    """Where there is far too much to do an autoscaler asks for more than the fewest pods."""
     for scaler in plane.objects(HorizontalPodAutoscaler.kind):
         if scaler.status.desired_replicas <= scaler.spec.min_replicas:
             why = "".join(f": {c.message}" for c in scaler.status.conditions if c.status == "False")
@@ -133,7 +133,7 @@ def more_load_brings_more_pods(plane: ControlPlane) -> Iterator[str]:
 def the_same_load_needs_no_more_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A HorizontalPodAutoscaler does not scale up while the usage per pod stays low."""
+    """An autoscaler adds no pods while each uses as little as before."""
     for seen in observed:
         is_scaled = seen.by == "horizontal-pod-autoscaler" and seen.kind == Deployment.kind
         if is_scaled and seen.obj.spec.replicas > seen.before.spec.replicas:
@@ -142,7 +142,7 @@ def the_same_load_needs_no_more_pods(
 
 @eventually("operations", source="Kubernetes documentation: Persistent Volumes", within=MINUTE)
 def a_claim_gets_a_volume(plane: ControlPlane) -> Iterator[str]:
-    """Every PersistentVolumeClaim is eventually bound."""
+    """A PersistentVolumeClaim is bound."""
     for claim in plane.objects(PersistentVolumeClaim.kind):
         if claim.status.phase != "Bound":
             yield f"PersistentVolumeClaim {key_of(claim)} is still pending"
@@ -150,7 +150,7 @@ def a_claim_gets_a_volume(plane: ControlPlane) -> Iterator[str]:
 
 @eventually("operations", source="Kubernetes documentation: Deployments, selector", within=MINUTE)
 def a_selector_finds_its_own_pods(plane: ControlPlane) -> Iterator[str]:
-    """A workload's selector matches no more pods than its desired replicas."""
+    """Who goes by the selector of a workload finds no more pods than that asks for."""
     for owner in keeping_pods(plane):
         found = sum(
             pod.metadata.namespace == owner.metadata.namespace
@@ -164,7 +164,7 @@ def a_selector_finds_its_own_pods(plane: ControlPlane) -> Iterator[str]:
 
 @eventually("operations", source="Kubernetes documentation: Finalizers", within=2 * MINUTE)
 def a_deletion_ends(plane: ControlPlane) -> Iterator[str]:
-    """A deleted object is eventually removed, and is not held by a finalizer forever."""
+    """What is deleted is gone in the end."""
     for stored in plane.store.keys.values():
         obj = stored.value
         if is_deleting(obj) and obj.metadata.finalizers:
@@ -174,7 +174,7 @@ def a_deletion_ends(plane: ControlPlane) -> Iterator[str]:
 
 @eventually("operations", source="Kubernetes documentation: DaemonSet", within=MINUTE)
 def a_daemon_runs_somewhere(plane: ControlPlane) -> Iterator[str]:
-    """A DaemonSet has at least one eligible node."""
+    """A DaemonSet finds a node that is for it."""
     for owner in plane.objects("DaemonSet"):
         if not owner.status.desired_number_scheduled:
             yield f"DaemonSet {key_of(owner)} wants 0 pods"
@@ -188,18 +188,18 @@ def a_daemon_runs_somewhere(plane: ControlPlane) -> Iterator[str]:
 def a_rollout_keeps_its_deadline(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
-    """A Deployment does not exceed its progress deadline just because its pods start slowly."""
+    """A Deployment is not declared failed while its pods only take their time."""
     for seen in observed:
-        for condition in seen.obj.status.conditions if seen.kind == Deployment.kind else ():
-            if condition.reason == "ProgressDeadlineExceeded":
-                yield f"Deployment {seen.key} says {condition.reason}"
+        for told in seen.obj.status.conditions if seen.kind == Deployment.kind else ():
+            if told.reason == "ProgressDeadlineExceeded":
+                yield f"Deployment {seen.key} says {told.reason}"
 
 
 @transition("traffic", source="Kubernetes documentation: Service; Ingress", sees=(Requested,))
 def whoever_asks_is_answered(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Requested, ...]
 ) -> Iterator[str]:
-    """A request to a Service or an Ingress reaches a listening pod."""
+    """A request to a Service or an Ingress comes to a pod that listens."""
     yield from (seen.sentence() for seen in observed if seen.outcome.fate != ANSWERED)
 
 
@@ -207,7 +207,7 @@ def whoever_asks_is_answered(
     "traffic", source="Kubernetes documentation: StatefulSets, stable network ID", within=MINUTE
 )
 def a_stateful_pod_is_found_by_name(plane: ControlPlane) -> Iterator[str]:
-    """Cluster DNS resolves the name of a StatefulSet's first pod."""
+    """Cluster DNS knows the first pod of a StatefulSet."""
     for owner in plane.objects(StatefulSet.kind):
         meta, spec = owner.metadata, owner.spec
         name = f"{meta.name}-{spec.start}.{spec.service_name}.{meta.namespace}.svc"
@@ -216,7 +216,5 @@ def a_stateful_pod_is_found_by_name(plane: ControlPlane) -> Iterator[str]:
 
 
 def is_asked_alone(invariant: Invariant) -> bool:
-    """Return whether the invariant is from this module, and so is not checked on a whole
-    cluster.
-    """
+    """Whether it is of this file: an ordinary day of a whole cluster is not held to those."""
     return invariant.check.__module__ == __name__

@@ -1,4 +1,4 @@
-"""Diagnosis of missing pods: rejected by the API server, unschedulable, or not ready."""
+"""Why a workload lacks pods: what keeps them off the nodes, or from being made at all."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.sorts import Uid
 
 PAIRS_MAX = 50_000
-"""Number of nodes times pods above which the per-node reasons are not computed."""
+"""Nodes times pods, beyond which nobody looks for what is against each node."""
 
 
 IS_REFUSED = "the API server refuses"
-"""The start of the message that reports a rejected create request."""
+"""How the sentence begins that tells why something is not created."""
 
 Refusals = FrozenMap[Uid, str]
 
@@ -36,7 +36,7 @@ Refusals = FrozenMap[Uid, str]
 def refusals(
     known: Refusals, before: ControlPlane, seen: Answered, after: ControlPlane
 ) -> Refusals:
-    """The reason why the last create request for each workload was rejected, by workload UID."""
+    """By the uid of a workload: why the last thing that was to be created for it was not."""
     request, answer = seen.request, seen.response
     if not isinstance(request, Create) or (uid := _made_for(after, request.obj)) is None:
         return known
@@ -46,23 +46,23 @@ def refusals(
 
 
 def _made_for(plane: ControlPlane, obj: KubeObject) -> Uid | None:
-    """Return the UID of the object's top-level workload, or None.
-
-    That is the Deployment for a ReplicaSet's pod, and for a claim the StatefulSet in its name.
-    """
+    """The workload: of a ReplicaSet's pod the Deployment, of a claim the StatefulSet it names."""
     owner, meta = controller_of(obj), obj.metadata
     if isinstance(obj, PersistentVolumeClaim):
         sets = (s.metadata for s in plane.objects("StatefulSet"))
-        candidates = (s for s in sets if meta.name.rpartition("-")[0].endswith(f"-{s.name}"))
-        return next((s.uid for s in candidates if s.namespace == meta.namespace), None)
+        its = (s for s in sets if meta.name.rpartition("-")[0].endswith(f"-{s.name}"))
+        return next((s.uid for s in its if s.namespace == meta.namespace), None)
     if owner is None:
         return None
-    owner_object = plane.object(owner.kind, f"{meta.namespace}/{owner.name}")
-    return ((owner_object and controller_of(owner_object)) or owner).uid
+    made_by = plane.object(owner.kind, f"{meta.namespace}/{owner.name}")
+    return ((made_by and controller_of(made_by)) or owner).uid
 
 
 def why_missing(plane: ControlPlane, pods: Sequence[Pod]) -> Iterator[str]:
-    """Yield the reasons why a workload with these ``pods`` has too few ready ones."""
+    """Why there are not so many ready pods of a workload, a sentence for each reason.
+
+    ``pods``: those that it has.
+    """
     waiting = [pod for pod in pods if not pod.spec.node_name and not is_deleting(pod)]
     if waiting:
         yield from _no_node_for(plane, waiting)
@@ -74,30 +74,30 @@ def why_missing(plane: ControlPlane, pods: Sequence[Pod]) -> Iterator[str]:
 
 
 def containers_of(pod: Pod) -> tuple[ContainerStatus, ...]:
-    """Return the statuses of all containers of a pod, including init containers."""
+    """What its kubelet has told of all containers of a pod."""
     return (*pod.status.init_container_statuses, *pod.status.container_statuses)
 
 
 def _why_unready(pod: Pod) -> str:
-    for status in containers_of(pod):
-        waiting = status.state.waiting
+    for told in containers_of(pod):
+        waiting = told.state.waiting
         if waiting is not None and waiting.rest.get("message"):
             return f"waits: {waiting.reason}: {waiting.rest['message']}"
     return "was started and is not ready"
 
 
 def _why_unbound(plane: ControlPlane, claim: PersistentVolumeClaim) -> str:
-    """Return why the claim is unbound, or "" if it is bound or waits for its first consumer."""
-    storage_class = class_of(claim, plane.objects("StorageClass"))
-    if claim.status.phase == "Bound" or waits_for_a_pod(storage_class):
+    """Nothing of a claim that has its volume, or waits for a node."""
+    of = class_of(claim, plane.objects("StorageClass"))
+    if claim.status.phase == "Bound" or waits_for_a_pod(of):
         return ""
     name = class_name(claim)
     lacking = f"there is no StorageClass {name}" if name else "it has no StorageClass"
-    return f"none that is free suits it, and {lacking if storage_class is None else 'none is made'}"
+    return f"none that is free suits it, and {lacking if of is None else 'none is made'}"
 
 
 def _no_node_for(plane: ControlPlane, waiting: Sequence[Pod]) -> Iterator[str]:
-    """Yield why the first pending pod cannot be scheduled, counting the nodes for each reason."""
+    """What is against each node, of the first pod that waits for one."""
     pod, number = waiting[0], counted(len(waiting), "pod")
     for key in claims_of(pod) if binds_claims(plane.config) else ():
         claim = plane.object(PersistentVolumeClaim.kind, key)
@@ -108,19 +108,17 @@ def _no_node_for(plane: ControlPlane, waiting: Sequence[Pod]) -> Iterator[str]:
             yield f"{number} without a node: there is no PersistentVolumeClaim {key}"
             return
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
-    all_pods = plane.objects(Pod.kind)
-    if len(nodes) * len(all_pods) > PAIRS_MAX:
+    there = plane.objects(Pod.kind)
+    if len(nodes) * len(there) > PAIRS_MAX:
         yield f"{number} without a node"
         return
-    placed = [(p, str(p.spec.node_name)) for p in all_pods if p.spec.node_name and not has_ended(p)]
-    nodes_by_reason = Counter(
+    placed = [(p, str(p.spec.node_name)) for p in there if p.spec.node_name and not has_ended(p)]
+    against = Counter(
         "it is cordoned"
         if node.spec.unschedulable
         else why_not_on(pod, node, nodes, placed)
         or ("its volume cannot be there" if any(claims_of(pod)) else "it fits")
         for node in nodes.values()
     )
-    reasons = "; ".join(
-        f"{counted(count, 'node')}: {why}" for why, count in nodes_by_reason.most_common()
-    )
+    reasons = "; ".join(f"{counted(many, 'node')}: {why}" for why, many in against.most_common())
     yield f"{number} without a node ({reasons})"

@@ -1,1 +1,1 @@
-"""Generic invariants for user-supplied controllers, independent of their purpose."""
+"""What must hold of the controllers that users bring, whatever these are for."""

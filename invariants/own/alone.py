@@ -1,7 +1,7 @@
-"""Trial restart: runs one controller from a fresh start, with no other process running.
+"""What a controller would do if it started anew, with nobody else in the cluster.
 
-States are immutable, so a trial can start from any state without affecting it. The controller runs
-under the usual rules of the ``kube`` model, and time does not advance.
+Rules of this file: a world is a value, so this can be tried on any of them, and changes none. The
+controller is run by the rules of the ``kube`` layer, as everywhere; time does not pass.
 """
 
 from __future__ import annotations
@@ -24,14 +24,12 @@ from wavetank.model.world import Layer
 from wavetank.model.worlds.kube import kube_layer
 
 TURNS_MOST = 8
-"""Maximum number of passes over the work queue. The controller's own writes refill it."""
+"""So often it works through its queue: its own writes wake it again."""
 
 
 @frozen
 class Tried:
-    """The result of a trial: the final state ``plane`` and the ``changes`` that the controller
-    made.
-    """
+    """What came of it: the ``plane`` after it, and the ``changes`` that the controller has made."""
 
     plane: ControlPlane
     changes: tuple[ApiEvent, ...]
@@ -48,10 +46,10 @@ def started_anew(
     without: tuple[str, ...] = (),
     turns: int = TURNS_MOST,
 ) -> Tried:
-    """Restart the controller with fresh caches and run it until its work queue is empty.
+    """The controller starts, sees all that there is, and works until it has nothing to do.
 
-    ``without`` lists store keys to delete first. ``turns`` limits the passes over the queue. The
-    trial ends early if the controller raises an error.
+    ``without``: keys in the store of what is not there. ``turns``: how often at most it works
+    through its queue. It ends early where the controller breaks.
     """
     name, store = controller.name, plane.store
     for key in without:
@@ -78,5 +76,5 @@ def started_anew(
                 plane = transition.world
                 changes += [each for each in transition.observed if isinstance(each, ApiEvent)]
     except ProgramError:
-        pass  # reported with its source line when it occurs in a real run
+        pass  # that is found, and told with its line, when it happens in a run
     return Tried(plane, tuple(changes))

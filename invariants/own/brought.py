@@ -1,6 +1,6 @@
-"""Registry of user-supplied controllers, and ghost variables that track their writes.
+"""The controllers that users have brought, and what each has done: the ghosts of their checks.
 
-Nothing is assumed about a controller except the kinds it declares and the writes it has made.
+Rules of this file: nothing is known of a controller but its kinds and what it has written.
 """
 
 from __future__ import annotations
@@ -31,46 +31,44 @@ _periodic: set[ProcessName] = set()
 _singletons: set[ProcessName] = set()
 
 SELDOM = 60
-"""Writes more than this many seconds apart are assumed to be intentional and timer-driven."""
+"""Seconds; who changes a thing less often than that does so by a timer, and on purpose."""
 
 
 def is_periodic(name: ProcessName) -> bool:
-    """Return whether the controller is declared to write periodically."""
+    """Whether it is meant to write whenever time has passed."""
     return name in _periodic
 
 
 def is_singleton(kind: str) -> bool:
-    """Return whether a controller of this kind assumes that at most one such object exists."""
+    """Whether a controller of this kind counts on there being one object of it at most."""
     return any(_brought[name].reconciles == kind for name in _singletons)
 
 
 def bring(controller: Controller, *, periodic: bool = False, singleton: bool = False) -> None:
-    """Register a controller, so that the generic controller invariants are checked for it."""
+    """From now on the stock checks are asked of this controller too."""
     (_periodic.add if periodic else _periodic.discard)(controller.name)
     (_singletons.add if singleton else _singletons.discard)(controller.name)
     _brought[controller.name] = controller
 
 
 def brought() -> Mapping[ProcessName, Controller]:
-    """Return the user-supplied controllers by name."""
+    """The controllers that users have brought, by name."""
     return _brought
 
 
 def controller_called(process: str) -> Controller | None:
-    """Return the user-supplied controller that runs as this process, or None."""
+    """The user's controller that runs as this process, None when it is none of theirs."""
     return _brought.get(component_of(ProcessName(process)))
 
 
 @frozen
 class Made:
-    """An object that a user-supplied controller has created.
+    """An object that a user's controller has created.
 
-    - ``by``: the controller.
-    - ``kind``, ``key``: the object's kind and key.
-    - ``parent``: the key of the reconciled object that it was created for, or "" if unknown.
-    - ``is_changed``: another writer has since changed its desired state.
-    - ``made_for``: the parent's spec as the controller saw it at creation, or None.
-    - ``is_lost``: a user has deleted it.
+    ``by``: the controller; ``kind``, ``key``: of the object. ``parent``: the key of the object of
+    the controller's own kind that it was made for, "" when that is not known. ``is_changed``:
+    somebody else has changed since what it asks for. ``made_for``: the spec of the parent as the
+    controller saw it then, None where there is none. ``is_lost``: somebody else has deleted it.
     """
 
     by: ProcessName
@@ -93,18 +91,16 @@ def _nothing(plane: ControlPlane) -> Belongings:
 def belongings(
     made: Belongings, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Belongings:
-    """All objects that user-supplied controllers have ever created, by UID."""
+    """What the users' controllers have ever created, by uid."""
     controller = controller_called(seen.by)
     if seen.verb == "created":
         if controller is None:
             return made
         running = program_of(before, seen)
         parent = "" if running is None else str(running.key)
-        arguments = running.waiting.arguments if running and controller.reconciles else ()
-        cached_parents = (
-            each.get(controller.reconciles, parent) for each in arguments if isinstance(each, View)
-        )
-        spec = getattr(next(cached_parents, None), "spec", None)
+        given = running.waiting.arguments if running and controller.reconciles else ()
+        saw = (each.get(controller.reconciles, parent) for each in given if isinstance(each, View))
+        spec = getattr(next(saw, None), "spec", None)
         return made.set(seen.uid, Made(controller.name, seen.kind, seen.key, parent, made_for=spec))
     known = made.get(seen.uid)
     if known is None or known.is_changed or (controller and controller.name == known.by):
@@ -123,7 +119,7 @@ Finalizers = FrozenMap[str, ProcessName]
 def finalizers(
     put_on: Finalizers, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Finalizers:
-    """The finalizers that user-supplied controllers have added, each with its controller."""
+    """Those that the users' controllers have put on objects, each with whose it is."""
     controller = controller_called(seen.by)
     if controller is None or seen.before is None:
         return put_on
@@ -132,25 +128,24 @@ def finalizers(
 
 
 def asks_for(obj: Any) -> tuple[Any, ...]:
-    """Return all fields of an object except its metadata and status."""
+    """What an object says beside its metadata and its status."""
     names = (field.name for field in attrs.fields(type(obj)))
     return tuple(getattr(obj, name) for name in names if name not in ("metadata", "status"))
 
 
 def program_of(before: ControlPlane, seen: ApiEvent) -> Running | None:
-    """Return the program that requested this write, or None if it is no longer running."""
+    """The program that has asked for this write, None when it does not run any more."""
     process = before.processes.get(ProcessName(seen.by))
-    programs = () if process is None else process.running.values()
-    return next((each for each in programs if each.request == seen.request), None)
+    asking = () if process is None else process.running.values()
+    return next((each for each in asking if each.request == seen.request), None)
 
 
 @frozen
 class Busy:
-    """A controller's activity since the clock last advanced.
+    """What a controller has done since the clocks moved last.
 
-    - ``at``: the clock's value.
-    - ``changes``: descriptions of its latest writes, in order.
-    - ``failed``: the keys that it will retry immediately, with the reasons.
+    ``at``: what they said. ``changes``: what it has changed, in words, in order. ``failed``: what
+    it will try again at once, and why.
     """
 
     at: Moment
@@ -169,7 +164,7 @@ def _nobody_stirs(plane: ControlPlane) -> Stir:
 def stir(
     stir: Stir, before: ControlPlane, seen: ApiEvent | ReconcileRan, after: ControlPlane
 ) -> Stir:
-    """Each user-supplied controller's activity since the clock last advanced."""
+    """What the users' controllers have done since the clocks moved last."""
     by = seen.by if isinstance(seen, ApiEvent) else seen.process
     controller = controller_called(by)
     if controller is None:
@@ -186,17 +181,15 @@ def stir(
 
 
 SHOWN = 4
-"""Number of recent writes and failures kept for reports."""
+"""So many of the last deeds are told."""
 
 
 @frozen
 class Again:
-    """A run of consecutive writes by one controller to one object.
+    """One object that a controller has changed again and again.
 
-    - ``obj``: the object's kind and key.
-    - ``times``: the number of writes, with no other change to the kinds that the controller
-      watches.
-    - ``at``: the time of the last write.
+    ``obj``: its kind and key. ``times``: in a row, while nothing else has changed that the
+    controller looks at. ``at``: when for the last time.
     """
 
     obj: str
@@ -213,7 +206,7 @@ def _no_row(plane: ControlPlane) -> Rows:
 
 @ghost("kube", start=_no_row, sees=(ApiEvent,))
 def changes_in_a_row(rows: Rows, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Rows:
-    """For each user-supplied controller, the last object it wrote and how many times in a row."""
+    """By controller of the users': what it has changed last, and how often in a row."""
     for name, controller in _brought.items():
         if component_of(ProcessName(seen.by)) == name:
             obj = f"{seen.kind} {key_of(seen.obj)}"

@@ -1,4 +1,4 @@
-"""Cases in which a controller may do nothing: it is paused, or a referenced object is gone."""
+"""When a controller may leave things as they are: it is told to, or waits for something named."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _PAUSE = re.compile("pause|suspend|unmanaged", re.IGNORECASE)
 
 
 def is_paused(obj: KubeObject) -> bool:
-    """Return whether a custom resource's spec has ``paused: true`` or an equivalent field."""
+    """Whether a custom resource says ``paused: true``, or the like."""
     spec = obj.spec if isinstance(obj, CustomResource) and isinstance(obj.spec, Mapping) else {}
     return any(
         it == "Unmanaged" or (it is True and _PAUSE.search(name)) for name, it in spec.items()
@@ -22,7 +22,7 @@ def is_paused(obj: KubeObject) -> bool:
 
 
 def names_what_is_gone(plane: ControlPlane, spec: Any) -> bool:
-    """Return whether a string in the spec names an initial object that no longer exists."""
+    """Whether a text in the spec names an object that the world began with and has lost."""
     if isinstance(spec, Mapping | tuple):
         inside = spec.values() if isinstance(spec, Mapping) else spec
         return any(names_what_is_gone(plane, each) for each in inside)

@@ -1,4 +1,4 @@
-"""Upstream sources cited by the generic controller invariants."""
+"""Where the stock checks come from."""
 
 FAQ = "Kubernetes documentation: Controllers; controller-runtime: FAQ, level-based reconciling"
 PRECONDITIONS = "client-go: DeleteOptions, preconditions"

@@ -1,7 +1,7 @@
-"""Generic invariant for controllers that trust their own status over the actual state.
+"""The stock checks of a controller that believes its own status more than what there is.
 
-A converged state is compared with a trial restart in which the status is cleared. A status may
-record facts that can no longer be observed, so only a few fields are compared.
+Rules of this file: a world at rest is held against one in which the controller starts anew and
+finds no status. A status may remember what cannot be seen any more, so little is compared.
 """
 
 from __future__ import annotations
@@ -21,38 +21,36 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 
 OF_THE_PRESENT = re.compile("observedGeneration|replicas|(ready|available|updated)(Replicas)?")
-"""Status fields that, by the API conventions, describe the current state."""
+"""Fields of a status that by the conventions of the API tell how things stand now."""
 
 RUN_ONCE = ("Job", "Pod")
-"""Kinds that need not be recreated after deletion."""
+"""Kinds that need not come again."""
 
 
 @eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
 def a_status_does_not_stand_for_a_look(plane: ControlPlane, made: Belongings) -> Iterator[str]:
-    """A controller keeps the status current, and recreates deleted objects whatever the status
-    says.
-    """
+    """A status is kept up to date, and what a user has deleted comes again whatever it says."""
     for name, controller in brought().items():
         runs = controller.reconciles and name in plane.processes
         for obj in plane.objects(controller.reconciles) if runs else ():
             if not isinstance(obj, CustomResource) or not obj.status or is_deleting(obj):
                 continue
             key, store = key_of(obj), plane.store.put(store_key_of(obj), obj.with_status({}))
-            trial = started_anew(controller, evolve(plane, store=store))
+            tried = started_anew(controller, evolve(plane, store=store))
             last = {(each.kind, each.key): each for each in made.values() if each.parent == key}
             for at, each in last.items():
                 is_missing = each.is_lost and each.kind not in RUN_ONCE and not plane.object(*at)
-                if is_missing and trial.plane.object(*at):
+                if is_missing and tried.plane.object(*at):
                     yield (
                         f"{each.kind} {each.key} was deleted, and {name} does not make it again, "
                         f"for the status of {obj.kind} {key} says that all is done"
                     )
-            fresh = trial.plane.object(obj.kind, key)
-            if fresh is None or any(each.kind != obj.kind for each in trial.changes):
+            today = tried.plane.object(obj.kind, key)
+            if today is None or any(each.kind != obj.kind for each in tried.changes):
                 continue
             for field in filter(OF_THE_PRESENT.fullmatch, obj.status):
-                if fresh.status.get(field) not in (None, obj.status[field]):
+                if today.status.get(field) not in (None, obj.status[field]):
                     yield (
                         f"status.{field} of {obj.kind} {key} is {obj.status[field]!r}, and {name} "
-                        f"would write {fresh.status[field]!r} today"
+                        f"would write {today.status[field]!r} today"
                     )

@@ -1,9 +1,9 @@
-"""Generic controller invariants: convergence, idempotence, level triggering and cleanup.
+"""The stock checks: what must hold of any controller, whatever it is for.
 
 Sources: Kubernetes documentation (Controllers), API conventions, controller-runtime's FAQ. A
-controller is level-triggered: its output depends on the current state, not on past events. A
-converged state is therefore compared with two trials that start from it. In one the controller
-restarts. In the other it restarts after everything that it created has been removed.
+controller is level-triggered: what it makes follows from what there is, and not from what has
+happened. So a world at rest is held against two others that are tried from it: the controller
+starts anew, and the controller starts anew where nothing is there that it has made.
 """
 
 from __future__ import annotations
@@ -45,31 +45,32 @@ from wavetank.model.sorts import ProcessName
 from wavetank.model.world import Action
 
 IN_A_ROW_MOST = 8
-"""Number of consecutive writes to one object, with no other change, that counts as a hot loop."""
+"""Changes of one object, with nothing else changed in between, after which nobody believes that it
+comes to an end."""
 
 AT_REST = 6
-"""Rounds (one minute) for which a controller must make no changes."""
+"""Rounds, a minute, for which a controller must have been at rest."""
 
 LATER = 40_000_001
-"""Clock shift in seconds. A field that differs after it is time-dependent and is not compared."""
+"""Seconds. What a controller would write otherwise so much later is a time, and may be any."""
 
 KEPT = ("Job", "PersistentVolumeClaim", "ReplicaSet", "ControllerRevision")
-"""Kinds that are meant to stay as created: completed work, data and revision history."""
+"""Kinds that are meant to stay as they were made: what has run, data, history."""
 
 BY_ADMISSION = ("priority", "preemptionPolicy")
 
 
 def _running(plane: ControlPlane) -> Iterator[Controller]:
-    """Return the user-supplied controllers that run in this cluster."""
+    """The users' controllers that run in this world."""
     return (each for name, each in brought().items() if name in plane.processes)
 
 
-# -- convergence --------------------------------------------------------------------------------
+# -- it converges -------------------------------------------------------------------------------
 
 
 @eventually("kube", source=FAQ, within=ROUNDS, lasting=AT_REST, ghosts=(stir,))
 def a_controller_comes_to_rest(plane: ControlPlane, stir: Stir) -> Iterator[str]:
-    """Without external changes, a controller eventually stops writing and retrying."""
+    """Left alone, a controller stops changing things."""
     for controller in _running(plane):
         name = controller.name
         busy = stir.get(name)
@@ -82,9 +83,9 @@ def a_controller_comes_to_rest(plane: ControlPlane, stir: Stir) -> Iterator[str]
 
 
 def _counted(words: Iterable[str]) -> str:
-    """Join the distinct messages, each with its number of occurrences."""
+    """What was done, each once, with how often."""
     times = Counter(words)
-    return "; ".join(f"{message} ({n} times)" if n > 1 else message for message, n in times.items())
+    return "; ".join(f"{said} ({n} times)" if n > 1 else said for said, n in times.items())
 
 
 @transition("kube", source=FAQ, sees=(ApiEvent,), ghosts=(changes_in_a_row,))
@@ -95,7 +96,7 @@ def a_controller_does_not_wake_itself(
     observed: tuple[ApiEvent, ...],
     rows: FrozenMap[ProcessName, Again],
 ) -> Iterator[str]:
-    """A controller does not respond to its own writes with further writes in an endless loop."""
+    """A controller does not answer its own changes with further ones, for ever."""
     for name, again in rows.items():
         if again.times >= IN_A_ROW_MOST and any(seen.by == name for seen in observed):
             yield (
@@ -105,7 +106,7 @@ def a_controller_does_not_wake_itself(
             )
 
 
-# -- level triggering ---------------------------------------------------------------------------
+# -- it is level-triggered ----------------------------------------------------------------------
 
 
 @once
@@ -115,13 +116,13 @@ def _anew(controller: Controller, plane: ControlPlane) -> Tried:
 
 @eventually("kube", source=FAQ, within=ROUNDS)
 def a_controller_misses_nothing(plane: ControlPlane) -> Iterator[str]:
-    """An idle controller would find nothing to do if it were restarted."""
+    """A controller that is at rest would not find anything to do if it started again."""
     for controller in _running(plane):
-        trial = _anew(controller, plane)
-        if trial.changes and not started_anew(controller, trial.plane).changes:
+        tried = _anew(controller, plane)
+        if tried.changes and not started_anew(controller, tried.plane).changes:
             yield (
                 f"{controller.name} does nothing more, and would if it started again: "
-                f"{_deeds(trial.changes)}; nothing wakes it for that: return "
+                f"{_deeds(tried.changes)}; nothing wakes it for that: return "
                 "Reconciled(requeue_after=...) where something failed or is not there yet, and "
                 "name the kinds that are to wake it in owns= or depends_on="
             )
@@ -131,13 +132,13 @@ def a_controller_misses_nothing(plane: ControlPlane) -> Iterator[str]:
 def a_second_look_changes_nothing(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileRan, ...]
 ) -> Iterator[str]:
-    """Reconciliation is idempotent: reconciling the same state again makes no changes."""
+    """A reconcile is idempotent: looking at the same things again, it finds them done."""
     for seen in observed:
         controller = controller_called(seen.process)
         if controller is None or after.processes[seen.process].queue:
             continue
-        trial = _anew(controller, after)
-        again = started_anew(controller, trial.plane, turns=1).changes
+        tried = _anew(controller, after)
+        again = started_anew(controller, tried.plane, turns=1).changes
         if again:
             yield (
                 f"each time that {controller.name} looks at the same things it changes something: "
@@ -146,11 +147,11 @@ def a_second_look_changes_nothing(
 
 
 def _advice(controller: Controller, plane: ControlPlane, changes: Iterable[ApiEvent]) -> str:
-    kind, advice = controller.reconciles, "look first, and write only what differs"
+    kind, said = controller.reconciles, "look first, and write only what differs"
     if not kind or len(plane.objects(kind)) < 2 or all(each.kind == kind for each in changes):
-        return advice
+        return said
     return (
-        f"{advice}; if two {kind} objects fight over it, name it after its owner, or say "
+        f"{said}; if two {kind} objects fight over it, name it after its owner, or say "
         "singleton=True where there is only ever one"
     )
 
@@ -160,7 +161,7 @@ def _deeds(changes: Iterable[ApiEvent]) -> str:
 
 
 def _wherein(change: ApiEvent) -> str:
-    """Format the first field outside the metadata that an update changed."""
+    """The first field that an update has changed, but for the metadata."""
     if change.verb != "updated":
         return ""
     was, now = ({**encode_object(each), "metadata": {}} for each in (change.before, change.obj))
@@ -169,34 +170,32 @@ def _wherein(change: ApiEvent) -> str:
 
 @eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
 def what_a_controller_made_is_up_to_date(plane: ControlPlane, made: Belongings) -> Iterator[str]:
-    """The objects that a controller has created match what it would create from the current
-    state.
-    """
+    """What a controller has made is as it would make it today."""
     for controller in _running(plane):
-        fresh = _from_nothing(controller, plane, made).plane
+        today = _from_nothing(controller, plane, made).plane
         for each, now in _present(controller, plane, made):
-            wanted = fresh.object(each.kind, each.key)
+            wanted = today.object(each.kind, each.key)
             if each.is_changed or wanted is None or is_deleting(now) or each.kind in KEPT:
                 continue
             if _said(wanted) == _said(now):
                 continue
-            # The object may depend on the current state of the others, such as pod addresses.
+            # It may tell of what has come of the others meanwhile: the addresses of pods, say.
             wanted = _made_again(controller, plane, now) or wanted
             later = _made_again(controller, evolve(plane, clock=plane.clock + LATER), now) or wanted
-            for difference in differences(agreed(_said(wanted), _said(later)), _said(now)):
+            for said in differences(agreed(_said(wanted), _said(later)), _said(now)):
                 yield (
                     f"{each.kind} {each.key} is as {controller.name} made it once, and not as it "
-                    f"would make it today: {difference}"
+                    f"would make it today: {said}"
                 )
 
 
 @eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
 def a_controller_finishes_what_it_began(plane: ControlPlane, made: Belongings) -> Iterator[str]:
-    """No object stays missing because the controller was stopped between two writes."""
+    """Nothing is left out for good because a controller was stopped between two writes."""
     ever = {(each.kind, each.key) for each in made.values()}
     for controller in _running(plane):
         if _anew(controller, plane).changes:
-            continue  # still working, or has missed an event
+            continue  # it is still at work, or has missed something
         for seen in _from_nothing(controller, plane, made).changes:
             if seen.verb != "created" or seen.obj.metadata.generate_name or seen.kind == "Job":
                 continue
@@ -208,21 +207,21 @@ def a_controller_finishes_what_it_began(plane: ControlPlane, made: Belongings) -
 
 
 def _said(obj: KubeObject) -> object:
-    content = essence(encode_object(obj))
+    said = essence(encode_object(obj))
     if obj.kind == "Pod":
-        content["spec"] = {k: v for k, v in content["spec"].items() if k not in BY_ADMISSION}
-    return content
+        said["spec"] = {k: v for k, v in said["spec"].items() if k not in BY_ADMISSION}
+    return said
 
 
 def _made_again(controller: Controller, plane: ControlPlane, obj: KubeObject) -> Any:
-    """Return the object that the controller would create if this one were deleted, or None."""
+    """What it would make in its place if this one were lost, None for nothing."""
     return started_anew(controller, plane, (store_key_of(obj),)).plane.object(obj.kind, key_of(obj))
 
 
 def _present(
     controller: Controller, plane: ControlPlane, made: Belongings
 ) -> Iterator[tuple[Made, Any]]:
-    """Yield (record, current object) for each of the controller's objects that still exists."""
+    """What the controller has made that is still there, each with the object as it is now."""
     for uid, each in made.items():
         obj = plane.object(each.kind, each.key) if each.by == controller.name else None
         if obj is not None and obj.metadata.uid == uid:
@@ -231,12 +230,12 @@ def _present(
 
 @once
 def _from_nothing(controller: Controller, plane: ControlPlane, made: Belongings) -> Tried:
-    """Run a trial restart after removing everything that the controller has created."""
+    """What there would be if the controller began today: nothing is there that it has made."""
     mine = [obj for _, obj in _present(controller, plane, made)]
     gone, keys = {obj.metadata.uid for obj in mine}, {*map(store_key_of, mine)}
     objects = [kv.value for kv in plane.store.keys.values()]
     found = True
-    while found:  # remove their dependents too
+    while found:  # what they own goes with them
         found = False
         for obj in objects:
             uid = obj.metadata.uid
@@ -247,21 +246,19 @@ def _from_nothing(controller: Controller, plane: ControlPlane, made: Belongings)
     return started_anew(controller, plane, tuple(sorted(keys)))
 
 
-# -- ownership and cleanup ----------------------------------------------------------------------
+# -- what it owns, and what not -----------------------------------------------------------------
 
 
 @eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
 def a_controller_leaves_nothing_behind(plane: ControlPlane, made: Belongings) -> Iterator[str]:
-    """The objects that a controller has created are deleted after their parent object is
-    deleted.
-    """
+    """What a controller has made goes with what it was made for."""
     for controller in _running(plane):
         kind = controller.reconciles
         for each, obj in _present(controller, plane, made):
             if not (kind and each.parent) or plane.object(kind, each.parent) is not None:
                 continue
             if is_deleting(obj) or obj.metadata.owner_references:
-                continue  # the garbage collector deletes objects with owners
+                continue  # the garbage collector sees to what has owners
             if _from_nothing(controller, plane, made).plane.object(each.kind, each.key) is None:
                 yield (
                     f"{each.kind} {each.key} was made by {controller.name} for {kind} "
@@ -273,7 +270,7 @@ def a_controller_leaves_nothing_behind(plane: ControlPlane, made: Belongings) ->
 
 @eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
 def a_controller_removes_what_is_not_wanted(plane: ControlPlane, made: Belongings) -> Iterator[str]:
-    """A controller deletes objects that only an earlier version of the spec required."""
+    """What only an earlier spec has asked for goes."""
     for controller in _running(plane):
         for each, obj in _present(controller, plane, made):
             parent = plane.object(controller.reconciles, each.parent) if each.made_for else None
@@ -293,10 +290,10 @@ def a_controller_removes_what_is_not_wanted(plane: ControlPlane, made: Belonging
 
 @eventually("kube", source=FAQ, within=ROUNDS, ghosts=(finalizers,))
 def a_controller_lets_go(plane: ControlPlane, put_on: FrozenMap[str, ProcessName]) -> Iterator[str]:
-    """A controller eventually removes its finalizer from a deleted object of its kind."""
+    """A controller takes its finalizer off an object of its kind that was deleted."""
     for controller in _running(plane):
-        objects = plane.objects(controller.reconciles) if put_on and controller.reconciles else ()
-        for obj in filter(is_deleting, objects):
+        there = plane.objects(controller.reconciles) if put_on and controller.reconciles else ()
+        for obj in filter(is_deleting, there):
             for name in obj.metadata.finalizers:
                 if put_on.get(name) == controller.name and not is_paused(obj):
                     yield (
@@ -307,47 +304,44 @@ def a_controller_lets_go(plane: ControlPlane, put_on: FrozenMap[str, ProcessName
 
 @eventually("kube", source=FAQ, within=ROUNDS, ghosts=(belongings,))
 def a_controller_makes_nothing_twice(plane: ControlPlane, made: Belongings) -> Iterator[str]:
-    """A controller creates no duplicate objects with ``generate_name``.
-
-    The expected number is what it would create from the current state.
-    """
+    """Of what a controller names by ``generate_name`` there is no more than it would make today."""
     for controller in _running(plane):
         found = _alike(
             controller, plane, (each.key for each, _ in _present(controller, plane, made))
         )
         if all(len(keys) < 2 for keys in found.values()):
             continue
-        fresh = _from_nothing(controller, plane, made).plane
-        existing_uids = {kv.value.metadata.uid for kv in plane.store.keys.values()}
+        today = _from_nothing(controller, plane, made).plane
+        there = {kv.value.metadata.uid for kv in plane.store.keys.values()}
         new = (
             key_of(kv.value)
-            for kv in fresh.store.keys.values()
-            if kv.value.metadata.uid not in existing_uids
+            for kv in today.store.keys.values()
+            if kv.value.metadata.uid not in there
         )
-        wanted = _alike(controller, fresh, new)
-        for group, keys in found.items():
-            needed = len(wanted.get(group, ()))
-            if 0 < needed < len(keys):
+        wanted = _alike(controller, today, new)
+        for what, keys in found.items():
+            right = len(wanted.get(what, ()))
+            if 0 < right < len(keys):
                 yield (
-                    f"there are {len(keys)} {group[0]} objects {', '.join(keys)} for one and the "
-                    f"same, and {controller.name} would make {needed}: its cache did not show yet "
+                    f"there are {len(keys)} {what[0]} objects {', '.join(keys)} for one and the "
+                    f"same, and {controller.name} would make {right}: its cache did not show yet "
                     "what it had just made; give it a name that follows from its owner's"
                 )
 
 
 Alike = tuple[str, str, str, str]
-"""Kind, namespace, ``generate_name`` prefix, and the UID of the first owner."""
+"""Kind, namespace, how the generated name begins, and the uid of the first owner."""
 
 
 def _alike(
     controller: Controller, plane: ControlPlane, keys: Iterable[str]
 ) -> dict[Alike, list[str]]:
-    """Group the given keys of objects with generated names by :data:`Alike`."""
+    """Those of these objects that have generated names, by what they have in common."""
     wanted, found = set(keys), dict[Alike, list[str]]()
     for kv in plane.store.keys.values():
         obj, meta = kv.value, kv.value.metadata
         if obj.kind in controller.kinds and meta.generate_name and key_of(obj) in wanted:
             owner = meta.owner_references[0].uid if meta.owner_references else ""
-            group = (obj.kind, meta.namespace, meta.generate_name, owner)
-            found.setdefault(group, []).append(key_of(obj))
+            what = (obj.kind, meta.namespace, meta.generate_name, owner)
+            found.setdefault(what, []).append(key_of(obj))
     return found

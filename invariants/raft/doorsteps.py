@@ -1,4 +1,4 @@
-"""Coverage targets that lead up to rare node inputs, for runs of Raft without etcd."""
+"""Situations just before the inputs that a node seldom gets; sought where Raft runs alone."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from wavetank.model.raft.node import NONE, Node, Role
 from wavetank.model.sorts import Index, MemberId
 
 OFTEN = 4
-"""Minimum limit on compactions or reorderings for a run to pursue the long scenarios about them."""
+"""A run that may compact or reorder so many times is one for the long stories about that."""
 
 
 def _with(*bounds: str) -> Callable[[RaftGroup], bool]:
-    """Return a predicate: Raft runs without etcd, and each of these configuration fields is set."""
+    """Whether Raft runs alone, and may use some of each."""
     return lambda group: (
         all(getattr(group.config, name) for name in bounds)
         and isinstance(group.members[group.ids[0]].application, ValueList)
@@ -27,7 +27,7 @@ def _with(*bounds: str) -> Callable[[RaftGroup], bool]:
 
 
 def _on_the_way(group: RaftGroup, kind: MessageType) -> Iterator[tuple[Message, Node]]:
-    """Yield in-flight messages of a type with their receivers, omitting those of a stale term."""
+    """Messages of a kind, each with the node that will heed it."""
     for queue in group.network.queues.values():
         for message in queue:
             if message.type is kind:
@@ -42,7 +42,7 @@ def _changes_until(node: Node, index: int) -> bool:
 
 @sometimes("raft", source="Raft paper, figure 2: AppendEntries", needs=_with("proposals"))
 def an_append_is_late(group: RaftGroup) -> bool:
-    """An append is in flight to a member whose log is already longer and not fully committed."""
+    """An append is on its way to a member that has more already, and not all of it committed."""
     return any(
         node.log.last_index > max(node.commit, message.index + len(message.entries))
         for message, node in _on_the_way(group, MessageType.APP)
@@ -51,7 +51,7 @@ def an_append_is_late(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="Raft paper, section 7", needs=_with("snapshots"), when=members_of)
 def a_leader_has_applied_what_a_follower_may_lack(group: RaftGroup) -> bool:
-    """A leader would have to send a follower a snapshot if it compacted its log now."""
+    """Were the leader to compact its log now, it would have to send a snapshot."""
     return any(
         progress.next <= node.applied
         for node in nodes_of(group.members)
@@ -62,9 +62,7 @@ def a_leader_has_applied_what_a_follower_may_lack(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="Raft paper, figure 13, step 6", needs=_with("snapshots"))
 def a_snapshot_meets_a_log(group: RaftGroup) -> bool:
-    """A snapshot is in flight to a member with an uncommitted entry at or beyond the snapshot's
-    index.
-    """
+    """A snapshot is on its way to a member that has an uncommitted entry at its index or beyond."""
     return any(
         message.snapshot and node.log.last_index >= max(message.snapshot.index, node.commit + 1)
         for message, node in _on_the_way(group, MessageType.SNAP)
@@ -75,7 +73,7 @@ def a_snapshot_meets_a_log(group: RaftGroup) -> bool:
     "raft", source="Raft paper, figure 13, step 8", needs=_with("snapshots"), when=members_of
 )
 def a_follower_lags_in_log_and_application(group: RaftGroup) -> bool:
-    """A member has unapplied committed entries, and another has applied past the end of its log."""
+    """A member has entries to apply, and another has applied beyond the end of its log."""
     nodes = nodes_of(group.members)
     return any(
         node.log.last_index < other.applied
@@ -87,20 +85,20 @@ def a_follower_lags_in_log_and_application(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_with("snapshots"), each=members_of)
 def a_snapshot_waits_for_the_disk(member_id: MemberId, member: Member) -> bool:
-    """A node has accepted a snapshot that storage has not yet acknowledged."""
+    """A node has taken a snapshot for its log, and has not heard that it is written."""
     return member.memory is not None and member.memory.node.unstable.snapshot is not None
 
 
 @sometimes("raft", source="dissertation 4.1", needs=_with("changes"), each=members_of)
 def a_follower_has_a_change_to_apply(member_id: MemberId, member: Member) -> bool:
-    """A follower has a committed configuration change that it has not yet applied."""
+    """A follower knows that a change is committed, and does not act on it yet."""
     node = None if member.memory is None else member.memory.node
     return node is not None and node.role is Role.FOLLOWER and _changes_until(node, node.commit)
 
 
 @sometimes("raft", source="dissertation 4.3", needs=_with("changes"), each=members_of)
 def a_follower_votes_only_in_the_outgoing_half(member_id: MemberId, member: Member) -> bool:
-    """A follower is a voter only in the outgoing half of a joint configuration."""
+    """A follower is on its way out, and may still have to lead."""
     node = None if member.memory is None else member.memory.node
     if node is None or node.role is not Role.FOLLOWER:
         return False
@@ -109,7 +107,7 @@ def a_follower_votes_only_in_the_outgoing_half(member_id: MemberId, member: Memb
 
 @sometimes("raft", source="dissertation 3.10", needs=_with("changes", "transfers"), each=members_of)
 def a_leader_hands_over_during_a_change(member_id: MemberId, member: Member) -> bool:
-    """A leader is transferring leadership while it has an unapplied configuration change."""
+    """A leader hands over while it has a change of the configuration that is not applied."""
     node = None if member.memory is None else member.memory.node
     return (
         node is not None and node.transferee != NONE and _changes_until(node, node.log.last_index)
@@ -126,13 +124,13 @@ def _reorders_often(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="Raft paper, figure 13", needs=_compacts_often)
 def a_snapshot_is_on_its_way(group: RaftGroup) -> bool:
-    """A snapshot is in flight to a running member that is not in a later term."""
+    """A snapshot is on its way to a member that will heed it."""
     return any(_on_the_way(group, MessageType.SNAP))
 
 
 @sometimes("raft", source="Raft paper, figure 13, step 6", needs=_compacts_often)
 def a_snapshot_is_late(group: RaftGroup) -> bool:
-    """A snapshot is in flight to a member whose commit index already covers it."""
+    """A snapshot is on its way to a member that knows all of it committed."""
     return any(
         message.snapshot and message.snapshot.index <= node.commit
         for message, node in _on_the_way(group, MessageType.SNAP)
@@ -141,23 +139,21 @@ def a_snapshot_is_late(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd-io/raft raft.go MsgSnapStatus", needs=_compacts_often)
 def an_append_follows_a_snapshot(group: RaftGroup) -> bool:
-    """An in-flight snapshot is followed by an append of entries that were committed after it."""
+    """Behind a snapshot that is on its way comes an append of what was committed after it."""
     return any(
-        first.snapshot and later.entries and first.snapshot.index == later.index < later.commit
+        one.snapshot and two.entries and one.snapshot.index == two.index < two.commit
         for queue in group.network.queues.values()
-        for first, later in combinations(queue, 2)
+        for one, two in combinations(queue, 2)
     )
 
 
 @sometimes("raft", source="etcd-io/raft raft.go MsgHeartbeatResp", needs=_compacts_often)
 def a_snapshot_is_outdated_on_its_way(group: RaftGroup) -> bool:
-    """A leader has committed past an in-flight snapshot, whose receiver has sent a heartbeat
-    response.
-    """
+    """A leader has committed more than its snapshot has, and is about to hear of the receiver."""
     return any(
-        snap.snapshot and response.source == snap.target and leader.commit > snap.snapshot.index
-        for snap, _ in _on_the_way(group, MessageType.SNAP)
-        for response, leader in _on_the_way(group, MessageType.HEARTBEAT_RESP)
+        one.snapshot and two.source == one.target and leader.commit > one.snapshot.index
+        for one, _ in _on_the_way(group, MessageType.SNAP)
+        for two, leader in _on_the_way(group, MessageType.HEARTBEAT_RESP)
     )
 
 
@@ -166,7 +162,7 @@ _REPORTS_LATE = _with("late_reports", "snapshots")
 
 @sometimes("raft", source="etcd issue 18055", needs=_REPORTS_LATE, when=members_of)
 def a_snapshot_is_outdated_before_it_is_written(group: RaftGroup) -> bool:
-    """A member is still persisting a snapshot, and the leader has already compacted past it."""
+    """A member still writes a snapshot, and its leader's log begins later by now."""
     nodes = nodes_of(group.members)
     begins = max((each.log.compacted for each in nodes if each.role is Role.LEADER), default=0)
     return any(node.unstable.snapshot and node.log.last_index < begins for node in nodes)
@@ -174,7 +170,7 @@ def a_snapshot_is_outdated_before_it_is_written(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd issue 18055", needs=_REPORTS_LATE)
 def two_snapshots_are_under_way(group: RaftGroup) -> bool:
-    """A snapshot is in flight to a member that has not yet persisted an earlier one."""
+    """A snapshot is on its way to a member that has yet to write an older one."""
     ends = {(node.id, node.unstable.snapshot) for node in nodes_of(group.members)}
     ends |= {(node.id, each.snapshot) for each, node in _on_the_way(group, MessageType.SNAP)}
     receivers = [member for member, snapshot in ends if snapshot]
@@ -182,9 +178,7 @@ def two_snapshots_are_under_way(group: RaftGroup) -> bool:
 
 
 def _conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, Index]]:
-    """Yield (leader, member, index) where the member's entry is of an older term than the
-    leader's.
-    """
+    """A leader, a member with an entry of an older term where the leader has another; the index."""
     nodes = nodes_of(group.members)
     for leader in nodes:
         for node in nodes if leader.role is Role.LEADER else ():
@@ -196,9 +190,7 @@ def _conflicts(group: RaftGroup) -> Iterator[tuple[Node, Node, Index]]:
 
 @sometimes("raft", source="Raft paper, figure 13, step 7", needs=_compacts_often, when=members_of)
 def a_leader_has_applied_what_a_member_has_otherwise(group: RaftGroup) -> bool:
-    """A member has a conflicting entry at the leader's applied index, where a snapshot would
-    end.
-    """
+    """Where a snapshot of the leader would end, a member has an entry that must give way."""
     return any(
         at <= leader.applied <= node.log.last_index for leader, node, at in _conflicts(group)
     )
@@ -206,9 +198,7 @@ def a_leader_has_applied_what_a_member_has_otherwise(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="Raft paper, figure 13, step 7", needs=_compacts_often, when=members_of)
 def a_leader_has_compacted_what_a_member_has_otherwise(group: RaftGroup) -> bool:
-    """A member has a conflicting entry that the leader has compacted, so only a snapshot can fix
-    it.
-    """
+    """Only a snapshot can tell a member that an entry of its log must give way."""
     return any(at == leader.log.compacted for leader, _, at in _conflicts(group))
 
 
@@ -217,7 +207,7 @@ _WRITES_BEHIND = _with("async_storage_writes", "proposals", "snapshots")
 
 @sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_WRITES_BEHIND, when=members_of)
 def a_member_has_a_part_of_what_another_still_writes(group: RaftGroup) -> bool:
-    """One member's log ends within the unstable entries of another member."""
+    """Of the entries that a member's disk has not confirmed, another one has the first alone."""
     nodes = nodes_of(group.members)
     return any(
         a.unstable.offset <= b.log.last_index < a.log.last_index for a in nodes for b in nodes
@@ -226,23 +216,19 @@ def a_member_has_a_part_of_what_another_still_writes(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_WRITES_BEHIND, when=members_of)
 def a_part_of_what_is_being_written_must_give_way(group: RaftGroup) -> bool:
-    """A leader's log matches the first of a member's unstable entries and conflicts with a later
-    one.
-    """
+    """A leader has the first of the entries that a member still writes, and another for a later."""
     return any(node.unstable.offset < at for _, node, at in _conflicts(group))
 
 
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
 def a_rejection_is_on_its_way(group: RaftGroup) -> bool:
-    """A follower's rejection of an append is in flight to the leader."""
+    """A follower has refused an append, and its leader has not heard of that."""
     return any(message.reject for message, _ in _on_the_way(group, MessageType.APP_RESP))
 
 
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
 def a_rejection_is_outdated(group: RaftGroup) -> bool:
-    """A follower has received the missing entry while its rejection of an append is still in
-    flight.
-    """
+    """A follower has the entry by now, for want of which it has refused an append."""
     return any(
         message.reject and group.members[message.source].disk.synced.log.last_index >= message.index
         for message, _ in _on_the_way(group, MessageType.APP_RESP)
@@ -251,9 +237,7 @@ def a_rejection_is_outdated(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
 def a_rejection_is_overtaken(group: RaftGroup) -> bool:
-    """A leader's match index for a follower has reached the index of a rejection still in
-    flight.
-    """
+    """A leader knows that a follower has the entry whose rejection is still on its way."""
     return any(
         message.source in node.progress and node.progress[message.source].match == message.index
         for message, node in _on_the_way(group, MessageType.APP_RESP)
@@ -263,11 +247,9 @@ def a_rejection_is_overtaken(group: RaftGroup) -> bool:
 
 @sometimes("raft", source="Raft paper, figure 8 (b)", needs=_with("transfers"), when=members_of)
 def an_overruled_member_could_lead_again(group: RaftGroup) -> bool:
-    """Only the leader has written an entry that conflicts with an older one, and another term
-    remains.
+    """A leader alone has written its own entry where another has an older one; a term is left.
 
-    This target applies only to the large configurations, those with leadership transfers, where
-    many targets compete.
+    It is sought in the wide worlds, those with transfers too, where many situations compete.
     """
     for leader, node, at in _conflicts(group):
         terms = [each.disk.written.log.term_at(at) for each in group.members.values()]

@@ -1,7 +1,7 @@
-"""Decorator and helpers for invariants on how one Raft node handles one input.
+"""Invariants of what one node does with one input: how they are declared, and their words.
 
-These invariants detect a bug in the step where it occurs, long before a committed entry is lost.
-They also detect bugs that only affect availability.
+They see a mistake in the step that makes it, long before it has cost a committed entry, and also
+those that only ever cost availability.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from wavetank.model.world import Action
 Check = Callable[[Node, Message, Node], Iterator[str]]
 
 TICK = MessageType.BEAT
-"""The message type that represents a tick. An election timeout is represented by MsgHup."""
+"""How a tick is told among the inputs; an election timer that fires is a MsgHup."""
 
 
 def of_inputs(*kinds: MessageType, source: str) -> Callable[[Check], Check]:
-    """Declare ``check(node before, input, node after)`` for these input types, or all if none."""
+    """Declare ``check(node before, input, node after)`` of inputs of these kinds; none: of all."""
 
     def declare(check: Check) -> Check:
         @wraps(check)
@@ -42,13 +42,11 @@ def of_inputs(*kinds: MessageType, source: str) -> Callable[[Check], Check]:
 
 
 def sent(old: Node, new: Node, *kinds: MessageType) -> list[Message]:
-    """Return the messages of these types that the input produced, including those awaiting a
-    sync.
-    """
+    """The messages of these kinds that the input has made the node send, now or after a sync."""
     fresh = new.outbox[len(old.outbox) :] + new.after_append[len(old.after_append) :]
     return [message for message in fresh if message.type in kinds]
 
 
 def goes_on_leading(old: Node, new: Node) -> bool:
-    """Return whether the node is leader both before and after the input."""
+    """Whether it leads before the input and after it."""
     return old.role is Role.LEADER and new.role is Role.LEADER

@@ -1,4 +1,4 @@
-"""Invariants of a leader's duties: heartbeats, CheckQuorum, proposals and transfers."""
+"""What a leader owes: heartbeats, a look at its quorum, proposals, transfers."""
 
 from __future__ import annotations
 
@@ -19,13 +19,11 @@ def _timeout_is_over(node: Node) -> bool:
 
 @of_inputs(TICK, source="Raft paper, section 5.2")
 def a_leader_sends_heartbeats(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A leader sends a heartbeat to every member when the heartbeat timeout elapses, and not
-    before.
-    """
+    """Every member is sent a heartbeat when it is due, and not before."""
     if goes_on_leading(old, new) and old.heartbeat_elapsed + 1 >= old.config.heartbeat_timeout:
-        recipients = {message.target for message in sent(old, new, Type.HEARTBEAT)}
-        if skipped := everybody_in(new.configuration) - recipients - {new.id}:
-            yield f"leads and sends no heartbeat to {sorted(skipped)}"
+        beaten = {message.target for message in sent(old, new, Type.HEARTBEAT)}
+        if forgotten := everybody_in(new.configuration) - beaten - {new.id}:
+            yield f"leads and sends no heartbeat to {sorted(forgotten)}"
         if new.heartbeat_elapsed:
             yield "does not begin anew to count the ticks until its next heartbeat"
     elif sent(old, new, Type.HEARTBEAT):
@@ -36,9 +34,7 @@ def a_leader_sends_heartbeats(old: Node, given: Message, new: Node) -> Iterator[
 
 @of_inputs(TICK, Type.APP_RESP, Type.HEARTBEAT_RESP, source="dissertation 6.2: CheckQuorum")
 def a_leader_without_a_quorum_steps_down(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """With CheckQuorum, a leader steps down if and only if no quorum responded in an election
-    timeout.
-    """
+    """With CheckQuorum a leader stays just if it has heard a quorum within an election timeout."""
     if old.role is not Role.LEADER or not old.config.check_quorum:
         return
     if given.type is not TICK:
@@ -60,9 +56,7 @@ def a_leader_without_a_quorum_steps_down(old: Node, given: Message, new: Node) -
 
 @of_inputs(Type.APP, Type.HEARTBEAT, source="etcd-io/raft raft.go Step, of a lower term")
 def a_deposed_leader_is_told(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """With CheckQuorum or PreVote, a node responds to a leader of an older term with the current
-    term.
-    """
+    """Where candidates do not unseat leaders, a leader of an older term is told the newer one."""
     is_owed = given.term < old.term and (old.config.check_quorum or old.config.pre_vote)
     if is_owed and all(answer.term != old.term for answer in sent(old, new, Type.APP_RESP)):
         yield f"is in term {old.term} and does not answer {given.sentence()}"
@@ -70,9 +64,7 @@ def a_deposed_leader_is_told(old: Node, given: Message, new: Node) -> Iterator[s
 
 @of_inputs(Type.PROP, source="Raft paper, section 5.3; etcd-io/raft raft.go MsgProp")
 def proposals_are_taken(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A follower forwards proposals, and a leader appends them unless it is transferring or
-    full.
-    """
+    """A follower passes a proposal on; a leader appends it, unless it hands over or is full."""
     if old.role is Role.FOLLOWER and old.leader != NONE:
         passed = [(message.target, message.entries) for message in sent(old, new, Type.PROP)]
         if old.config.disable_proposal_forwarding:
@@ -89,28 +81,26 @@ def proposals_are_taken(old: Node, given: Message, new: Node) -> Iterator[str]:
 
 @of_inputs(TICK, Type.TRANSFER_LEADER, Type.APP_RESP, source="dissertation 3.10")
 def transfers_go_ahead(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A leader sends MsgTimeoutNow once the transferee has caught up, or aborts after a timeout."""
+    """A voter that is to lead is told so once it has caught up; a timeout ends the transfer."""
     if not goes_on_leading(old, new):
         return
-    transferee = new.transferee
-    is_requested = given.type is Type.TRANSFER_LEADER and given.term in (0, old.term)
-    if is_requested and given.source in voters_in(old.configuration) - {old.id, transferee}:
+    heir = new.transferee
+    is_asked = given.type is Type.TRANSFER_LEADER and given.term in (0, old.term)
+    if is_asked and given.source in voters_in(old.configuration) - {old.id, heir}:
         yield f"does not hand over to {given.source}"
-    if transferee not in new.progress:
+    if heir not in new.progress:
         return
     if given.type is TICK and _timeout_is_over(old):
-        yield f"still hands over to {transferee} after an election timeout"
-    match = new.progress[transferee].match
-    is_news = transferee != old.transferee or match != old.progress[transferee].match
+        yield f"still hands over to {heir} after an election timeout"
+    match = new.progress[heir].match
+    is_news = heir != old.transferee or match != old.progress[heir].match
     if is_news and match == new.log.last_index and not sent(old, new, Type.TIMEOUT_NOW):
-        yield f"does not tell {transferee} to stand, which has caught up"
+        yield f"does not tell {heir} to stand, which has caught up"
 
 
 @of_inputs(Type.HEARTBEAT_RESP, Type.APP_RESP, source="etcd-io/raft raft.go MaxSizePerMsg")
 def appends_are_as_large_as_allowed(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """An append holds as many entries as fit in MaxSizePerMsg, and exceeds it only with one
-    entry.
-    """
+    """An append has all the entries that fit into its bytes; more only if it has one alone."""
     limit, most = new.config.max_size_per_msg, new.config.entries_max
     for message in () if new.outbox is old.outbox else sent(old, new, Type.APP):
         if most is not None and len(message.entries) > most:
@@ -131,7 +121,7 @@ def appends_are_as_large_as_allowed(old: Node, given: Message, new: Node) -> Ite
 
 @of_inputs(Type.VOTE_RESP, Type.PROP, source="etcd-io/raft raft.go becomeLeader, pendingConfIndex")
 def a_leader_knows_its_own_log(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A leader tracks itself as replicating, and pendingConfIndex covers every possible change."""
+    """A leader needs no probe of itself, and knows up to where its log may hold a change."""
     if new.role is not Role.LEADER or new.log is old.log:
         return
     changes = [each.index for each in new.log.entries[len(old.log.entries) :] if each.change]
@@ -147,9 +137,7 @@ def a_leader_knows_its_own_log(old: Node, given: Message, new: Node) -> Iterator
 
 @of_inputs(source="Raft paper, figure 2: volatile state on leaders; etcd-io/raft raft.go reset")
 def nothing_outlasts_an_office(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Gaining or losing leadership resets uncommitted size, pending reads, transferee and
-    progress.
-    """
+    """Who begins or ceases to lead has no bytes, reads, transfer or followers of before."""
     if old.role is new.role or Role.LEADER not in (old.role, new.role):
         return
     others = [each for peer, each in new.progress.items() if peer != new.id]

@@ -1,4 +1,4 @@
-"""Invariants of Raft logs and their indexes (Raft paper, figure 2 and section 5.3)."""
+"""Logs and the indexes into them (Raft paper, figure 2 and section 5.3)."""
 
 from __future__ import annotations
 
@@ -21,23 +21,21 @@ from wavetank.model.world import Action
 
 
 def _first_mismatch(left: Log, right: Log) -> Index | None:
-    """Return an index where both logs have the same term but differ at or below it, or None."""
+    """The highest index where both logs have one (index, term), if they differ below it."""
     differs = matches = Index(0)
-    for left_entry, right_entry in zip(*shared_by(left, right), strict=True):
-        if left_entry is right_entry or left_entry == right_entry:
-            matches = left_entry.index
-        elif left_entry.term == right_entry.term:
-            return left_entry.index
+    for one, two in zip(*shared_by(left, right), strict=True):
+        if one is two or one == two:
+            matches = one.index
+        elif one.term == two.term:
+            return one.index
         elif not differs:
-            differs = left_entry.index
+            differs = one.index
     return matches if differs and matches > differs else None
 
 
 @always("raft", source="Raft paper, figure 3 and section 5.3", reads=members_of, when=disks_of)
 def log_matching(members: Members) -> Iterator[str]:
-    """If two logs have an entry with the same index and term, they are identical up to that
-    entry.
-    """
+    """Two logs with an entry of equal index and term are identical up to that entry."""
     for one, two in disagreements(members):
         left, right = members[one].disk.written.log, members[two].disk.written.log
         index = _first_mismatch(left, right)
@@ -56,9 +54,7 @@ def log_matching(members: Members) -> Iterator[str]:
     each=members_of,
 )
 def commit_within_the_log(member_id: MemberId, member: Member) -> Iterator[str]:
-    """On every member, applied <= commit <= last index, and no unapplied entry is missing from the
-    log.
-    """
+    """A member has applied no more than it knows committed, and has all of that in its log."""
     memory = member.memory
     if memory is None:
         return
@@ -80,7 +76,7 @@ def commit_within_the_log(member_id: MemberId, member: Member) -> Iterator[str]:
 
 @always("raft", source="etcd-io/raft log.go commitTo", each=members_of)
 def no_member_panics(member_id: MemberId, member: Member) -> Iterator[str]:
-    """No member reaches a state in which etcd-io/raft would panic."""
+    """No member comes to where etcd's library ends the process."""
     if member.memory is not None and member.memory.node.panic:
         yield f"member {member_id} panics: {member.memory.node.panic}"
 
@@ -88,7 +84,7 @@ def no_member_panics(member_id: MemberId, member: Member) -> Iterator[str]:
 def _went_back(
     old: Node | Stable, new: Node | Stable, indexes: tuple[str, ...], where: str = ""
 ) -> Iterator[str]:
-    """Yield a message for each field that decreased, and for a vote that changed within a term."""
+    """What has decreased, and whether the vote of a term was changed."""
     for name in indexes:
         if getattr(new, name) < getattr(old, name):
             yield f"{name}{where} went from {getattr(old, name)} to {getattr(new, name)}"
@@ -100,9 +96,7 @@ def _went_back(
 def term_and_commit_never_decrease(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
-    """A running member's term, commit and applied index never decrease, and its vote in a term is
-    final.
-    """
+    """Term, commit and applied index never go back on a running member, nor a vote in a term."""
     for member_id, old, new in nodes_changed(before, after):
         for words in _went_back(old, new, ("term", "commit", "applied")):
             yield f"member {member_id}: {words}"
@@ -112,11 +106,7 @@ def term_and_commit_never_decrease(
     "raft", source="Raft paper, figure 2: persistent state", reads=members_of, when=disks_of
 )
 def the_disk_never_goes_back(before: Members, action: Action, after: Members) -> Iterator[str]:
-    """The persisted term and commit index never decrease, and the persisted vote is fixed in a
-    term.
-
-    This holds across restarts.
-    """
+    """Term and commit on a disk never decrease, nor changes a vote in a term; restarts included."""
     for member_id, was, now in changed(before, after):
         if was.disk.synced is not now.disk.synced:
             for words in _went_back(
@@ -127,13 +117,13 @@ def the_disk_never_goes_back(before: Members, action: Action, after: Members) ->
 
 @transition("raft", source="Raft paper, figure 3: leader append-only", reads=members_of)
 def leader_append_only(before: Members, action: Action, after: Members) -> Iterator[str]:
-    """A leader never overwrites or deletes entries in its own log, except by compaction."""
+    """A leader never overwrites or deletes entries of its own log, but by compaction."""
     for member_id, old, new in nodes_changed(before, after):
         leads = old.role is Role.LEADER and new.role is Role.LEADER and old.term == new.term
         if leads and new.log is not old.log:
             first = max(old.log.compacted, new.log.compacted)
-            old_entries = old.log.entries_after(first)
-            if new.log.between(first, old.log.last_index) != old_entries:
+            had = old.log.entries_after(first)
+            if new.log.between(first, old.log.last_index) != had:
                 yield f"leader {member_id} has changed its log from {old.log} to {new.log}"
 
 
@@ -141,7 +131,7 @@ def leader_append_only(before: Members, action: Action, after: Members) -> Itera
     "raft", source="Raft paper, section 5.3: a follower keeps what is committed", reads=members_of
 )
 def committed_entries_are_kept(before: Members, action: Action, after: Members) -> Iterator[str]:
-    """A running member never loses or changes an entry that it knows to be committed."""
+    """A running member never loses or changes an entry that it knows committed."""
     for member_id, old, new in nodes_changed(before, after):
         if new.log is old.log:
             continue

@@ -1,7 +1,4 @@
-"""Shared helpers of the Raft invariants, including quorums computed from their definition.
-
-They are independent of the model's quorum arithmetic, so that a bug there can be detected.
-"""
+"""Quorums by their definition, for invariants to hold the model's arithmetic against."""
 
 from __future__ import annotations
 
@@ -22,23 +19,23 @@ Members = FrozenMap[MemberId, Member]
 
 
 def members_of(group: RaftGroup) -> Members:
-    """Return the group's members, the view that most Raft invariants read."""
+    """What most of the invariants read."""
     return group.members
 
 
 def disks_of(group: RaftGroup) -> tuple[Disk, ...]:
-    """Return the members' disks, for invariants that depend on nothing else."""
+    """What is on the members' disks, for what asks of nothing else."""
     return tuple([member.disk for member in group.members.values()])
 
 
 @once
 def nodes_of(members: Members) -> tuple[Node, ...]:
-    """Return the running nodes in order of ID."""
+    """The running nodes, ascending by id."""
     return tuple([m.memory.node for m in members.values() if m.memory is not None])
 
 
 def changed(before: Members, after: Members) -> Iterator[tuple[MemberId, Member, Member]]:
-    """Yield (id, before, after) for each member that the step changed."""
+    """(id, before, after) of each member that the step has changed."""
     for member_id, now in after.items():
         was = before[member_id]
         if was is not now:
@@ -47,9 +44,7 @@ def changed(before: Members, after: Members) -> Iterator[tuple[MemberId, Member,
 
 @once
 def nodes_changed(before: Members, after: Members) -> tuple[tuple[MemberId, Node, Node], ...]:
-    """Return (id, before, after) for each changed node that was running before and after the
-    step.
-    """
+    """(id, before, after) of each node that ran before the step, and that the step has changed."""
     return tuple(
         (member_id, was.memory.node, now.memory.node)
         for member_id, was, now in changed(before, after)
@@ -59,33 +54,31 @@ def nodes_changed(before: Members, after: Members) -> tuple[tuple[MemberId, Node
 
 @once
 def disagreements(members: Members) -> tuple[tuple[MemberId, MemberId], ...]:
-    """Return the pairs of members whose logs differ at an index that both have, in order of ID."""
+    """The pairs of members whose logs differ at an index that both have, ascending."""
     logs = [(i, m.disk.written.log) for i, m in members.items()]
     pairs = combinations(logs, 2)
     return tuple((i, j) for (i, one), (j, two) in pairs if one is not two and _differ(one, two))
 
 
-def _differ(left: Log, right: Log) -> bool:
-    if left.compacted == right.compacted:
-        return left.entries[: len(right.entries)] != right.entries[: len(left.entries)]
-    ours, theirs = shared_by(left, right)
+def _differ(one: Log, two: Log) -> bool:
+    if one.compacted == two.compacted:
+        return one.entries[: len(two.entries)] != two.entries[: len(one.entries)]
+    ours, theirs = shared_by(one, two)
     return ours != theirs
 
 
 def voters_in(configuration: Configuration) -> set[MemberId]:
-    """Return the voters of both halves of the configuration."""
+    """Who votes in either half."""
     return {*configuration.voters, *configuration.outgoing}
 
 
 def everybody_in(configuration: Configuration) -> set[MemberId]:
-    """Return all voters and learners of the configuration."""
+    """Who votes or learns."""
     return {*configuration.voters, *configuration.outgoing, *configuration.learners}
 
 
 def may_stand(node: Node) -> bool:
-    """Return whether the node should campaign when its election timer fires (etcd-io/raft
-    ``hup``).
-    """
+    """Whether the node is to campaign if its timer fires (etcd-io/raft ``hup``)."""
     return (
         node.id in voters_in(node.configuration)
         and node.unstable.snapshot is None
@@ -98,25 +91,23 @@ def _is_majority(voters: Collection[int], among: Collection[int]) -> bool:
 
 
 def is_quorum(configuration: Configuration, among: Collection[int]) -> bool:
-    """Return whether ``among`` contains a majority of the voters, in both halves if joint."""
+    """Whether ``among`` holds more than half of the voters, of both halves when joint."""
     return _is_majority(configuration.voters, among) and (
         not configuration.outgoing or _is_majority(configuration.outgoing, among)
     )
 
 
 def every_quorum_meets(configuration: Configuration, holders: Collection[int]) -> bool:
-    """Return whether every quorum contains at least one of ``holders``."""
+    """Whether no quorum can be found that has none of ``holders``."""
     others = voters_in(configuration).difference(holders)
     return not others or not is_quorum(configuration, others)
 
 
 def has(log: Log, index: Index, term: Term) -> bool:
-    """Return whether the log has the entry with this index and term, or has compacted that
-    index.
-    """
+    """Whether the log has the entry of that index and term, or a snapshot in the place of it."""
     return index < log.compacted or log.term_at(index) == term
 
 
 def leads_within(node: Node) -> bool:
-    """Return whether the node is leader and still a voter in its own configuration."""
+    """Whether the node leads and is a voter of its own configuration (not removed)."""
     return node.role is Role.LEADER and node.id in voters_in(node.configuration)

@@ -1,4 +1,4 @@
-"""Invariants of campaigning and voting (Raft paper, section 5.2; dissertation 4.2.3 and 9.6)."""
+"""Who stands, and who is given a vote (Raft paper, section 5.2; dissertation 4.2.3 and 9.6)."""
 
 from __future__ import annotations
 
@@ -15,26 +15,24 @@ ANSWERS = (Type.VOTE_RESP, Type.PRE_VOTE_RESP)
 OF_A_LEADER = (Type.APP, Type.HEARTBEAT, Type.SNAP)
 
 
-def _is_behind(request: Message, node: Node) -> bool:
-    return (request.log_term, request.index) < (node.log.last_term, node.log.last_index)
+def _is_behind(asked: Message, node: Node) -> bool:
+    return (asked.log_term, asked.index) < (node.log.last_term, node.log.last_index)
 
 
-def _is_against_a_lease(request: Message, node: Node) -> bool:
+def _is_against_a_lease(asked: Message, node: Node) -> bool:
     heard = node.leader != NONE and node.election_elapsed < node.config.election_timeout
-    unseats = request.term > node.term and request.context != TRANSFER
+    unseats = asked.term > node.term and asked.context != TRANSFER
     return node.config.check_quorum and heard and unseats
 
 
 def _stands(old: Node, new: Node) -> bool:
-    """Return whether the input made the node request votes, even if only its own."""
+    """Whether it asks for votes, if only for its own."""
     return bool(sent(old, new, *ASKS)) or any(m.target == new.id for m in sent(old, new, *ANSWERS))
 
 
 @of_inputs(*ASKS, source="Raft paper, section 5.4.1; dissertation 9.6")
 def no_vote_for_an_older_log(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A node grants no vote or pre-vote to a candidate whose log is less up to date than its
-    own.
-    """
+    """Neither a vote nor a pre-vote is granted to a log that is older than the voter's."""
     if _is_behind(given, old) and any(not answer.reject for answer in sent(old, new, *ANSWERS)):
         last = f"{old.log.last_term}/{old.log.last_index}"
         yield f"grants {given.sentence()}, its own log ends at {last}"
@@ -42,10 +40,7 @@ def no_vote_for_an_older_log(old: Node, given: Message, new: Node) -> Iterator[s
 
 @of_inputs(*ASKS, source="dissertation 4.2.3 and 9.6")
 def nobody_helps_to_unseat_a_leader(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """With CheckQuorum, a node ignores vote requests within its leader's lease.
-
-    A pre-vote request never changes a node's term, vote or leader.
-    """
+    """With CheckQuorum, who has just heard its leader ignores rivals; a pre-vote moves nobody."""
     moved = (old.term, old.vote, old.leader) != (new.term, new.vote, new.leader)
     if _is_against_a_lease(given, old) and (moved or sent(old, new, *ANSWERS)):
         yield f"heeds {given.sentence()} within the lease of {old.leader}"
@@ -55,11 +50,7 @@ def nobody_helps_to_unseat_a_leader(old: Node, given: Message, new: Node) -> Ite
 
 @of_inputs(*ASKS, source="Raft paper, figure 2: RequestVote; etcd-io/raft raft.go Step")
 def a_candidate_is_answered(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Outside a leader's lease, a node responds to vote requests and grants those that qualify.
-
-    A request qualifies if its term is new and its log is up to date. A rejection carries the
-    voter's term.
-    """
+    """Outside a lease a good log gets the vote of a new term; a refusal tells the voter's term."""
     if _is_against_a_lease(given, old) or (given.type is Type.VOTE and given.term < old.term):
         return
     answers = sent(old, new, ANSWERS[ASKS.index(given.type)])
@@ -75,7 +66,7 @@ def a_candidate_is_answered(old: Node, given: Message, new: Node) -> Iterator[st
 
 @of_inputs(TICK, *OF_A_LEADER, source="Raft paper, section 5.2")
 def nobody_stands_against_a_leader_it_hears(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A node that hears from a leader follows it, and waits a full election timeout to campaign."""
+    """Who hears its leader follows it, and lets a whole election timeout pass before it stands."""
     if given.type is not TICK:
         follows = (new.role, new.leader) == (Role.FOLLOWER, given.source)
         if given.term >= old.term and (not follows or new.election_elapsed):
@@ -89,12 +80,9 @@ def nobody_stands_against_a_leader_it_hears(old: Node, given: Message, new: Node
 
 @of_inputs(Type.HUP, Type.TIMEOUT_NOW, source="dissertation 3.10 and 4.1; etcd-io/raft hup")
 def who_may_stand_does(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A voter campaigns on a timeout or MsgTimeoutNow, unless it has a change or snapshot to apply.
-
-    This includes the voters of both halves of a joint configuration.
-    """
-    is_valid_order = old.role is Role.FOLLOWER and given.term == old.term
-    if (given.type is Type.HUP or is_valid_order) and _stands(old, new) != may_stand(old):
+    """A voter of either half stands when it is time, unless it has yet to apply a change."""
+    told = old.role is Role.FOLLOWER and given.term == old.term
+    if (given.type is Type.HUP or told) and _stands(old, new) != may_stand(old):
         yield (
             f"{'does not stand' if may_stand(old) else 'stands'} in {old.configuration.sentence()} "
             f"with {old.applied} of {old.commit} committed entries applied"
@@ -105,12 +93,10 @@ def who_may_stand_does(old: Node, given: Message, new: Node) -> Iterator[str]:
     TICK, Type.HUP, Type.TIMEOUT_NOW, *ANSWERS, source="Raft paper, figure 2; dissertation 9.6"
 )
 def elections_are_fair(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """A candidate sends its term and last entry to every voter, and counts only matching
-    responses.
-    """
+    """Who stands tells every voter its log and term, and counts the answers to that alone."""
     if given.type in ANSWERS and given.term <= old.term:
-        expected_role = Role.CANDIDATE if given.type is Type.VOTE_RESP else Role.PRE_CANDIDATE
-        if old.role is not expected_role and (old.role, old.votes) != (new.role, new.votes):
+        asked_as = Role.CANDIDATE if given.type is Type.VOTE_RESP else Role.PRE_CANDIDATE
+        if old.role is not asked_as and (old.role, old.votes) != (new.role, new.votes):
             yield f"counts {given.sentence()} as a {old.role.value}"
     if not _stands(old, new):
         return
@@ -119,22 +105,18 @@ def elections_are_fair(old: Node, given: Message, new: Node) -> Iterator[str]:
     if not new.log.last_index and new.log.last_term:
         yield f"stands with an empty log, and calls it one of term {new.log.last_term}"
     context = TRANSFER if given.type is Type.TIMEOUT_NOW else ""
-    is_pre_vote = new.config.pre_vote and given.type in (TICK, Type.HUP)
-    kind, term = (Type.PRE_VOTE, new.term + 1) if is_pre_vote else (Type.VOTE, new.term)
-    requests, log = sent(old, new, *ASKS), new.log
+    asks_first = new.config.pre_vote and given.type in (TICK, Type.HUP)
+    kind, term = (Type.PRE_VOTE, new.term + 1) if asks_first else (Type.VOTE, new.term)
+    asked, log = sent(old, new, *ASKS), new.log
     for voter in sorted(voters_in(new.configuration) - {new.id}):
-        expected = Message(
-            kind, new.id, voter, term, log.last_term, log.last_index, context=context
-        )
-        if expected not in requests:
-            yield f"stands, and does not send {expected.sentence()}"
+        due = Message(kind, new.id, voter, term, log.last_term, log.last_index, context=context)
+        if due not in asked:
+            yield f"stands, and does not send {due.sentence()}"
 
 
 @of_inputs(Type.VOTE, Type.VOTE_RESP, source="Raft paper, figure 2; etcd-io/raft raft.go poll")
 def votes_are_heeded(old: Node, given: Message, new: Node) -> Iterator[str]:
-    """Granting a vote resets the election timer, and a candidate that can no longer win steps
-    down.
-    """
+    """Who gives a vote waits a whole timeout; a candidate that cannot win any more gives up."""
     if any(not each.reject for each in sent(old, new, Type.VOTE_RESP)) and new.election_elapsed:
         yield f"votes for {given.source}, and lets its election timer run on"
     if new.role is Role.CANDIDATE and new.votes is not old.votes:

@@ -1,1 +1,1 @@
-"""Invariants for external clients of a simulated cluster that is served over the API."""
+"""What must hold of the clients of a served cluster."""

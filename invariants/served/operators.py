@@ -1,8 +1,8 @@
-"""Generic invariants for an external operator, independent of its purpose.
+"""What must hold of an operator, whatever it is for.
 
-The operator is known only by its requests. Its objects are those that it created, and the expected
-objects come from runs without faults. The idea is that of Sieve (OSDI 2022): the final state must
-not depend on faults that have ended.
+Rules of this file: nothing is known of the operator but its requests. What it has made is told from
+who created it; what it should have made, from runs in which nothing went wrong (the idea is that of
+Sieve, OSDI 2022: the end must not depend on faults that are over).
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.world import Action
 
 Made = FrozenMap[str, str]
-"""The kind and key of each object that the operator has created, by UID."""
+"""By uid, the key of what the operator has made."""
 
 PASSING = ("Event", "IPAddress", "Lease", "RangeAllocation")
-"""Bookkeeping kinds of the operator or the cluster, which are not compared."""
+"""Kinds that say how the operator is doing, or the cluster: they are not what it is for."""
 
 
 def _nothing(plane: ControlPlane) -> Made:
@@ -39,22 +39,21 @@ def _nothing(plane: ControlPlane) -> Made:
 def made_by_the_operator(
     made: Made, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> Made:
-    """All objects that the operator has ever created."""
+    """Every object that the operator has ever created."""
     return made_with(made, seen)
 
 
 def made_with(made: Made, seen: ApiEvent) -> Made:
-    """Return the operator's created objects, updated with one API event."""
+    """What the operator has made, after one more write."""
     is_new = seen.by == OPERATOR and seen.verb == "created"
     return made.set(seen.uid, f"{seen.kind} {seen.key}") if is_new else made
 
 
 def present(plane: ControlPlane, made: Made) -> dict[str, Any]:
-    """Summarise the operator's existing objects and the custom resources, by kind and key.
+    """What there is of the operator's, by kind and key, and the custom resources that it is for.
 
-    For a custom resource, only its existence and whether it is being deleted are recorded. Objects
-    whose owners are gone are omitted, because the garbage collector deletes them. UIDs are replaced
-    by the names of their objects.
+    Of a custom resource only whether it is there, and whether it is being deleted. What has lost
+    its owner is left out: the garbage collector takes it. A uid is told as whose it is.
     """
     objects = [kv.value for kv in plane.store.keys.values()]
     uids = {obj.metadata.uid: f"<uid of {_called(obj)}>" for obj in objects}
@@ -64,18 +63,18 @@ def present(plane: ControlPlane, made: Made) -> dict[str, Any]:
             data = encode_object(obj)
             if _is_orphan(data, uids):
                 continue
-            summary = _named({"labels": data["metadata"].get("labels", {}), **essence(data)}, uids)
+            said = _named({"labels": data["metadata"].get("labels", {}), **essence(data)}, uids)
         elif isinstance(obj, CustomResource):
             data = encode_object(obj)
-            summary = {"being deleted": True} if "deletionTimestamp" in data["metadata"] else {}
+            said = {"being deleted": True} if "deletionTimestamp" in data["metadata"] else {}
         else:
             continue
         stem = data["metadata"].get("generateName")
         key = _named(_called(obj), uids)
         if stem:
-            prefix = f"{key[: -len(obj.metadata.name)]}{stem}"
-            key = f"{prefix}*{sum(each.startswith(f'{prefix}*') for each in found)}"
-        found[key] = summary
+            alike = f"{key[: -len(obj.metadata.name)]}{stem}"
+            key = f"{alike}*{sum(each.startswith(f'{alike}*') for each in found)}"
+        found[key] = said
     return found
 
 
@@ -84,13 +83,11 @@ def _called(obj: Any) -> str:
 
 
 UID = re.compile(r"uid-\d+")
-"""The format of the UIDs that the model's API servers assign."""
+"""As the model's API servers make them."""
 
 
 def _named(data: Any, uids: Mapping[str, str]) -> Any:
-    """Return the data with each UID replaced by its object's name. UIDs depend on creation
-    order.
-    """
+    """The data with uids, which depend on what else was made before, told as whose they are."""
     if isinstance(data, dict):
         return {_named(key, uids): _named(value, uids) for key, value in data.items()}
     if isinstance(data, list):
@@ -106,12 +103,12 @@ def _is_orphan(data: Mapping[str, Any], uids: Collection[str]) -> bool:
 
 
 @transition(
-    "served", source="general rule: level-triggered controllers converge", sees=(LeftAlone,)
+    "served", source="controllers are level-triggered: they come to an end", sees=(LeftAlone,)
 )
 def the_operator_comes_to_rest(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[LeftAlone, ...]
 ) -> Iterator[str]:
-    """Without external changes, an operator eventually stops writing."""
+    """Left alone, an operator stops changing things."""
     for seen in observed:
         if seen.writes:
             times = "once" if seen.writes == 1 else f"{seen.writes} times"
@@ -131,7 +128,7 @@ def the_end_is_as_if_nothing_had_gone_wrong(
     observed: tuple[LeftAlone, ...],
     made: Made,
 ) -> Iterator[str]:
-    """After the faults stop, the cluster converges to the same state as in a fault-free run."""
+    """Once faults are over, there is what there would be without them."""
     for seen in observed:
         if seen.undisturbed:
             yield from _unlike(json_value(seen.undisturbed), present(after, made))
@@ -150,7 +147,7 @@ def _unlike(expected: dict[str, Any], found: dict[str, Any]) -> Iterator[str]:
 
 @transition(
     "served",
-    source="general rule: an operator cleans up the objects it created",
+    source="an operator cleans up after itself",
     sees=(LeftAlone,),
     ghosts=(made_by_the_operator,),
 )
@@ -161,9 +158,7 @@ def the_operator_leaves_nothing_behind(
     observed: tuple[LeftAlone, ...],
     made: Made,
 ) -> Iterator[str]:
-    """After all custom resources are deleted, none of the objects that the operator created
-    remain.
-    """
+    """Where no custom resource is left, nothing is that the operator has made for them."""
     if not any(isinstance(kv.value, CustomResource) for kv in after.store.keys.values()):
         for key in present(after, made):
             yield f"{key} is left, and nothing that it was made for"
@@ -171,7 +166,7 @@ def the_operator_leaves_nothing_behind(
 
 @transition(
     "served",
-    source="general rule: an operator shares its cluster with other clients",
+    source="an operator is not alone in its cluster",
     sees=(ApiEvent,),
     ghosts=(made_by_the_operator,),
 )
@@ -182,7 +177,7 @@ def the_operator_deletes_only_its_own(
     observed: tuple[ApiEvent, ...],
     made: Made,
 ) -> Iterator[str]:
-    """An operator deletes only objects that it has created, and its own custom resources."""
+    """An operator deletes what it has made itself, and its own custom resources."""
     for seen in observed:
         if seen.by != OPERATOR or seen.verb != "deleted" or seen.uid in made:
             continue

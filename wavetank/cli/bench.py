@@ -127,8 +127,7 @@ def _show(rows: list[dict[str, Any]], *, with_clean: bool) -> None:
             say(f"{row['id']} by {row['driver']}: no finding, for {name} breaks without it too")
         if unexpected := sorted(set(row["broke"]) - set(defect_named(row["id"]).breaks)):
             say(
-                f"{row['id']} by {row['driver']} broke what it does not name: "
-                f"{', '.join(unexpected)}"
+                f"{row['id']} by {row['driver']} broke what it does not name: {', '.join(unexpected)}"
             )
 
 

@@ -181,15 +181,15 @@ def _beginning(text: str) -> Trace:
 
 @contextmanager
 def _progress(question: Question) -> Iterator[Progress]:
-    name, kinds, last_printed = question.layer.name, len(question.rules), monotonic()
+    name, kinds, told = question.layer.name, len(question.rules), monotonic()
     with status(f"{name}: exploring") as show:
 
         def on_progress(now: Searched) -> None:
-            nonlocal last_printed
+            nonlocal told
             line = f"{name}: {figures(now, kinds)}"
             show(line)
-            if monotonic() - last_printed > LINE_EVERY and not sys.stderr.isatty():
-                last_printed = monotonic()
+            if monotonic() - told > LINE_EVERY and not sys.stderr.isatty():
+                told = monotonic()
                 print(line, file=sys.stderr, flush=True)
 
         yield on_progress

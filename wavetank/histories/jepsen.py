@@ -145,7 +145,7 @@ def _line(line: str, number: int) -> _Line | None:
 
 
 def _from_edn(text: str, number: int) -> _Line:
-    """Parse ``{:type :invoke, :f :write, :value 3, :process 0}``, ignoring unknown fields."""
+    """Parse an EDN map such as ``{:type :invoke, :f :write, :value 3, :process 0}``."""
     row, *more = forms(text)
     if more or len(row) % 2:
         raise ValueError("expected one EDN map a line, with a value for each field")
@@ -211,8 +211,8 @@ def _paired(lines: list[_Line], where: str, read: Any) -> list[Operation]:
         assert invocation is not None
         if line.type != "info" and line.f != invocation.request[0]:
             raise BadInput(
-                f"{where}: line {line.number}: process {line.process} asked :{invocation.request[0]} "
-                f"in line {invocation.called}, and is answered :{line.f}"
+                f"{where}: line {line.number}: process {line.process} asked "
+                f":{invocation.request[0]} in line {invocation.called}, and is answered :{line.f}"
             )
         if line.type == "ok":
             _, result = read(line, where)
@@ -244,7 +244,7 @@ def _register(line: _Line, where: str) -> tuple[Any, Any]:
 
 
 def _transaction(line: _Line, where: str) -> tuple[Any, Any]:
-    """Return the request and the values read of ``txn [[:r x nil] [:w y 1] [:append z 2]]``."""
+    """Return the request and the values read of ``txn [[:r x nil] [:w y 1]]``."""
     rows = line.value if line.f == "txn" and isinstance(line.value, tuple) else (None,)
     parts = [
         (written(row[0]).strip(':"'), written(row[1]), row[2]) for row in rows if _is_row(row, 3)

@@ -1,6 +1,6 @@
-"""Decider chain: runs the deciders, cheapest first, and minimises the reasons of a refutation.
+"""The deciders in their order, the cheap ones first; and from a refutation to minimal reasons.
 
-Each decider returns a plan, a refutation, or None if it cannot decide.
+Each decider answers yes with a plan, no with a refutation, or nothing.
 """
 
 from __future__ import annotations
@@ -29,19 +29,18 @@ from wavetank.invariants.feasibility.problem import PODS_MAX, Problem
 from wavetank.invariants.feasibility.words import demand_reason
 
 SETS_MAX = 8
-"""Maximum number of independent sets of reasons to report."""
+"""So many independent sets of reasons are looked for at most."""
 
 READABLE = 12
-"""A set of reasons with more groups than this gets at most one second of minimisation."""
+"""Reasons about more groups than this get a second at most to be made minimal."""
 
 
 @frozen
 class Decider:
-    """One stage of the chain.
+    """It gets a ``part`` of the time that is left, and at most so many ``seconds``.
 
-    - ``part``, ``seconds``: it gets this fraction of the remaining time, up to this many seconds.
-    - ``pairs``: it runs only if the number of (pod kind, node) pairs is in this inclusive range.
-    - ``is_for_rules``: it runs only if some constraint is more than a sum on each node.
+    ``pairs``: it is asked where there are from so many to so many pairs of a kind and a node.
+    ``is_for_rules``: and only where some rule is more than a sum on each node.
     """
 
     name: str
@@ -70,14 +69,14 @@ CHAIN = (
 )
 
 Placed = Iterator[tuple[int, str, int]]
-"""Placements in order, as (group index, node name, number of pods)."""
+"""In order: the number of a group, a node, and how many of its pods go there."""
 
 Reason = int | str
-"""The index of a group that must be placed, or the description of a constraint."""
+"""That the group of this number must be placed, or the words of a rule."""
 
 
 def decide(instance: Instance, left: Left) -> tuple[Plan | Refuted | None, str]:
-    """Return the first verdict of any decider, and that decider's name."""
+    """The first answer, and who gave it."""
     pairs, has_rules = pairs_of(instance), not all(map(is_plain, instance.rules))
     for each in CHAIN if sum(instance.counts) <= PODS_MAX else CHAIN[:1]:
         if (
@@ -93,14 +92,11 @@ def decide(instance: Instance, left: Left) -> tuple[Plan | Refuted | None, str]:
 
 
 def place(problem: Problem, left: Left, explain: bool) -> tuple[Placed, str] | Infeasible:
-    """Return the best placement found and the decider's name, or the reasons for infeasibility.
-
-    The placement can be partial. Raises ``OutOfTime`` at the deadline.
-    """
+    """As many pods as were placed, and by whom; or why not all can be. Raises ``OutOfTime``."""
     filters = Filters(problem, left)
     instance = Instance(filters, filters.groups, filters.reasons, left)
-    checker_share = 0.05 + 0.2 * min(problem.pods / 100_000, 1)
-    found, by = decide(instance, share(left, 1 - checker_share))
+    for_the_checker = 0.05 + 0.2 * min(problem.pods / 100_000, 1)
+    found, by = decide(instance, share(left, 1 - for_the_checker))
     if not isinstance(found, Refuted):
         return by_group(instance, instance.best if found is None else found), by
     summary, out = found.summary, _stay_out(instance, found)
@@ -126,7 +122,7 @@ def place(problem: Problem, left: Left, explain: bool) -> tuple[Placed, str] | I
 
 
 def by_group(instance: Instance, plan: Plan) -> Placed:
-    """Convert a plan over pod kinds and node indexes to groups and node names."""
+    """The plan in groups and names of nodes again."""
     names = [room.name for room in instance.problem.nodes]
     waiting = [group.count for group in instance.problem.groups]
     groups = [own[::-1] for own in instance.groups]
@@ -142,45 +138,40 @@ def by_group(instance: Instance, plan: Plan) -> Placed:
 
 
 def _stay_out(instance: Instance, refuted: Refuted) -> int:
-    """Return how many pods must be dropped, heaviest first, for the rest to fit the bound."""
+    """So many pods have to go, the heaviest first, before the rest is within the bound."""
     if refuted.bound is None:
         return 1
-    capacity, dropped = refuted.bound, 0
+    room, out = refuted.bound, 0
     for kind, weight in sorted(refuted.weights.items(), key=lambda each: each[1]):
-        inside = min(instance.needed[kind], capacity // weight)
-        capacity, dropped = capacity - inside * weight, dropped + instance.needed[kind] - inside
-    return dropped
+        inside = min(instance.needed[kind], room // weight)
+        room, out = room - inside * weight, out + instance.needed[kind] - inside
+    return out
 
 
 def _core(filters: Filters, instance: Instance, refuted: Refuted) -> list[Reason]:
-    """Return the fewest groups that exceed the bound, and the constraints that apply to them."""
+    """The fewest groups that break the bound, and the rules that bear on them."""
     weights = {
         g: weight * filters.groups[g].count
         for kind, weight in refuted.weights.items()
         for g in instance.groups[kind]
     }
-    groups, total = [], 0
+    groups, together = [], 0
     for g in sorted(weights, key=lambda g: (-weights[g], g)):
-        if refuted.bound is None or total <= refuted.bound:
+        if refuted.bound is None or together <= refuted.bound:
             groups.append(g)
-            total += weights[g]
+            together += weights[g]
     if refuted.reason:
         return [*sorted(groups), refuted.reason]
     present, rules = with_helpers(filters, groups, instance.reasons)
-    applicable = {rule.reason for rule in rules} | {
-        b.reason for g in present for b in filters.bars[g]
-    }
-    return [
-        *sorted(groups),
-        *sorted(applicable & instance.reasons, key=filters.reasons.__getitem__),
-    ]
+    said = {rule.reason for rule in rules} | {b.reason for g in present for b in filters.bars[g]}
+    return [*sorted(groups), *sorted(said & instance.reasons, key=filters.reasons.__getitem__)]
 
 
 def _minimal(filters: Filters, core: Sequence[Reason], left: Left) -> tuple[list[Reason], bool]:
-    """Remove redundant reasons. Return the rest, and whether all of them are proved necessary.
+    """Without each reason that can be left out; and whether all others were shown to be needed.
 
-    A reason is necessary if a placement exists without it. A reason whose check is undecided is
-    kept, but not counted as proved, and is retried after the others.
+    A reason is needed when there is a placement without it. One whose check ends without an answer
+    stays, is tried again when the others have had their turn, and proves nothing.
     """
     kept, needed = list(core), set[Reason]()
     with suppress(OutOfTime):

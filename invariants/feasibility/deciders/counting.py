@@ -1,8 +1,7 @@
-"""Counting decider: proves infeasibility at any problem size, with a one-sentence argument.
+"""What counting refutes, at any size and in one sentence.
 
-It compares the pods of one kind with their available slots, total requests with total free
-capacity, and pods of at least some size with slots of that size. Finding no refutation does not
-prove feasibility.
+One kind against its places; all that is asked against all that is free; pods of at least some size
+against places of that size. That it finds nothing proves nothing.
 """
 
 from __future__ import annotations
@@ -32,13 +31,11 @@ from wavetank.invariants.feasibility.words import some
 from wavetank.model.api.quantity import format_amount
 
 POOLS_MAX = 32
-"""Maximum number of node pools (sets of nodes that pods are confined to) counted separately. The
-pools with the most pods are chosen.
-"""
+"""So many sets of nodes that pods are confined to are counted apart, those with most pods."""
 
 
 def count(instance: Instance, left: Left) -> Refuted | None:
-    """Return the first refutation that counting finds, or None."""
+    """The first count that does not come out."""
     counts = chain(
         _kinds(instance, left),
         _sums(instance, left),
@@ -54,14 +51,12 @@ def _kinds(instance: Instance, left: Left) -> Iterator[Refuted]:
         places = min(_places(instance, kind))
         if places < min(needed, ANY_NUMBER):
             names = dict.fromkeys(instance.problem.groups[g].name for g in instance.groups[kind])
-            summary = f"{counted(needed, 'pod')} of {some(list(names))}, and places for {places:,}"
-            yield Refuted({kind: 1}, places, summary=summary)
+            said = f"{counted(needed, 'pod')} of {some(list(names))}, and places for {places:,}"
+            yield Refuted({kind: 1}, places, summary=said)
 
 
 def _places(instance: Instance, kind: int) -> Iterator[int]:
-    """Yield upper bounds on the pods of this kind: one from node capacity, and one per
-    constraint.
-    """
+    """Bounds on how many pods of the kind can be placed: by node, and by each of its rules."""
     fits = instance.fits(kind)
     yield int(fits.sum())
     for rule in instance.rules_of[kind]:
@@ -81,9 +76,7 @@ def _places(instance: Instance, kind: int) -> Iterator[int]:
 
 
 def _sums(instance: Instance, left: Left) -> Iterator[Refuted]:
-    """Check each limit over all nodes, and over each pool of nodes that some pods are confined
-    to.
-    """
+    """Each limit, over all nodes and over each set of nodes that some pods cannot leave."""
     masks = {id(mask): mask for mask in instance.allowed}
     pods: Counter[int] = Counter()
     for mask, needed in zip(instance.allowed, instance.needed, strict=True):
@@ -106,31 +99,29 @@ def _sums(instance: Instance, left: Left) -> Iterator[Refuted]:
 def _against(
     instance: Instance, limit: Limit, weights: Mapping[int, int], pool: Array
 ) -> Iterator[Refuted]:
-    capacity = limit.room[pool if limit.topology is None else np.unique(limit.at(pool))]
+    room = limit.room[pool if limit.topology is None else np.unique(limit.at(pool))]
     name, reason = limit.resource, limit.reason if pool.all() else ""
     where = "" if reason else f" on the {counted(int(pool.sum()), 'node')} open to these pods"
     pods: Counter[int] = Counter()
     for kind, weight in weights.items():
         pods[weight] += instance.needed[kind]
-    requested, free = sum(size * number for size, number in pods.items()), int(capacity.sum())
-    if requested > free and (name or free < ANY_NUMBER // 2):
-        summary = f"{format_amount(name, requested)} asked, {format_amount(name, free)} free{where}"
-        yield Refuted(weights, free, reason, f"{name or 'places'}: {summary}")
+    asked, free = sum(size * number for size, number in pods.items()), int(room.sum())
+    if asked > free and (name or free < ANY_NUMBER // 2):
+        said = f"{format_amount(name, asked)} asked, {format_amount(name, free)} free{where}"
+        yield Refuted(weights, free, reason, f"{name or 'places'}: {said}")
     larger = 0
     for size in sorted(pods, reverse=True) if name else ():
         larger += pods[size]
-        if (larger + len(capacity)) * size > free and larger > (
-            places := int((capacity // size).sum())
-        ):
-            summary = (
+        if (larger + len(room)) * size > free and larger > (places := int((room // size).sum())):
+            said = (
                 f"{counted(larger, 'pod')} of at least {name} {format_amount(name, size)}, and "
                 f"{counted(places, 'place')} of that size{where}"
             )
-            yield Refuted({k: 1 for k in weights if weights[k] >= size}, places, reason, summary)
+            yield Refuted({k: 1 for k in weights if weights[k] >= size}, places, reason, said)
 
 
 def _enemies(instance: Instance, left: Left) -> Iterator[Refuted]:
-    """Refute mutually anti-affine kinds that together need more domains than they can use."""
+    """Kinds of which no two share a domain need more domains together than are open to them."""
     enemies: dict[Topology, dict[int, set[int]]] = defaultdict(lambda: defaultdict(set))
     for rule in instance.rules:
         if isinstance(rule, Apart):
@@ -139,9 +130,9 @@ def _enemies(instance: Instance, left: Left) -> Iterator[Refuted]:
                 if one != other:
                     enemies[rule.topologies[0]][one].add(other)
                     enemies[rule.topologies[0]][other].add(one)
-    for topology, conflicts in enemies.items():
+    for topology, of in enemies.items():
         needs, open_to = {}, {}
-        for kind in conflicts:
+        for kind in of:
             go_on(left)
             fits = topology.sums(instance.fits(kind))
             for rule in instance.rules_of[kind]:
@@ -150,20 +141,20 @@ def _enemies(instance: Instance, left: Left) -> Iterator[Refuted]:
             held = np.cumsum(np.append(fits[-1], -np.sort(-fits[:-1])))
             needs[kind] = int((held < min(instance.needed[kind], ANY_NUMBER)).sum())
             open_to[kind] = fits[:-1] > 0
-        for first in filter(needs.get, conflicts):
+        for first in filter(needs.get, of):
             go_on(left)
             clique, domains = {first}, open_to[first]
-            for kind in sorted(filter(needs.get, conflicts[first]), key=lambda k: (-needs[k], k)):
-                if clique <= conflicts[kind]:
+            for kind in sorted(filter(needs.get, of[first]), key=lambda k: (-needs[k], k)):
+                if clique <= of[kind]:
                     clique, domains = clique | {kind}, domains | open_to[kind]
-                    if (required := sum(needs[each] for each in clique)) > domains.sum():
-                        places = counted(required, "node" if topology.is_fine else "domain")
-                        summary = f"to keep apart they need {places}, and have {domains.sum():,}"
-                        yield Refuted(dict.fromkeys(sorted(clique), 1), summary=summary)
+                    if (asked := sum(needs[each] for each in clique)) > domains.sum():
+                        places = counted(asked, "node" if topology.is_fine else "domain")
+                        said = f"to keep apart they need {places}, and have {domains.sum():,}"
+                        yield Refuted(dict.fromkeys(sorted(clique), 1), summary=said)
 
 
 def _never_first(instance: Instance) -> Iterator[Refuted]:
-    """Refute pods whose required affinity can be met only by pods that wait for them in turn."""
+    """Pods that wait for each other: each must be near one that cannot come before it."""
     waits = [
         (kind, set(having(rule, COUNTS)))
         for rule in instance.rules

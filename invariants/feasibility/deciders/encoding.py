@@ -1,9 +1,9 @@
-"""z3 encoding of the placement constraints, with one variable per pod kind and node class.
+"""The rules as z3 constraints: one number for each kind of pod and class of nodes.
 
-With real variables over node classes it is a relaxation. With integer variables and one class per
-node it is exact, except for the order of placement. The scheduler's checks at binding time are
-expressed as conditions on every reachable final state. Constraints are written as SMT-LIB text,
-which z3 parses much faster than its Python API builds terms.
+With real numbers over classes it is a relaxation; with integers and a class for each node it is
+exact but for the order. What a scheduler asks when a pod comes is put as what must hold of any
+state that it can come to. Rules of this file: constraints are SMT-LIB text, which z3 reads far
+sooner than its Python terms are made.
 """
 
 from __future__ import annotations
@@ -32,31 +32,29 @@ from wavetank.invariants.feasibility.deciders.rules import (
 )
 
 Pair = tuple[int, int]
-"""A pod kind and a node class."""
+"""A kind of pod and a class of nodes."""
 
 Row = tuple[list[tuple[int, Pair]], int]
-"""A linear constraint: (weight, pair) terms and an upper bound on their sum."""
+"""Pairs, each with its weight, and what they may weigh together."""
 
 
 def total(terms: Iterable[str]) -> str:
-    """Return the SMT-LIB sum of the terms."""
+    """Their sum."""
     return f"(+ 0 0 {' '.join(terms)})"
 
 
 def name_of(pair: Pair) -> str:
-    """Return the name of the variable for the number of pods of the kind on the node class."""
+    """The variable that says how many pods of the kind go to the class."""
     return f"x_{pair[0]}_{pair[1]}"
 
 
 def weighed(terms: Iterable[tuple[int, Pair]]) -> str:
-    """Return the SMT-LIB weighted sum of the pairs' variables."""
+    """The sum of the pairs, each at its weight."""
     return total(f"(* {weight} {name_of(pair)})" for weight, pair in terms)
 
 
 class Solver:
-    """A z3 solver with one variable of ``sort`` (Int or Real) per pair, from 0 to
-    ``most[pair]``.
-    """
+    """z3, with a number of a ``sort`` (Int, Real) for each pair, from 0 to its ``most``."""
 
     def __init__(self, most: Mapping[Pair, int], sort: str) -> None:
         import z3
@@ -69,19 +67,16 @@ class Solver:
             self.add(f"(<= 0 {self.declare(name_of(pair))} {bound})")
 
     def declare(self, name: str, sort: str = "") -> str:
-        """Declare a variable and return its name."""
+        """A new variable."""
         self.text.append(f"(declare-const {name} {sort or self.sort})")
         return name
 
     def add(self, formula: str) -> None:
-        """Assert a formula."""
+        """One more constraint."""
         self.text.append(f"(assert {formula})")
 
     def holds(self, left: Left, *switches: str) -> bool:
-        """Return whether the constraints are satisfiable with the assumptions ``switches``.
-
-        Raises ``OutOfTime`` if z3 returns unknown.
-        """
+        """Whether all can hold with these switches on. Raises ``OutOfTime`` where z3 gives up."""
         go_on(left)
         self.solver.from_string("\n".join(self.text))
         self.text = []
@@ -95,7 +90,7 @@ class Solver:
         return bool(answer == self.z3.sat)
 
     def numbers(self) -> dict[Pair, int]:
-        """Return the non-zero values of the pair variables in z3's model."""
+        """The integers that were found, where they are not 0."""
         model, found = self.solver.model(), {}
         for variable in model:
             letter, *pair = variable.name().split("_")
@@ -105,7 +100,7 @@ class Solver:
 
 
 class Pairs:
-    """The pairs of an instance over ``classes`` of nodes, with the upper bound ``most`` of each."""
+    """An instance over ``classes`` of nodes: the ``most`` pods of each pair, and sums of pairs."""
 
     def __init__(self, instance: Instance, classes: Array, left: Left) -> None:
         self.instance = instance
@@ -121,11 +116,11 @@ class Pairs:
             self.of_kind.append(list(own))
 
     def knows(self, topologies: Iterable[Topology]) -> bool:
-        """Return whether every node class lies within a single domain of each topology."""
+        """Whether each class lies within one domain of each."""
         return all((t.of == t.of[self.first][self.classes.of]).all() for t in topologies)
 
     def by_domain(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, list[Pair]]:
-        """Group the pairs of these kinds by domain, or by node class if ``topology`` is None."""
+        """The pairs of these kinds by domain; without a topology by class."""
         of = (topology or self.classes).of[self.first].tolist()
         found = defaultdict(list)
         for kind in kinds:
@@ -134,15 +129,13 @@ class Pairs:
         return found
 
     def in_domains(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, list[Pair]]:
-        """Like :meth:`by_domain`, but omit the nodes that are in no domain."""
+        """The same without the nodes that are in no domain."""
         found = self.by_domain(kinds, topology)
         found.pop(-1 if topology is None else topology.size, None)
         return found
 
     def rows(self, limit: Limit) -> Iterator[tuple[int, Row]]:
-        """Yield the limit's row, in lowest terms, for each domain or class where it can be
-        exceeded.
-        """
+        """The limit in each domain or class in which it might be broken, in lowest terms."""
         if not self.knows(limit.topologies):
             return
         unit = 1 if limit.shared else gcd(*limit.roles.values()) or 1
@@ -157,7 +150,7 @@ class Pairs:
 
 
 class Encoding(Solver):
-    """A solver loaded with an instance. Each kind's demand is guarded by an assumption literal."""
+    """A solver that knows an instance. That a kind must be placed stands under a switch."""
 
     def __init__(self, pairs: Pairs, sort: str, left: Left) -> None:
         super().__init__(pairs.most, sort)
@@ -181,13 +174,13 @@ class Encoding(Solver):
                 self._spread(rule, self.declare(f"least_{number}"))
 
     def refuted(self, left: Left) -> Refuted | None:
-        """Return the kinds in the unsat core, or None if satisfiable. Raises ``OutOfTime``."""
+        """The kinds that cannot all be placed, None when there is a model. Raises ``OutOfTime``."""
         if self.holds(left, *self.switches):
             return None
         return Refuted({self.switches[each.decl().name()]: 1 for each in self.solver.unsat_core()})
 
     def _pods(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, str]:
-        """Return, for each domain, the SMT-LIB term for its number of pods of these kinds."""
+        """How many pods of these kinds there are in each domain."""
         found = self.pairs.in_domains(kinds, topology).items()
         return {at: total(map(name_of, pairs)) for at, pairs in found}
 
@@ -201,10 +194,7 @@ class Encoding(Solver):
             self.add(f"(<= {total((weighed(terms), *once))} {room})")
 
     def _apart(self, rule: Apart) -> None:
-        """Allow pods of only one of the three roles in each domain.
-
-        A separate limit handles pods that both own and match the rule.
-        """
+        """Of the three roles one alone is in a domain; a limit sees to those that have both."""
         roles = [
             self._pods(only(rule, role), rule.topologies[0])
             for role in (OWNS, COUNTS, OWNS | COUNTS)
@@ -214,9 +204,7 @@ class Encoding(Solver):
                 self.add(f"(or (<= {one[at]} 0) (<= {other[at]} 0))")
 
     def _near(self, rule: Near) -> None:
-        """Require a matching non-owner in each domain with owners, except for the very first
-        pod.
-        """
+        """Where there are owners, one that counts came without the rule; but for the very first."""
         may_begin = not any(each[:-1].any() for each in rule.running)
         for topology, running in zip(rule.topologies, rule.running, strict=True):
             others = self._pods(only(rule, COUNTS), topology)
@@ -231,11 +219,7 @@ class Encoding(Solver):
                 self.add(f"((_ at-most 1) {' '.join(begun)})")
 
     def _spread(self, rule: Spread, least: str) -> None:
-        """Encode a topology spread constraint.
-
-        Pods that match it without owning it can be placed first or last, so they are counted only
-        where they help.
-        """
+        """Pods that count and do not own it may come first or last: they count where they help."""
         (topology,), (running,) = rule.topologies, rule.running
         every = self._pods(having(rule, COUNTS), topology)
         both = self._pods(having(rule, OWNS | COUNTS), topology)

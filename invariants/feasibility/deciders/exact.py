@@ -1,7 +1,4 @@
-"""Exact decider: z3 with one integer per pod kind and node, plus a search for a valid order.
-
-It always reaches a verdict, given enough time.
-"""
+"""z3 with an integer for each kind and node, and a search for the order: it decides, given time."""
 
 from __future__ import annotations
 
@@ -16,42 +13,39 @@ from wavetank.invariants.feasibility.deciders.rules import Ordered
 from wavetank.invariants.feasibility.search import some_order
 
 PAIRS_MAX = 6_000
-"""Maximum number of (kind, node) pairs for z3. With more, it overruns its timeout."""
+"""So many pairs of a kind and a node are given to z3 at most; with more it overruns its limit."""
 
 
 def solve_exactly(instance: Instance, left: Left) -> Plan | Refuted | None:
-    """Solve with z3. If a model has no valid placement order, exclude it and solve again."""
+    """A model that no order leads to is forbidden, and z3 is asked again."""
     if pairs_of(instance) > PAIRS_MAX:
         return None
     pairs = Pairs(instance, np.arange(instance.nodes), left)
     encoding = Encoding(pairs, "Int", left)
     ordered = {kind for rule in instance.rules if isinstance(rule, Ordered) for kind in rule.roles}
-    is_exhaustive = True
+    is_sure = True
     while (refuted := encoding.refuted(left)) is None:
         numbers = encoding.numbers()
         try:
             plan = in_order(instance, numbers, share(left, 0.25))
         except OutOfTime:
-            plan, is_exhaustive = None, False
+            plan, is_sure = None, False
         if plan is not None:
             return plan
-        equalities = (
-            f"(= {name_of(p)} {numbers.get(p, 0)})" for p in pairs.most if p[0] in ordered
-        )
-        encoding.add(f"(not (and true {' '.join(equalities)}))")
-    return refuted if is_exhaustive else None
+        same = (f"(= {name_of(p)} {numbers.get(p, 0)})" for p in pairs.most if p[0] in ordered)
+        encoding.add(f"(not (and true {' '.join(same)}))")
+    return refuted if is_sure else None
 
 
 def pairs_of(instance: Instance) -> int:
-    """Return the number of allowed (kind, node) pairs."""
+    """How many pairs of a kind and a node there are to choose from."""
     return sum(int(np.count_nonzero(allowed)) for allowed in instance.allowed)
 
 
 def in_order(instance: Instance, numbers: Mapping[Pair, int], left: Left) -> Plan | None:
-    """Order the placements so that each satisfies affinity and topology spread when it is made.
+    """The pods, by kind and node, in an order in which affinity and spread let each in.
 
-    Returns None if there is no such order. Kinds that share no rule are ordered independently.
-    Raises ``OutOfTime`` at the deadline.
+    None where there is none. Kinds that no rule joins are ordered apart. Raises ``OutOfTime``.
     """
     joined = {kind: frozenset((kind,)) for kind in instance.kinds}
     for rule in instance.rules:

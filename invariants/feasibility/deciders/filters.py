@@ -1,7 +1,7 @@
-"""Translation of each scheduler filter into constraints on pod groups, each with a reason.
+"""Each filter of the scheduler as bars and rules over groups of pods, with its reason.
 
-Running pods are folded in as reduced capacity, excluded nodes or initial counts. Groups with the
-same term share one rule, so that their combined demand can be counted.
+Rules of this file: what runs already is folded in, as less room, as a bar, or as a count. Groups
+with the same term share one rule, so that what they need together can be counted.
 """
 
 from __future__ import annotations
@@ -47,10 +47,9 @@ Made = Iterator[Bar | Rule]
 
 
 class Filters:
-    """The node restrictions (``bars``) and ``rules`` of each group, and all ``reasons`` in report
-    order.
+    """The ``bars`` and ``rules`` of each group, and all ``reasons`` in the order of telling.
 
-    The constructor raises ``OutOfTime`` at the deadline.
+    Raises ``OutOfTime`` when it is made.
     """
 
     def __init__(self, problem: Problem, left: Left) -> None:
@@ -71,14 +70,14 @@ class Filters:
             *(self._access, self._resources, self._ports, self._claims, self._attach_limits),
             *(self._anti_affinity, self._repelled, self._affinity, self._spread),
         ):
-            for constraint in plugin():
+            for made in plugin():
                 go_on(left)
-                self.reasons.setdefault(constraint.reason, len(self.reasons))
-                if not isinstance(constraint, Bar):
-                    for member in constraint.roles:
-                        self.rules[member].append(constraint)
-                elif not constraint.allowed.all():
-                    self.bars[constraint.group].append(constraint)
+                self.reasons.setdefault(made.reason, len(self.reasons))
+                if not isinstance(made, Bar):
+                    for member in made.roles:
+                        self.rules[member].append(made)
+                elif not made.allowed.all():
+                    self.bars[made.group].append(made)
 
     def _names(self, groups: Iterable[int]) -> str:
         return some(list(dict.fromkeys(self.groups[g].name for g in groups)))
@@ -86,7 +85,7 @@ class Filters:
     def _selected(
         self, selector: LabelSelector | None, counts: Callable[[PodGroup], bool]
     ) -> tuple[list[int], Array]:
-        """Return the matching pending groups, and the number of matching running pods per node."""
+        """The groups to be placed that count, and by node the pods that run and count."""
         go_on(self.left)
         found = [each for key in anchors(selector) for each in self._with[key] if counts(each[1])]
         on = [n for g, group in found if g is None for n in self.running[group]]
@@ -100,36 +99,34 @@ class Filters:
         )
 
     def _access(self) -> Made:
-        """Translate NodeUnschedulable, TaintToleration, NodeAffinity and NodeName."""
+        """NodeUnschedulable, TaintToleration, NodeAffinity, NodeName."""
         nodes = self.nodes
         for g, group in self.groups.items():
             for taint, allowed in nodes.untolerated(group.spec):
-                taint_text = f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
-                reason = (
-                    f"{group.name} does not tolerate the taint {taint_text} of {nodes.but(allowed)}"
-                )
+                said = f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
+                reason = f"{group.name} does not tolerate the taint {said} of {nodes.but(allowed)}"
                 yield Bar(reason, g, allowed)
             allowed = nodes.wanted(group.spec)
             if allowed is not nodes.all:
-                subject = f"the node selector or affinity of {group.name}"
-                yield Bar(f"{subject} does not match {nodes.but(allowed)}", g, allowed)
+                whose = f"the node selector or affinity of {group.name}"
+                yield Bar(f"{whose} does not match {nodes.but(allowed)}", g, allowed)
             if name := group.spec.node_name:
                 yield Bar(f"{group.name} names the node {name}", g, nodes.reached((only_on(name),)))
 
     def _resources(self) -> Made:
-        """Translate NodeResourcesFit, using Python integers where 64 bits might overflow."""
-        requests: dict[str, dict[int, int]] = defaultdict(dict)
+        """NodeResourcesFit; with Python's own integers where 64 bits might not do."""
+        asked: dict[str, dict[int, int]] = defaultdict(dict)
         for g, group in self.groups.items():
             for resource, amount in group.requests.items():
-                requests[resource][g] = amount
-        for resource, roles in sorted(requests.items()):
+                asked[resource][g] = amount
+        for resource, roles in sorted(asked.items()):
             free = [max(room.free.get(resource, 0), 0) for room in self.problem.nodes]
             is_huge = max(sum(free), *roles.values()) >= 2**62
             room = np.array(free, object if is_huge else np.int64)
             yield Limit(capacity_reason(resource, free), roles, room, resource=resource)
 
     def _ports(self) -> Made:
-        """Translate NodePorts: one pod per port and address. A wildcard address uses them all."""
+        """NodePorts: each address of a port is had once; who has all addresses has each."""
         users: dict[HostPort, list[int]] = defaultdict(list)
         for g, group in self.groups.items():
             for port in self.problem.ports(group):
@@ -156,16 +153,16 @@ class Filters:
         return not claim.each and sum(self.groups[g].count for g in users) > 1
 
     def _claims(self) -> Made:
-        """Translate VolumeBinding, VolumeZone and VolumeRestrictions."""
+        """VolumeBinding, VolumeZone, VolumeRestrictions."""
         nodes, users = self.nodes, self._users()
         held = {claim for group in self.running for claim in group.claims if not claim.each}
         for claim, own in users.items():
-            subject = f"claim {claim.key.removeprefix('default/')} of {self._names(own)}"
+            whose = f"claim {claim.key.removeprefix('default/')} of {self._names(own)}"
             allowed = ~nodes.all if claim.refusal else nodes.reached(claim.reach)
             why = claim.refusal or f"cannot have its volume on {nodes.but(allowed)}"
-            yield from (Bar(f"{subject} {why}", g, allowed) for g in own)
+            yield from (Bar(f"{whose} {why}", g, allowed) for g in own)
             if claim.one_pod and (claim in held or self._is_shared(claim, own)):
-                reason = f"{subject} is for one pod (ReadWriteOncePod)"
+                reason = f"{whose} is for one pod (ReadWriteOncePod)"
                 reason += ", and one that runs has it" if claim in held else ""
                 cluster = Topology(np.zeros(len(nodes.all), np.int64), 1)
                 room = np.array([claim not in held, 0], np.int64)
@@ -177,11 +174,10 @@ class Filters:
             yield from self._free_volumes(choices, inside)
 
     def _free_volumes(self, volumes: Sequence[Volume], users: Mapping[Claim, list[int]]) -> Made:
-        """Limit the claims that only these volumes satisfy to the number of volumes in each domain.
+        """Claims that only these volumes suit are no more than they, wherever they can be had.
 
-        Nodes that can reach a common volume form one domain. This is exact if volumes are per node
-        or per zone and differ only in size. Otherwise it is too permissive, and the placement
-        checker rejects invalid results.
+        Nodes that a volume joins are one domain. That is exact where volumes are by node or by zone
+        and differ in size alone; elsewhere it lets too much pass, and the checker says so.
         """
         of = np.full(len(self.nodes.all), len(volumes))
         reached = [mask for v in volumes if (mask := self.nodes.reached(v.reach)).any()]
@@ -202,7 +198,7 @@ class Filters:
                 yield Near(reason, _roles(own, own), (topology,), (room * 0,))
 
     def _attach_limits(self) -> Made:
-        """Translate NodeVolumeLimits: a volume counts once per node, however many pods use it."""
+        """NodeVolumeLimits: a volume counts once on a node, however many pods use it there."""
         users = self._users()
         for driver in sorted({claim.driver for claim in users}):
             most = [room.attachable.get(driver, ANY_NUMBER) for room in self.problem.nodes]
@@ -237,7 +233,7 @@ class Filters:
                 shared.append((frozenset(own), np.isin(np.arange(len(room)), paid.get(claim, []))))
         return Limit(reason, roles, room, topology, shared=tuple(shared))
 
-    # -- inter-pod affinity and topology spread ---------------------------------------------------
+    # -- pods about pods --------------------------------------------------------------------------
 
     def _anti_affinity(self) -> Made:
         owners: dict[tuple[PodAffinityTerm, str], list[int]] = defaultdict(list)
@@ -266,7 +262,7 @@ class Filters:
                 yield Apart(reason, roles, (topology,))
 
     def _repelled(self) -> Made:
-        """Translate the anti-affinity of running pods."""
+        """The anti-affinity of pods that run."""
         owners: dict[tuple[PodAffinityTerm, str], list[PodGroup]] = defaultdict(list)
         for group in self.running:
             for term in anti_affinity_of(group.spec):
@@ -298,7 +294,7 @@ class Filters:
             allowed = self.nodes.labelled(keys)
             has_begun = any(each[:-1].any() for each in running)
             if not selected or (has_begun and set(selected) <= set(own)):
-                for topology in topologies:  # no pod can be the first in a new domain
+                for topology in topologies:  # nobody can open another domain
                     allowed = allowed & ~_away_from(on, topology)
             else:
                 yield Near(reason, _roles(own, selected), topologies, running)
@@ -343,7 +339,5 @@ def _roles(owners: Iterable[int], selected: Iterable[int]) -> dict[int, int]:
 
 
 def _away_from(pods: Array, topology: Topology) -> Array:
-    """Return the mask of nodes that share no domain with any of ``pods``, given as counts per
-    node.
-    """
+    """The nodes that share no domain with any of these pods, which are given by node."""
     return np.asarray((topology.sums(pods)[topology.of] == 0) | (topology.of == topology.size))

@@ -1,8 +1,7 @@
-"""Greedy deciders: place pods kind by kind without backtracking. They never refute.
+"""Placements made kind by kind, with no step taken back: a witness, or nothing.
 
-*Levelling* gives each node a proportional share of each kind, so that all resources run out
-together, which suits many small pods. *Packing* fills the fullest nodes first, which suits large
-pods.
+*Levelling* gives each node its share of each kind, so that all resources run out together; it suits
+many small pods. *Packing* fills the fullest nodes first; it suits large ones.
 """
 
 from __future__ import annotations
@@ -29,52 +28,49 @@ TRIES = 60
 
 
 def place_greedily(instance: Instance, left: Left) -> Plan | None:
-    """Try a few orders and strategies, and return the first plan that places all pods.
-
-    The best partial plan is stored in the instance as a starting point for later deciders.
-    """
+    """The first of a few ways that places all. The best of the others is kept to go on from."""
     sizes, least = sizes_of(instance), np.inf
     for order in _orders(instance, sizes):
         for levels in (True, False):
             filling = _Filling(instance, np.full(len(order), levels), left)
             filling.fill(order)
-            unplaced = [kind for kind in order if filling.waiting[kind] and instance.needed[kind]]
-            if not unplaced:
+            out = [kind for kind in order if filling.waiting[kind] and instance.needed[kind]]
+            if not out:
                 return filling.plan
             instance.keep(filling.plan)
-            size = sum(sizes[kind] * filling.waiting[kind] for kind in unplaced)
-            if size < least and all(is_plain(r) for k in unplaced for r in instance.rules_of[k]):
+            size = sum(sizes[kind] * filling.waiting[kind] for kind in out)
+            if size < least and all(is_plain(r) for k in out for r in instance.rules_of[k]):
                 instance.start, least = filling.plan, size
     return None
 
 
 def place_losers_first(instance: Instance, left: Left) -> Plan | None:
-    """Retry repeatedly, moving unplaced kinds forward and choosing each kind's strategy at random.
+    """Again and again, with the kinds that were left out moved ahead, each filled in a way by lot.
 
     Source: Joslin and Clements, "Squeaky wheel optimization" (1999).
     """
-    rng, kinds = np.random.default_rng(0), len(instance.kinds)
+    dice, kinds = np.random.default_rng(0), len(instance.kinds)
     ranks = np.argsort(next(_orders(instance, sizes_of(instance)))) / kinds
     for _ in range(TRIES):
-        filling = _Filling(instance, rng.random(kinds) < rng.random(), left, rng)
+        filling = _Filling(instance, dice.random(kinds) < dice.random(), left, dice)
         filling.fill(np.argsort(ranks, kind="stable").tolist())
-        unplaced = np.minimum(filling.waiting, instance.needed) > 0
-        if not unplaced.any():
+        out = np.minimum(filling.waiting, instance.needed) > 0
+        if not out.any():
             return filling.plan
         instance.keep(filling.plan)
-        if all(is_plain(rule) for k in np.flatnonzero(unplaced) for rule in instance.rules_of[k]):
+        if all(is_plain(rule) for k in np.flatnonzero(out) for rule in instance.rules_of[k]):
             instance.start = max(instance.start or [], filling.plan, key=pods_of)
-        ranks = 0.8 * ranks - rng.random(kinds) * (unplaced + 0.2)
+        ranks = 0.8 * ranks - dice.random(kinds) * (out + 0.2)
     return None
 
 
 def is_plain(rule: Rule) -> bool:
-    """Return whether the rule is a simple capacity limit on each node."""
+    """Whether it is a sum on each node, and no more."""
     return isinstance(rule, Limit) and rule.topology is None and not rule.shared
 
 
 def sizes_of(instance: Instance) -> list[float]:
-    """Return each kind's largest share of any cluster resource per pod, weighted by scarcity."""
+    """By kind, the largest share of the cluster that a pod takes; what is scarce counts more."""
     sizes = [0.0 for _ in instance.kinds]
     for limit in instance.limits:
         if limit.resource:
@@ -86,11 +82,11 @@ def sizes_of(instance: Instance) -> list[float]:
 
 
 def _orders(instance: Instance, sizes: Sequence[float]) -> Iterator[list[int]]:
-    """Yield orders of the kinds: most constrained or largest first, and affinity targets early."""
+    """Those with little choice first, or the largest; who follows others tries again after them."""
     rules = instance.rules_of
-    largest_first = sorted(instance.kinds, key=lambda k: (not instance.needed[k], -sizes[k]))
-    constrained_first = sorted(
-        largest_first,
+    large = sorted(instance.kinds, key=lambda k: (not instance.needed[k], -sizes[k]))
+    choosy = sorted(
+        large,
         key=lambda k: (
             not instance.needed[k],
             not any(isinstance(rule, Near) for rule in rules[k]),
@@ -98,21 +94,14 @@ def _orders(instance: Instance, sizes: Sequence[float]) -> Iterator[list[int]]:
             round(float(np.log2(instance.allowed[k].sum() + 1))),
         ),
     )
-    rules_first = sorted(
-        constrained_first, key=lambda k: (not instance.needed[k], all(map(is_plain, rules[k])))
-    )
-    together = _with_their_leaders(instance, largest_first)
-    affinity_first = dict.fromkeys((*together, *rules_first)) if together else constrained_first
-    yield from map(
-        list,
-        dict.fromkeys(map(tuple, (affinity_first, constrained_first, rules_first, largest_first))),
-    )
+    ruled = sorted(choosy, key=lambda k: (not instance.needed[k], all(map(is_plain, rules[k]))))
+    together = _with_their_leaders(instance, large)
+    led = dict.fromkeys((*together, *ruled)) if together else choosy
+    yield from map(list, dict.fromkeys(map(tuple, (led, choosy, ruled, large))))
 
 
 def _with_their_leaders(instance: Instance, kinds: Sequence[int]) -> list[int]:
-    """Order each kind with required affinity right after its targets, while their nodes have
-    room.
-    """
+    """Each kind that must be near others right after them, while there is room beside them."""
     near = {
         k: [r for r in instance.rules_of[k] if isinstance(r, Near) and r.roles[k] == OWNS]
         for k in kinds
@@ -130,7 +119,7 @@ def _with_their_leaders(instance: Instance, kinds: Sequence[int]) -> list[int]:
 
 
 class _Filling:
-    """One greedy pass, with the ``plan`` so far and the number of ``waiting`` pods of each kind."""
+    """Nodes that fill up, with the ``plan`` so far and the pods of each kind still ``waiting``."""
 
     def __init__(
         self, instance: Instance, levels: Array, left: Left, dice: np.random.Generator | None = None
@@ -153,32 +142,32 @@ class _Filling:
     def _place(self, kind: int) -> None:
         rules, states = self.instance.rules_of[kind], self.states
         fits = self.instance.fits(kind, states)
-        headroom = np.full(len(fits), 1e18)
+        roomy = np.full(len(fits), 1e18)
         stepwise: list[Rule] = []
-        levels, has_anti_affinity = self.levels[kind], False
+        levels, keeps_off = self.levels[kind], False
         for rule in rules:
             role = rule.roles[kind]
             if isinstance(rule, Apart):
                 fits = fits * rule.admits(states[rule], kind, slice(None))
-                has_anti_affinity = True  # each domain it uses is closed to the other kinds
+                keeps_off = True  # each domain that it enters is lost for the others
             elif isinstance(rule, Ordered):
                 stepwise += [rule] if role & OWNS else []
             elif rule.resource:
-                headroom = np.minimum(headroom, (states[rule][0] / role).astype(float, copy=False))
+                roomy = np.minimum(roomy, (states[rule][0] / role).astype(float, copy=False))
             elif rule.topology is not None or any(kind in who for who, _ in rule.shared):
                 stepwise.append(rule)
         nodes = np.flatnonzero(fits)
-        if stepwise or has_anti_affinity or not levels:
-            score = headroom * (1 if self.dice is None else 1 + self.dice.random(len(fits)))
-            nodes = nodes[np.argsort(-score[nodes] if levels else score[nodes], kind="stable")]
+        if stepwise or keeps_off or not levels:
+            liked = roomy * (1 if self.dice is None else 1 + self.dice.random(len(fits)))
+            nodes = nodes[np.argsort(-liked[nodes] if levels else liked[nodes], kind="stable")]
             for rule in rules:
                 if isinstance(rule, Apart):
                     nodes = _by_domain(nodes, rule, np.add(*states[rule]))
         if stepwise:
             nodes = np.array(self._one_by_one(kind, nodes, fits, stepwise), np.int64)
             counts = np.ones_like(nodes)
-        elif levels and not has_anti_affinity:
-            counts = _levelled(self.waiting[kind], fits[nodes], headroom[nodes])
+        elif levels and not keeps_off:
+            counts = _levelled(self.waiting[kind], fits[nodes], roomy[nodes])
         else:
             counts = packed(self.waiting[kind], fits[nodes])
         nodes, counts = nodes[counts > 0], counts[counts > 0]
@@ -190,9 +179,7 @@ class _Filling:
                     rule.put(states[rule], kind, nodes, counts)
 
     def _one_by_one(self, kind: int, nodes: Array, fits: Array, rules: list[Rule]) -> list[int]:
-        """Place one pod in each cell in turn. A cell is a set of nodes in the same zone-level
-        domains.
-        """
+        """A pod to each cell in turn: nodes to which the rules about zones all say the same."""
         coarse = [r for r in rules if r.topologies and not any(t.is_fine for t in r.topologies)]
         fine = [rule for rule in rules if rule not in coarse]
         keys = np.zeros_like(nodes)
@@ -231,7 +218,7 @@ class _Filling:
 
 
 def _by_domain(nodes: Array, rule: Apart, pods: Array) -> Array:
-    """Sort the nodes by domain, starting with those that the rule's pods already occupy."""
+    """One domain after the other; first those that cost nothing, since friends are there."""
     of = rule.topologies[0].of[nodes]
     _, first, inverse = np.unique(of, return_index=True, return_inverse=True)
     costs = (pods[of] == 0) & (of < rule.topologies[0].size)
@@ -239,12 +226,12 @@ def _by_domain(nodes: Array, rule: Apart, pods: Array) -> Array:
 
 
 def packed(pods: int, fits: Array) -> Array:
-    """Return the number of pods on each node when the nodes are filled in order."""
+    """How many of the pods each node gets when they are filled one after the other."""
     return np.asarray(np.clip(pods - (np.cumsum(fits) - fits), 0, fits))
 
 
 def _levelled(pods: int, fits: Array, roomy: Array) -> Array:
-    """Return proportional pod counts per node. The remainder goes to the nodes with most room."""
+    """The same when each gets its share, and those with most room the rest."""
     places = int(fits.sum())
     if places <= pods:
         return fits

@@ -1,7 +1,7 @@
-"""Input and output of the deciders: pod kinds with counts, under a subset of the constraints.
+"""What a decider is asked: kinds of pod with counts, under some of the reasons; and its answers.
 
-Groups that the selected constraints do not distinguish form one *kind*. Dropping a reason never
-makes a problem harder: a group that need not be placed may still be placed, if that helps another.
+Rules of this file: groups that the reasons at hand do not tell apart are one *kind*. Fewer reasons
+never make a problem harder: a group that need not be placed still may, where it helps another.
 """
 
 from __future__ import annotations
@@ -26,17 +26,15 @@ from wavetank.invariants.feasibility.deciders.rules import (
 )
 
 Plan = list[tuple[int, Array, Array]]
-"""Placements in order, as (kind, nodes, number of pods on each node)."""
+"""Pods in the order in which they come: a kind, nodes, and how many go to each."""
 
 
 @frozen
 class Refuted:
-    """A proof of infeasibility: the total weight of the pods exceeds what can be placed.
+    """No placement: pods of these kinds, at these ``weights``, weigh more than ``bound``.
 
-    - ``weights``: the weight of one pod, by kind.
-    - ``bound``: the maximum weight that can be placed, or None if only the kinds are known.
-    - ``reason``: the single constraint that suffices, if there is one.
-    - ``summary``: the counting argument in one sentence.
+    ``bound``: the most that can be placed of that weight; None where only the kinds are known.
+    ``reason``: the one that suffices, if one does. ``summary``: the count in a sentence.
     """
 
     weights: Mapping[int, int]
@@ -46,16 +44,11 @@ class Refuted:
 
 
 class Instance:
-    """The problem of placing the ``wanted`` groups under the constraints named in ``reasons``.
+    """The ``wanted`` groups under some ``reasons``. Raises ``OutOfTime`` when it is made.
 
-    - ``groups``, ``counts``: the groups and the number of pods of each kind.
-    - ``needed``: the number of pods of each kind that must be placed (all or none).
-    - ``allowed``, ``rules_of``: the mask of permitted nodes and the rules of each kind.
-    - ``reasons``: the reasons that apply to this instance.
-    - ``best``: the plan that has placed the most pods so far.
-    - ``start``: the plan that repacking starts from.
-
-    The constructor raises ``OutOfTime`` at the deadline.
+    By kind: its ``groups``, ``counts`` of pods, how many are ``needed`` (all or none), the nodes
+    that are ``allowed``, the ``rules_of`` it. ``reasons``: those that bear on it. ``best``: the
+    plan that has placed most so far; ``start``: the one to go on from.
     """
 
     def __init__(
@@ -67,7 +60,7 @@ class Instance:
         self.reasons: set[str] = set()
         self.best: Plan = []
         self.start: Plan | None = None
-        required = set(wanted)
+        must = set(wanted)
         present, rules = with_helpers(filters, wanted, reasons)
         kinds: dict[Hashable, int] = {}
         masks: dict[bytes, Array] = {}
@@ -83,13 +76,8 @@ class Instance:
             allowed = masks.setdefault(allowed.tobytes(), allowed)
             own = [rule for rule in filters.rules[g] if rule in rules]
             shares = any(g in who for r in own if isinstance(r, Limit) for who, _ in r.shared)
-            signature = (
-                g in required,
-                id(allowed),
-                g if shares else None,
-                *((r, r.roles[g]) for r in own),
-            )
-            kind = kind_of[g] = kinds.setdefault(signature, len(kinds))
+            same = (g in must, id(allowed), g if shares else None, *((r, r.roles[g]) for r in own))
+            kind = kind_of[g] = kinds.setdefault(same, len(kinds))
             if kind == len(self.groups):
                 self.groups.append([])
                 self.allowed.append(allowed)
@@ -98,7 +86,7 @@ class Instance:
             self.groups[kind].append(g)
         self.kinds = range(len(kinds))
         self.counts = [sum(self.problem.groups[g].count for g in own) for own in self.groups]
-        self.needed = [self.counts[k] * (self.groups[k][0] in required) for k in self.kinds]
+        self.needed = [self.counts[k] * (self.groups[k][0] in must) for k in self.kinds]
         self.rules = [_over_kinds(rule, own, kind_of) for rule, own in roles.items()]
         self.limits = [rule for rule in self.rules if isinstance(rule, Limit)]
         self.rules_of: list[list[Rule]] = [[] for _ in self.kinds]
@@ -108,9 +96,7 @@ class Instance:
                 self.rules_of[kind].append(rule)
 
     def fits(self, kind: int, states: Mapping[Rule, list[Array]] | None = None) -> Array:
-        """Return how many pods of the kind fit on each node, initially or in the given
-        ``states``.
-        """
+        """By node, how many pods of the kind its limits have room for, at first or in a state."""
         found = self.allowed[kind] * min(self.counts[kind], ANY_NUMBER)
         for rule in self.rules_of[kind]:
             if isinstance(rule, Limit) and rule.roles[kind]:
@@ -119,19 +105,17 @@ class Instance:
         return found.astype(np.int64, copy=False)
 
     def keep(self, plan: Plan) -> None:
-        """Store a partial plan if it places more pods than the best so far."""
+        """Remembers a plan that leaves pods out, if none has placed more."""
         self.best = max(self.best, plan, key=pods_of)
 
 
 def pods_of(plan: Plan) -> int:
-    """Return the number of pods that the plan places."""
+    """How many pods it places."""
     return sum(int(counts.sum()) for _, _, counts in plan)
 
 
 def classes_of(features: Iterable[Array], size: int) -> Array:
-    """Return a class index for each of ``size`` items. Items that agree in all features share
-    one.
-    """
+    """For each of ``size`` things the number of its class: those that agree in every feature."""
     found = np.zeros(size, np.int64)
     for feature in features:
         numbers = np.unique(feature, return_inverse=True)[1]
@@ -142,7 +126,7 @@ def classes_of(features: Iterable[Array], size: int) -> Array:
 def with_helpers(
     filters: Filters, wanted: Iterable[int], reasons: Container[str]
 ) -> tuple[list[int], set[Rule]]:
-    """Return the wanted groups plus those that can enable them by going first, and their rules."""
+    """The wanted groups, those that might let them in by coming first, and the rules of all."""
     present = list(wanted)
     known, rules = set(present), set[Rule]()
     for g in present:

@@ -1,9 +1,9 @@
-"""Column generation: chooses how many nodes of each class to fill with each pattern.
+"""Filling patterns: how many nodes of each kind are filled in which way (column generation).
 
-Source: Gilmore and Gomory, "A linear programming approach to the cutting-stock problem" (1961). A
-linear program chooses among the known patterns, and its dual prices indicate which new patterns
-would help. It minimises the nodes used, to leave spare capacity for the last pods. The integer part
-of its solution is fixed, and the remainder is solved again.
+Source: Gilmore and Gomory, "A linear programming approach to the cutting-stock problem" (1961).
+A linear program chooses among the patterns that are known, and its prices say which others would
+help. It uses as few nodes as it can, so that the spare room is left for the end: nodes are filled
+for good as far as it has whole numbers, and the rest is solved again.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from wavetank.invariants.feasibility.deciders.linear import Program
 from wavetank.invariants.feasibility.deciders.rules import Array
 
 PENALTY = 100.0
-"""Cost of an unplaced pod, as a multiple of its size."""
+"""A pod that is left out costs so many times the room that it takes."""
 
 CELLS = 150_000
-"""Limit on the number of patterns tried per round, times the number of kinds."""
+"""Patterns that are tried in a round, times kinds."""
 
 ROUNDS_MAX = 200
 SMALL = 1e-6
@@ -32,13 +32,9 @@ SMALL = 1e-6
 
 @frozen(eq=False)
 class Packing:
-    """A vector bin packing problem.
+    """``pods`` by kind, their ``weights`` by resource; by node ``room``, and ``most`` by kind.
 
-    - ``pods``: the number of pods of each kind.
-    - ``weights``: the requests of one pod, by kind and resource.
-    - ``room``: the free capacity, by node and resource.
-    - ``most``: the maximum number of pods, by node and kind.
-    - ``scarcity``: the weight of one unit of each resource when sizes are compared.
+    ``scarcity``: what a unit of each resource counts when sizes are compared.
     """
 
     pods: Array
@@ -49,31 +45,31 @@ class Packing:
 
     @property
     def sizes(self) -> Array:
-        """The size of one pod of each kind, as a fraction of an average node."""
+        """Of a pod of each kind, in average nodes."""
         return np.asarray(self.weights @ self.scarcity + 1e-4)
 
     def part(self, nodes: Array, pods: Array) -> Packing:
-        """Return the subproblem of these pods on these nodes, omitting kinds without pods."""
+        """These pods on these nodes; kinds without pods are left out."""
         kinds = pods > 0
         most = np.minimum(self.most[nodes][:, kinds], pods[kinds])
         return Packing(pods[kinds], self.weights[kinds], self.room[nodes], most, self.scarcity)
 
     def classes(self) -> Array:
-        """Return the class index of each node."""
+        """For each node the number of its kind."""
         numbers: dict[bytes, int] = {}
         keys = (a.tobytes() + b.tobytes() for a, b in zip(self.room, self.most, strict=True))
         return np.array([numbers.setdefault(key, len(numbers)) for key in keys])
 
     def out(self, placed: Array) -> Array:
-        """Return the number of unplaced pods by kind. ``placed`` is indexed by node and kind."""
+        """By kind, the pods that are not among those ``placed`` by node and kind."""
         return np.asarray(self.pods - placed.sum(axis=0))
 
     def lack(self, placed: Array) -> float:
-        """Return the total size of the unplaced pods."""
+        """The size of what is left out."""
         return float(self.out(placed) @ self.sizes)
 
     def topped_up(self, placed: Array) -> Array:
-        """Return ``placed`` with the unplaced pods added wherever they fit, largest first."""
+        """With what is left out put wherever it still fits, the largest first."""
         found, out, free = placed.copy(), self.out(placed), self.room - placed @ self.weights
         for kind in np.argsort(-self.sizes, kind="stable"):
             if out[kind]:
@@ -87,11 +83,9 @@ class Packing:
 def fill(
     packing: Packing, start: Array, dice: np.random.Generator, left: Left, refutes: bool = False
 ) -> Array | Refuted:
-    """Return the best placement found by the deadline, by node and kind, never worse than
-    ``start``.
+    """Pods by node and kind, as many as were placed in the time, and no less than at the ``start``.
 
-    With ``refutes``, also search for prices at which the pods are worth more than all nodes can
-    hold, which proves infeasibility.
+    ``refutes``: it also looks for prices at which the pods are worth more than all nodes can hold.
     """
     best, placed = start, np.zeros_like(start)
     nodes = np.arange(len(start))
@@ -124,7 +118,7 @@ def fill(
 
 
 class _Master:
-    """The master problem: a row per pod kind and per node class, and a column per pattern."""
+    """The linear program: a row for each kind of pod and of node, a column for each pattern."""
 
     def __init__(
         self, packing: Packing, classes: Array, dice: np.random.Generator, left: Left
@@ -147,10 +141,10 @@ class _Master:
         self.prices, self.rents = packing.sizes, self.costs
 
     def add(self, patterns: Array, names: Array) -> int:
-        """Add patterns for the node classes ``names``, and return how many were new."""
-        is_known = np.isin(names, self.names)
-        homes = np.searchsorted(self.names, names[is_known])
-        patterns = np.minimum(patterns[is_known], self.most[homes])
+        """Patterns for the kinds of node of these names; how many of them are new."""
+        there = np.isin(names, self.names)
+        homes = np.searchsorted(self.names, names[there])
+        patterns = np.minimum(patterns[there], self.most[homes])
         new: list[int] = []
         for row, key in enumerate(
             zip(homes.tolist(), map(np.ndarray.tobytes, patterns), strict=True)
@@ -171,7 +165,7 @@ class _Master:
         return len(new)
 
     def improve(self, is_first: bool, refutes: bool) -> Refuted | None:
-        """Add patterns until all pods are covered with spare capacity, or progress stops."""
+        """Adds patterns until all pods are covered with room to spare, or it gets no better."""
         costs: list[float] = []
         for _ in range(ROUNDS_MAX):
             lack = self._solve()
@@ -193,7 +187,7 @@ class _Master:
         return None
 
     def _solve(self) -> float:
-        """Solve the program and return the total size of the pods left unplaced."""
+        """The size of what the known patterns leave out."""
         values, prices = self.program.solve(self.left)
         self.used = values[self.kinds :]
         self.prices = np.where(prices[: self.kinds] > 1e-9, prices[: self.kinds], 0)
@@ -204,10 +198,7 @@ class _Master:
         return np.asarray(patterns @ self.prices - self.rents[homes])
 
     def _add_good(self) -> None:
-        """Add heuristic variations of the patterns in use.
-
-        Those have zero reduced cost, so any improvement on them helps.
-        """
+        """A pattern in use just pays its rent: whatever betters it, helps."""
         used, every = np.flatnonzero(self.used > SMALL), np.arange(len(self.names))
         tries = max(min(CELLS // self.kinds, 12 * len(used) + 200), len(used))
         used = np.resize(used, tries if len(used) else 0)
@@ -223,7 +214,7 @@ class _Master:
         self.add(found[order], self.names[homes[order]])
 
     def _add_best(self) -> Refuted | int:
-        """Add each node class's optimal pattern, or prove in integers that no pattern suffices."""
+        """The best pattern of each kind of node: they help, or show in integers that none can."""
         prices = (self.prices / self.prices.max() * 2**24).astype(np.int64)
         best = self.most * 0
         order = np.argsort(self.patterns @ prices, kind="stable")
@@ -240,10 +231,9 @@ class _Master:
         return self.add(best[helps], self.names[helps])
 
     def rounded(self) -> tuple[Array, Array]:
-        """Round the solution. Return the mask of fixed nodes, and the pods by node and kind.
+        """The nodes that are filled for good; and pods by node and kind, for the others too.
 
-        The integer parts are fixed, followed by the largest fractions, up to a fifth of the nodes
-        in use.
+        For good are the whole numbers, and the largest fractions up to a fifth of the nodes in use.
         """
         whole = np.floor(self.used + SMALL).astype(np.int64)
         rest = self.used - whole
@@ -266,6 +256,6 @@ class _Master:
         return done, placed
 
     def promising(self) -> Array:
-        """Return the pattern indexes: those in use first, then the rest by reduced cost."""
+        """All patterns, those in use first, then those that nearly pay."""
         gains = self._gains(self.patterns, self.homes) + (self.used > SMALL)
         return np.argsort(-gains, kind="stable")

@@ -1,7 +1,7 @@
-"""Linear relaxation: if fractional pods cannot be placed on node classes, whole pods cannot.
+"""Pods as a liquid, poured into kinds of node: where even that fails, there is no placement.
 
-z3 decides the relaxation in real arithmetic, including zone-level rules. If there are too many
-pairs for z3, HiGHS proposes a dual price for each limit, and the bound is recomputed in integers.
+z3 decides it in real arithmetic, with the rules about zones. Where there are too many pairs for it,
+HiGHS proposes a price for each limit, and the bill is made up again in integers.
 """
 
 from __future__ import annotations
@@ -17,17 +17,17 @@ from wavetank.invariants.feasibility.deciders.linear import Program
 from wavetank.invariants.feasibility.deciders.rules import Array, Limit
 
 FOR_Z3 = 600
-"""Number of (pod kind, node class) pairs up to which only z3 is used."""
+"""Pairs of a kind of pod and a kind of node up to which z3 alone is asked."""
 
 PAIRS_MAX = 20_000
-"""Node classes are refined only while the number of pairs stays within this limit."""
+"""Kinds of node are told apart as long as there are no more pairs than this."""
 
 WHOLE = 2**100
-"""Fixed-point representation of the price 1."""
+"""The price 1, as an integer."""
 
 
 def relax(instance: Instance, left: Left) -> Refuted | None:
-    """Return a refutation if the pods cannot be placed even fractionally, otherwise None."""
+    """Kinds that cannot be placed even in fractions."""
     pairs = Pairs(instance, _kinds_of_node(instance, left), left)
     if len(pairs.most) > FOR_Z3:
         refuted = by_prices(pairs, left)
@@ -38,7 +38,7 @@ def relax(instance: Instance, left: Left) -> Refuted | None:
 
 
 def _kinds_of_node(instance: Instance, left: Left) -> Array:
-    """Classify nodes by allowed kinds, zone, resource types and amounts, within the pair limit."""
+    """By who may go there, by zone, by what they have at all, by how much: while it is cheap."""
     zones = (t.of for rule in instance.rules for t in rule.topologies if not t.is_fine)
     rooms = [limit.room for limit in instance.limits if limit.resource]
     features = (*instance.allowed, *zones, *(room > 0 for room in rooms), *rooms)
@@ -52,7 +52,7 @@ def _kinds_of_node(instance: Instance, left: Left) -> Array:
 
 
 def _most_pods(pairs: Pairs, rows: Sequence[Row]) -> Program:
-    """Build the program: a column per pair, a row per kind, then ``rows``, each scaled to 1."""
+    """A column for each pair; a row for each kind, then the ``rows``, each scaled to 1."""
     kinds, column = len(pairs.of_kind), {pair: number for number, pair in enumerate(pairs.most)}
     entries = [(number, pair[0], 1.0) for pair, number in column.items()]
     for at, (terms, room) in enumerate(rows, kinds):
@@ -66,11 +66,7 @@ def _most_pods(pairs: Pairs, rows: Sequence[Row]) -> Program:
 
 
 def by_prices(pairs: Pairs, left: Left) -> Refuted | None:
-    """Refute by weak duality, with prices from HiGHS and exact integer arithmetic.
-
-    At any prices, the value of the placed pods is at most the value of the capacity plus the part
-    of their value that the prices do not cover.
-    """
+    """At any prices, what is placed is worth no more than the room plus what it underpays."""
     instance = pairs.instance
     rows = [row for limit in instance.limits for _, row in pairs.rows(limit)]
     _, prices = _most_pods(pairs, rows).solve(left)
@@ -81,11 +77,11 @@ def by_prices(pairs: Pairs, left: Left) -> Refuted | None:
     }
     unpaid = {pair: worth.get(pair[0], 0) for pair in pairs.most}
     bound = 0
-    for (terms, room), dual in zip(rows, prices[len(instance.kinds) :], strict=True):
-        price = int(max(-dual, 0.0) * WHOLE) // max(room, 1)
+    for (terms, room), of_all in zip(rows, prices[len(instance.kinds) :], strict=True):
+        price = int(max(-of_all, 0.0) * WHOLE) // max(room, 1)
         bound += price * room
         for weight, pair in terms:
             unpaid[pair] -= price * weight
     bound += sum(max(rest, 0) * pairs.most[pair] for pair, rest in unpaid.items())
-    demand = sum(each * instance.needed[kind] for kind, each in worth.items())
-    return Refuted(worth, bound) if demand > bound else None
+    asked = sum(each * instance.needed[kind] for kind, each in worth.items())
+    return Refuted(worth, bound) if asked > bound else None

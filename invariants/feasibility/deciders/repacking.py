@@ -1,8 +1,8 @@
-"""Repacking deciders: move placed pods to make room for those that a greedy plan left out.
+"""Room for the pods that greed has left out, by moving the others: all at once, or part by part.
 
-A pod moves only within its *cell*, the nodes that its zone-level rules do not distinguish, so those
-rules still hold for the plan and its order. A pod with a node-level rule other than a capacity
-limit is not moved. The remaining problem is vector bin packing.
+Rules of this file: a pod moves only within its *cell*, the nodes that its rules about zones cannot
+tell apart; so what they said of the plan, and of its order, still holds. A pod with a rule about
+single nodes that is more than a sum stays where it is. What remains is vector bin packing.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ from wavetank.invariants.feasibility.deciders.patterns import Packing, fill
 from wavetank.invariants.feasibility.deciders.rules import Array, Topology
 
 CELLS_MAX = 20_000_000
-"""Maximum size of the table of kinds by nodes."""
+"""Kinds times nodes that are held as a table at most."""
 
 ROWS_MAX = 1_500
-"""Maximum number of pod kinds plus node classes for a single linear program over all nodes."""
+"""Kinds of pod and of node together up to which one linear program is made of all."""
 
 PARTS = (300, 24, 300, 4, 80, 10)
-"""Number of nodes repacked together in each iteration, cyclically. The smallest size uses z3."""
+"""Nodes that are packed anew together, in turn; the fewest by z3."""
 
 
 def by_patterns(instance: Instance, left: Left) -> Plan | Refuted | None:
-    """Repack all nodes at once by column generation."""
+    """All nodes at once."""
     moving = _Moving.of(instance, left)
     if moving is None or moving.packing.classes().max() + len(moving.cells) > ROWS_MAX:
         return None
@@ -43,7 +43,7 @@ def by_patterns(instance: Instance, left: Left) -> Plan | Refuted | None:
 
 
 def by_sums_alone(instance: Instance, left: Left) -> Refuted | None:
-    """Try to refute the instance by column generation, using only the per-node limits."""
+    """Whether patterns refute it even without the rules that they do not know."""
     plain = copy(instance)
     plain.rules = list(filter(is_plain, instance.rules))
     plain.rules_of = [list(filter(is_plain, own)) for own in instance.rules_of]
@@ -52,24 +52,22 @@ def by_sums_alone(instance: Instance, left: Left) -> Refuted | None:
 
 
 def by_parts(instance: Instance, left: Left) -> Plan | None:
-    """Repack random subsets of nodes until the deadline, favouring nodes with spare capacity."""
+    """Some nodes at a time, those with room to spare more often, while there is time."""
     moving = _Moving.of(instance, left)
     if moving is None:
         return None
-    packing, placed, rng = moving.packing, moving.placed, np.random.default_rng(1)
-    unplaced, free = packing.out(placed), packing.room - placed @ packing.weights
+    packing, placed, dice = moving.packing, moving.placed, np.random.default_rng(1)
+    out, free = packing.out(placed), packing.room - placed @ packing.weights
     left = share(left, 0.97)
     for turn in count():
-        if not unplaced.any() or left() <= 0:
+        if not out.any() or left() <= 0:
             break
         size = PARTS[turn % len(PARTS)]
         spare = free @ packing.scarcity + 1e-9
-        helps = packing.most[:, rng.choice(np.flatnonzero(unplaced))] > 0
+        helps = packing.most[:, dice.choice(np.flatnonzero(out))] > 0
         odds = (spare / spare.mean() + 0.5) * (0.2 + helps / max(helps.mean(), 1e-9))
-        nodes = rng.choice(len(odds), min(size, len(odds)), replace=False, p=odds / odds.sum())
-        more = rng.binomial(
-            unplaced, min(2 * spare[nodes].sum() / spare.sum() + 2 / unplaced.sum(), 1)
-        )
+        nodes = dice.choice(len(odds), min(size, len(odds)), replace=False, p=odds / odds.sum())
+        more = dice.binomial(out, min(2 * spare[nodes].sum() / spare.sum() + 2 / out.sum(), 1))
         pods = placed[nodes].sum(axis=0) + more
         if not more.any():
             continue
@@ -77,22 +75,22 @@ def by_parts(instance: Instance, left: Left) -> Plan | None:
         if size == min(PARTS):
             found: Array | Refuted = _exactly(part, placed[at], share(left, 1, 0.05))
         else:
-            found = fill(part, placed[at], rng, left)
+            found = fill(part, placed[at], dice, left)
         assert not isinstance(found, Refuted)
-        unplaced[pods > 0] += (placed[at] - found).sum(axis=0)
+        out[pods > 0] += (placed[at] - found).sum(axis=0)
         placed[at], free[nodes] = found, part.room - found @ part.weights
     return moving.plan(placed)
 
 
 def _exactly(part: Packing, placed: Array, left: Left) -> Array:
-    """Return a placement with at least one more pod if z3 finds one, otherwise ``placed``."""
+    """With one pod more, if z3 finds a way."""
     pairs = {(k, n): int(part.most[n, k]) for n, k in np.argwhere(part.most).tolist()}
     solver = Solver(pairs, "Int")
     for kind, (least, most) in enumerate(zip(placed.sum(axis=0), part.pods, strict=True)):
         solver.add(f"(<= {least} {weighed((1, p) for p in pairs if p[0] == kind)} {most})")
     for (node, resource), room in np.ndenumerate(part.room):
-        requested = weighed((part.weights[p[0], resource], p) for p in pairs if p[1] == node)
-        solver.add(f"(<= {requested} {room})")
+        asked = weighed((part.weights[p[0], resource], p) for p in pairs if p[1] == node)
+        solver.add(f"(<= {asked} {room})")
     solver.add(f"(> {weighed((1, pair) for pair in pairs)} {placed.sum()})")
     with suppress(OutOfTime):
         if solver.holds(left):
@@ -103,7 +101,7 @@ def _exactly(part: Packing, placed: Array, left: Left) -> Array:
 
 
 class _Moving:
-    """The starting plan as a ``packing`` whose kinds are ``cells``: (pod kind, node mask) pairs."""
+    """The plan to go on from, as a ``packing`` whose kinds are ``cells``: a kind, and its nodes."""
 
     @classmethod
     def of(cls, instance: Instance, left: Left) -> _Moving | None:
@@ -156,9 +154,9 @@ class _Moving:
         weights, rooms = [], []
         for limit in instance.limits:
             if is_plain(limit) and (limit.resource or len(limit.roles) > 1):
-                requests = np.array([limit.roles.get(kind, 0) for kind, _ in cells])
-                if unit := gcd(*requests.tolist()):
-                    weights.append(requests // unit)
+                asked = np.array([limit.roles.get(kind, 0) for kind, _ in cells])
+                if unit := gcd(*asked.tolist()):
+                    weights.append(asked // unit)
                     rooms.append(states[limit][0] // unit)
         by_kind = np.array(weights or [pods * 0]).T
         room = np.array(rooms or [most[:, 0] * 0]).T
@@ -167,10 +165,7 @@ class _Moving:
         self.packing = Packing(pods, by_kind, room, most, full / full.sum() * len(room) / free)
 
     def plan(self, placed: Array) -> Plan | None:
-        """Return the plan if all pods are placed, otherwise None.
-
-        A partial plan whose order is still valid becomes the next starting point.
-        """
+        """The plan, if all are placed. Else it is kept to go on from, where its order holds."""
         out, plain = self.packing.out(placed), set(self.plain)
         if any(self.cells[column][0] not in plain for column in np.flatnonzero(out)):
             return None

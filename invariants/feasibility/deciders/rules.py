@@ -1,8 +1,7 @@
-"""The five constraint forms: node restriction, capacity, anti-affinity, affinity and spread.
+"""The five forms that every filter takes: a bar, a limit, apart, near, spread.
 
-Every scheduler filter is translated into these, with pods and nodes as indexes. A rule has a
-``reason`` for the user, the ``roles`` of the pod kinds that it applies to, and counters that are
-updated as pods are placed.
+Rules of this file: pods and nodes are numbers. A rule knows its ``reason`` in the user's words, the
+``roles`` of the pods that it is about, and what it counts while they come.
 """
 
 from __future__ import annotations
@@ -18,29 +17,26 @@ from numpy.typing import NDArray
 Array = NDArray[Any]
 
 OWNS, COUNTS = 1, 2
-"""Role bits: the pod declares the rule (``OWNS``), or matches its selector (``COUNTS``)."""
+"""Roles, as bits: the pod has the rule; the rule's selector selects it."""
 
 ANY_NUMBER = 2**40
-"""A pod count that stands for unlimited, small enough to sum over all nodes in 64 bits."""
+"""More pods than anybody places, and few enough to be summed over all nodes in 64 bits."""
 
 
 @frozen(eq=False)
 class Topology:
-    """A partition of the nodes into ``size`` domains.
-
-    ``of`` holds each node's domain index, from 0. A node in no domain has the index ``size``.
-    """
+    """The domain ``of`` each node, from 0; ``size``, their number, for a node that is in none."""
 
     of: Array
     size: int
 
     @cached_property
     def is_fine(self) -> bool:
-        """Whether every domain has at most one node."""
+        """Whether no two nodes share a domain."""
         return bool((self.of < self.size).sum() <= self.size)
 
     def sums(self, by_node: Array) -> Array:
-        """Sum per-node values by domain. The last element is for the nodes in no domain."""
+        """By domain, and last for the nodes that are in none."""
         found = np.zeros(self.size + 1, np.int64)
         np.add.at(found, self.of, by_node)
         return found
@@ -48,7 +44,7 @@ class Topology:
 
 @frozen(eq=False)
 class Bar:
-    """A restriction of the pods of ``group`` to the ``allowed`` nodes."""
+    """Pods of the ``group`` go to ``allowed`` nodes only."""
 
     reason: str
     group: int
@@ -57,12 +53,10 @@ class Bar:
 
 @frozen(eq=False)
 class Limit:
-    """A capacity limit: each pod uses ``roles[kind]`` units of the ``room`` of its domain.
+    """Each pod takes as much as its role says of the ``room`` of its domain.
 
-    - ``topology``: the domains, or None if the capacity is per node.
-    - ``resource``: the resource name, if the limit is a resource.
-    - ``shared``: sets of kinds that use one unit together, each with the domains in which that unit
-      is already in use.
+    ``topology``: None where the room is by node. ``resource``: its name, if it is one. ``shared``:
+    pods that take 1 together, and the domains in which that is paid for already.
     """
 
     reason: str
@@ -74,25 +68,25 @@ class Limit:
 
     @property
     def topologies(self) -> tuple[Topology, ...]:
-        """The topologies that the limit counts over; empty for a per-node limit."""
+        """Over which it counts, besides the nodes."""
         return () if self.topology is None else (self.topology,)
 
     def at(self, nodes: Any) -> Any:
-        """Return the indexes in ``room`` for these nodes."""
+        """Where in ``room`` these nodes are."""
         return nodes if self.topology is None else self.topology.of[nodes]
 
     def start(self) -> list[Array]:
-        """Return the initial state: the free capacity, then the users of each shared unit."""
+        """The room that is left; then, for what is shared, its users."""
         return [self.room.copy(), *(paid.astype(np.int64) for _, paid in self.shared)]
 
     def admits(self, state: list[Array], kind: int, node: int) -> bool:
-        """Return whether one more pod of the kind fits on the node."""
+        """Whether one more pod has room."""
         at = self.at(node)
         first = (kind in who and not state[i][at] for i, (who, _) in enumerate(self.shared, 1))
         return bool(self.roles[kind] + sum(first) <= state[0][at])
 
     def put(self, state: list[Array], kind: int, nodes: Any, counts: Any) -> None:
-        """Update ``state`` for placing ``counts`` pods of the kind on ``nodes``."""
+        """So many pods come to each of the nodes."""
         at = self.at(nodes)
         np.subtract.at(state[0], at, np.asarray(counts, self.room.dtype) * self.roles[kind])
         for i, (who, _) in enumerate(self.shared, 1):
@@ -104,24 +98,24 @@ class Limit:
 
 @frozen(eq=False)
 class Apart:
-    """Anti-affinity: no owner of the rule shares a domain with another pod that matches it."""
+    """No pod that owns it shares a domain with another pod that counts."""
 
     reason: str
     roles: Mapping[int, int]
     topologies: tuple[Topology]
 
     def start(self) -> list[Array]:
-        """Return the initial state: the number of owners and of matching pods, by domain."""
+        """By domain the owners, and those that count."""
         return [np.zeros(self.topologies[0].size + 1, np.int64) for _ in (OWNS, COUNTS)]
 
     def admits(self, state: list[Array], kind: int, nodes: Any) -> Any:
-        """Return whether a pod of the kind may be placed, for one node or an array of nodes."""
+        """Whether a pod may come, for one node or for many."""
         at, role = self.topologies[0].of[nodes], self.roles[kind]
         against = state[1][at] * (role & OWNS) + state[0][at] * (role & COUNTS)
         return (against == 0) | (at == self.topologies[0].size)
 
     def put(self, state: list[Array], kind: int, nodes: Any, counts: Any) -> None:
-        """Update ``state`` for placing ``counts`` pods of the kind on ``nodes``."""
+        """So many pods come to each of the nodes."""
         for number, role in zip(state, (OWNS, COUNTS), strict=True):
             if self.roles[kind] & role:
                 np.add.at(number, self.topologies[0].of[nodes], counts)
@@ -129,7 +123,7 @@ class Apart:
 
 @frozen(eq=False)
 class Ordered:
-    """A rule that depends on placement order. ``running`` counts the matching pods by domain."""
+    """A rule for which it matters who comes first. ``running``: pods that count, by domain."""
 
     reason: str
     roles: Mapping[int, int]
@@ -137,11 +131,11 @@ class Ordered:
     running: tuple[Array, ...]
 
     def start(self) -> list[Array]:
-        """Return the initial state: for each topology, the number of matching pods by domain."""
+        """For each topology the pods that count, by domain."""
         return [each.copy() for each in self.running]
 
     def put(self, state: list[Array], kind: int, nodes: Any, counts: Any) -> None:
-        """Update ``state`` for placing ``counts`` pods of the kind on ``nodes``."""
+        """So many pods come to each of the nodes."""
         if self.roles[kind] & COUNTS:
             for number, topology in zip(state, self.topologies, strict=True):
                 np.add.at(number, topology.of[nodes], counts)
@@ -149,12 +143,10 @@ class Ordered:
 
 @frozen(eq=False)
 class Near(Ordered):
-    """Affinity: an owner needs a matching pod in each of its domains, or is the first match
-    itself.
-    """
+    """An owner finds a pod that counts in each of its domains, or is the first such anywhere."""
 
     def admits(self, state: list[Array], kind: int, node: int) -> bool:
-        """Return whether one more pod of the kind may be placed on the node now."""
+        """Whether one more pod may come now."""
         role, pairs = self.roles[kind], zip(state, self.topologies, strict=True)
         if not role & OWNS or all(number[topology.of[node]] for number, topology in pairs):
             return True
@@ -163,17 +155,16 @@ class Near(Ordered):
 
 @frozen(eq=False)
 class Spread(Ordered):
-    """Topology spread: placing an owner leaves its domain at most ``skew`` above the emptiest.
+    """With an owner, its domain has at most ``skew`` more than the emptiest.
 
-    ``few`` is true if there are fewer than minDomains domains, in which case the minimum counts as
-    zero.
+    ``few``: there are too few domains, and so the emptiest is taken to have none.
     """
 
     skew: int
     few: bool
 
     def admits(self, state: list[Array], kind: int, node: int) -> bool:
-        """Return whether one more pod of the kind may be placed on the node now."""
+        """Whether one more pod may come now."""
         role, at = self.roles[kind], self.topologies[0].of[node]
         if not role & OWNS or at == self.topologies[0].size:
             return True
@@ -185,10 +176,10 @@ Rule = Limit | Apart | Near | Spread
 
 
 def having(rule: Rule, role: int) -> list[int]:
-    """Return the kinds whose role includes all bits of ``role``."""
+    """The pods that have all bits of the role."""
     return [kind for kind, bits in rule.roles.items() if bits & role == role]
 
 
 def only(rule: Rule, role: int) -> list[int]:
-    """Return the kinds whose role is exactly ``role``."""
+    """The pods that have this role and no other."""
     return [kind for kind, bits in rule.roles.items() if bits == role]
