@@ -1,9 +1,14 @@
-"""A digest of any value of the model that is the same on every machine, run and Python version.
+"""Stable digests of model values, equal on every machine, run and Python version.
 
-``hash()`` differs between hash seeds and builds, so traces and pinned states use this instead:
-the value is written in a canonical, unambiguous byte form (type tag, length, content) and hashed
-with BLAKE2b. Attributes marked ``metadata={"digest": False}`` (caches) are left out, and so is
-what has its default: a field that a class gets later changes no digest of before.
+``hash()`` depends on the hash seed and the build, so traces and pinned states use this instead.
+A value is encoded in a canonical, unambiguous byte form (type tag, length, content) and hashed
+with BLAKE2b. The encoding omits:
+
+- fields marked ``metadata={"digest": False}``, such as caches;
+- fields that have their default, so that adding a field to a class changes no existing digest;
+- module paths, so that moving code changes no digest. A class is encoded by its name, and a field
+  marked ``metadata={"digest": FUNCTION_NAME}`` holds ``module:function`` and is encoded by the
+  function's name.
 """
 
 from __future__ import annotations
@@ -12,7 +17,7 @@ from collections.abc import Callable
 from enum import Enum
 from functools import cache
 from hashlib import blake2b
-from typing import Any, TypeAlias
+from typing import Any
 
 import attrs
 
@@ -21,45 +26,64 @@ from wavetank.model.frozen_map import FrozenMap
 
 DIGEST_BYTES = 8
 
-
-_Kept: TypeAlias = dict[int, tuple[Any, bytes]]
-"""The forms of parts by the identity of each; what is kept here is alive, so that is its own."""
+FUNCTION_NAME = "function name"
+"""The ``digest`` metadata of a required field that holds ``module:function``."""
 
 _LARGE = 4096
-"""Bytes of a form that is not kept: it changes with each of its many parts."""
+"""Encodings of this many bytes or more are not cached: they change whenever any part does."""
 
 _KEPT_MOST = 50_000
-"""Forms that are kept at once, some ten megabytes."""
+"""The maximum number of cached encodings, about ten megabytes."""
+
+
+class _Kept(dict[int, tuple[Any, bytes]]):
+    """Cached encodings by object identity. Each entry holds its object, so the id stays unique.
+
+    ``function_name``: returns the text to encode for a ``module:function`` field.
+    """
+
+    __slots__ = ("function_name",)
+
+    def __init__(self, function_name: Callable[[str], str]) -> None:
+        self.function_name = function_name
+
+
+def _without_module(name: str) -> str:
+    return name.rpartition(":")[2]
 
 
 def digest(value: Any) -> str:
-    """The digest of ``value``: 16 hexadecimal digits.
+    """Return the digest of ``value`` as 16 hexadecimal digits.
 
-    Raises ``TypeError`` for a type that has no canonical form (floats, dicts, open objects):
-    such a value has no place in the model.
+    Raises ``TypeError`` for a type that has no canonical form (floats, dicts, mutable objects).
+    Such values are not allowed in the model.
     """
-    return digester()(value)
+    return _hashed(value, _Kept(_without_module))
 
 
-def digester() -> Callable[[Any], str]:
-    """:func:`digest` for values that share most of their parts, as the worlds of a run do.
+def digester(function_name: Callable[[str], str] = _without_module) -> Callable[[Any], str]:
+    """Return a faster :func:`digest` for values that share most parts, like the states of a run.
 
-    What it has seen is not looked at again, so it must be frozen indeed.
+    It encodes each object only once, so the values must be immutable. ``function_name`` returns
+    the text to encode for a ``module:function`` field; format 1 traces included the module.
     """
-    kept: _Kept = {}
+    kept = _Kept(function_name)
 
     def digest_of(value: Any) -> str:
         if len(kept) > _KEPT_MOST:
             kept.clear()
-        form = _writer(value.__class__)(value, kept)
-        return blake2b(form, digest_size=DIGEST_BYTES).hexdigest()
+        return _hashed(value, kept)
 
     return digest_of
 
 
+def _hashed(value: Any, kept: _Kept) -> str:
+    return blake2b(_writer(value.__class__)(value, kept), digest_size=DIGEST_BYTES).hexdigest()
+
+
 @cache
 def _writer(kind: Any) -> Callable[[Any, _Kept], bytes]:
-    """What writes the values of a class."""
+    """Return the function that encodes instances of a class."""
     for base, write in _PLAIN.items():
         if issubclass(kind, base):
             return write
@@ -72,12 +96,12 @@ def _writer(kind: Any) -> Callable[[Any, _Kept], bytes]:
 
 
 def _keeping(write: Callable[[Any, _Kept], bytes]) -> Callable[[Any, _Kept], bytes]:
-    """The same, which writes an object once."""
+    """Wrap an encoder so that it caches its result for each object."""
 
     def writing(value: Any, kept: _Kept) -> bytes:
-        had = kept.get(id(value))
-        if had is not None:
-            return had[1]
+        cached = kept.get(id(value))
+        if cached is not None:
+            return cached[1]
         form = write(value, kept)
         if len(form) < _LARGE:
             kept[id(value)] = value, form
@@ -117,7 +141,7 @@ def _sequence(value: Any, kept: _Kept) -> bytes:
 
 
 def _set(value: Any, kept: _Kept) -> bytes:
-    digests = sorted([digest(item) for item in value])
+    digests = sorted([_hashed(item, kept) for item in value])
     return b"{%d:%b" % (len(value), "".join(digests).encode())
 
 
@@ -144,15 +168,18 @@ _MADE_OF_PARTS = {
 
 
 def _writer_of_fields(kind: Any) -> Callable[[Any, _Kept], bytes]:
-    """What writes the values of an attrs class: its name, and the fields that have to be given.
+    """Return the encoder of an attrs class.
 
-    After them, with their names, the others that differ from their defaults.
+    It writes the class name, the required fields in order, and then the name and value of each
+    optional field that differs from its default.
     """
-    told = [f for f in attrs.fields(kind) if f.metadata.get("digest", True)]
-    given = [f.name for f in told if f.default is attrs.NOTHING]
+    fields = [f for f in attrs.fields(kind) if f.metadata.get("digest", True)]
+    required = [f for f in fields if f.default is attrs.NOTHING]
+    given = [f.name for f in required]
+    functions = [at for at, f in enumerate(required) if f.metadata.get("digest") == FUNCTION_NAME]
     others = [
-        (f.name, f.default, b"L" + _text(f.name, {}))
-        for f in told
+        (f.name, f.default, b"LS%d:%b" % (len(f.name.encode()), f.name.encode()))
+        for f in fields
         if f.default is not attrs.NOTHING
     ]
     name = kind.__qualname__.encode()
@@ -160,11 +187,13 @@ def _writer_of_fields(kind: Any) -> Callable[[Any, _Kept], bytes]:
 
     def write(value: Any, kept: _Kept) -> bytes:
         parts = [getattr(value, name) for name in given]
+        for at in functions:
+            parts[at] = kept.function_name(parts[at])
         form = begin + b"".join([_writer(part.__class__)(part, kept) for part in parts])
         for name, default, label in others:
-            said = getattr(value, name)
-            if said is not default and said != default:
-                form += label + _writer(said.__class__)(said, kept)
+            part = getattr(value, name)
+            if part is not default and part != default:
+                form += label + _writer(part.__class__)(part, kept)
         return form
 
     return write

@@ -34,6 +34,7 @@ from weakref import ref
 from attrs import field, frozen
 
 from wavetank.model.annotated import SORT
+from wavetank.model.digest import FUNCTION_NAME
 
 Asked = TypeVar("Asked")
 Answer = TypeVar("Answer")
@@ -91,7 +92,7 @@ class Waiting(Generic[Asked, Answer, Result]):
     it has had, in order. ``asked``: what it wants to know next, which follows from the others.
     """
 
-    program: str
+    program: str = field(metadata={"digest": FUNCTION_NAME})
     arguments: tuple[Any, ...] = field(metadata={SORT: _as_the_program_says})
     answers: tuple[Answer, ...]
     asked: Asked = field(eq=False, metadata={"digest": False})

@@ -21,7 +21,8 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.contracts.additions import check_invariants, is_ours, place_of_error, short_name
+from wavetank.compat.imports import FORMER_TOP_LEVEL
+from wavetank.contracts.additions import check_invariants, place_of_error, short_name
 from wavetank.invariants.invariant import Invariant, declared
 from wavetank.model.program import NoProgram
 from wavetank.model.world import Action, Layer
@@ -29,9 +30,6 @@ from wavetank.runs.failure import OF_EVERY_WORLD
 from wavetank.support.bundled_files import shipped
 from wavetank.support.errors import BadInput, nearest, shortened
 from wavetank.worlds import SHIPPED, invariants_of, is_extended, layer_named, world_names
-
-MOVED = ("model", "invariants")
-"""Where users imported from before there was a door."""
 
 GROUP = "wavetank.invariants"
 """The entry points under which packages announce modules of theirs."""
@@ -105,22 +103,10 @@ def load_extensions(names: Iterable[str] = ()) -> None:
     for name in brought:
         before = set(declared())
         _import(name)
-        _refuse_a_second_copy(name)
         check_invariants(inv for inv in declared() if inv not in before)
         extension = Extension.of(name)
         if all(_key(extension) != _key(other) for other in _loaded):
             _loaded.append(extension)
-
-
-def _refuse_a_second_copy(name: str) -> None:
-    """In a clone ``import model`` works by chance, and gives classes that are not the tank's."""
-    for moved in MOVED:
-        file = getattr(sys.modules.get(moved), "__file__", None)
-        if file is not None and is_ours(file):
-            raise BadInput(
-                f"{name}: imports {moved!r}, as files did before; "
-                "what such a file needs is in wavetank.own"
-            )
 
 
 def _import_shipped() -> None:
@@ -197,8 +183,8 @@ def _broken(name: str, error: BaseException) -> BadInput:
     if isinstance(error, NoProgram):
         return BadInput(str(error))
     at = place_of_error(error.__traceback__) or name
-    if isinstance(error, ModuleNotFoundError) and (error.name or "").split(".")[0] in MOVED:
-        return BadInput(f"{at}: {error}; what such a file needs is in wavetank.own")
+    if isinstance(error, ImportError) and (error.name or "").split(".")[0] in FORMER_TOP_LEVEL:
+        return BadInput(f"{at}: {error}; if it means wavetank's, import it from wavetank.own")
     kind = "" if isinstance(error, TypeError | ValueError) else f"{type(error).__name__}: "
     return BadInput(f"{at}: cannot be imported: {kind}{error}")
 
@@ -207,12 +193,17 @@ _files: dict[Path, str] = {}
 """The module that each file has been imported as."""
 
 
+def module_name_for(path: Path) -> str:
+    """Return the module name under which an extension file is imported, unless it is taken."""
+    return f"wavetank_extension_{path.stem}"
+
+
 def _import_file(path: Path) -> None:
     if not path.is_file():
         raise BadInput(f"{path}: no such file; expected a Python file with invariants")
     if path.resolve() in _files:
         return
-    name = f"wavetank_extension_{path.stem}"
+    name = module_name_for(path)
     while name in sys.modules:
         name += "_"
     spec = importlib.util.spec_from_file_location(name, path)

@@ -4,4 +4,4 @@ In a module of its own: in the folder that holds an editable clone, Python takes
 for the package ``wavetank``, finds all modules in it, and never runs the package's own lines.
 """
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"

@@ -6,6 +6,7 @@ received. It is a value, so a decision can be checked against exactly the data i
 
 from __future__ import annotations
 
+import warnings
 from typing import Any, TypeVar, overload
 
 from attrs import field, frozen
@@ -20,6 +21,11 @@ from wavetank.model.sorts import Moment
 
 Obj = TypeVar("Obj")
 NOTHING = Cache()
+
+
+def _deprecated(what: str) -> None:
+    message = f"{what} is deprecated; use View.get(kind, key)"
+    warnings.warn(message, DeprecationWarning, stacklevel=3)
 
 
 @frozen(slots=False)
@@ -56,13 +62,22 @@ class View:
     def get(self, kind: CustomKind, key: str) -> CustomResource | None: ...
     @overload
     def get(self, kind: str, key: str) -> Any: ...
-    def get(self, kind: type[Any] | CustomKind | str, key: str) -> Any:
+    def get(self, kind: type[Any] | CustomKind | str, key: str, name: str | None = None) -> Any:
         """Return the object with this key (``default/web``), or None if it is not cached.
 
-        ``kind`` is a class (``Pod``), a custom kind or a kind name.
+        ``kind`` is a class (``Pod``), a custom kind or a kind name. The form
+        ``get(kind, namespace, name)`` is deprecated.
         """
+        if name is not None:
+            _deprecated("View.get(kind, namespace, name)")
+            key = f"{key}/{name}" if key else name
         cached = self.cache(kind).objects.get(key)
         return None if cached is None else cached.obj
+
+    def by_key(self, kind: str, key: str) -> Any:
+        """Deprecated alias of :meth:`get`."""
+        _deprecated("View.by_key")
+        return self.get(kind, key)
 
     @overload
     def list(self, kind: type[Obj], namespace: str | None = None) -> tuple[Obj, ...]: ...

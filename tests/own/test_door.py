@@ -255,10 +255,6 @@ BROKEN = {
         + "add_rule('raft', Rule(Crash, lambda w, a: Transition(w), lambda w: ((1,),)))\n",
         r"mine.py:9: .*two kinds of action called 'crash'.*give one of the rows a name of its own",
     ),
-    "a file of the layout of before": (
-        "from invariants import always\n",
-        r"mine.py.*'invariants'.* what such a file needs is in wavetank.own",
-    ),
     "no such name behind the door": (
         "from wavetank.own import alwys\n",
         r"mine.py:1: cannot be imported: ImportError: cannot import name 'alwys'",

@@ -63,7 +63,7 @@ BAD = {
     "empty": ("", "truncated"),
     "a list": ("[]", "not a trace"),
     "foreign": ('{"apiVersion": "v1", "kind": "Pod"}', "not a trace"),
-    "newer": (_changed(version=2), "$.version: 2; this wavetank reads version 1"),
+    "newer": (_changed(version=3), "$.version: 3; this wavetank reads versions 1 to 2"),
     "no version": (_without("version"), "$.version"),
     "unknown field": (_changed(evidense=[]), "$.evidense: unknown field; did you mean 'evidence'"),
     "missing field": (_without("evidence"), "$.evidence: the field is missing"),
@@ -133,16 +133,6 @@ def test_bad_files_are_one_message_that_says_where_and_what_would_be_right(
 def test_a_file_cut_off_anywhere_is_bad_input(cut: int) -> None:
     with pytest.raises(BadInput):
         load_trace(dump_trace(TRACE)[:cut], "traces/x.json")
-
-
-@pytest.mark.parametrize("do, place", [("reconcile", "position"), ("send", "number")])
-def test_a_place_in_a_queue_is_told_from_a_key(do: str, place: str) -> None:
-    actions = [{"do": do, "process": "scheduler", place: 1}]
-    invariant = "node_is_not_overcommitted"
-    text = _changed(layer="kube", config={}, actions=actions, invariant=invariant, defect=None)
-    said = rf'^x\.json: \$\.actions\[0\]\.{place}: the trace is from before .*write "key": ""'
-    with pytest.raises(BadInput, match=said):
-        load_trace(text, "x.json")
 
 
 def test_bytes_that_are_no_text_and_files_that_are_not_there(tmp_path: Path) -> None:

@@ -34,6 +34,15 @@ def aliases() -> dict[str, str]:
     return dict(rows)
 
 
+def former_names(name: str) -> list[str]:
+    """Return the ``module:name`` forms that a present ``module:name`` may have had before."""
+    table = aliases()
+    names = [name, *(old for old, new in table.items() if new == name)]
+    for module, _, attribute in [each.partition(":") for each in names]:
+        names += [f"{old}:{attribute}" for old, new in table.items() if new == module]
+    return names[1:]
+
+
 def _warn(old: str, new: str) -> None:
     old, new = old.replace(":", "."), new.replace(":", ".")
     warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=3)

@@ -20,6 +20,7 @@ from wavetank.explore.search.checkpoint import Checkpoint
 from wavetank.explore.space import Broken, DoesNotApply, Question, Space
 from wavetank.explore.symmetry import Renamings, alike_in
 from wavetank.invariants.checker import Checker
+from wavetank.model.digest import digest
 from wavetank.model.world import Action
 from wavetank.runs.failure import watched
 from wavetank.runs.run import Run
@@ -123,8 +124,9 @@ def explore(
             try:
                 renamings = _renamings(question, method)
                 space = Lively(question) if liveness else _space(question, method, renamings)
+                extended = _with_verification(limits, checkpoint)
                 found = search(
-                    space, limits, on_progress, means, exact=exact, checkpoint=checkpoint
+                    space, extended, on_progress, means, exact=exact, checkpoint=checkpoint
                 )
                 loop: tuple[Action, ...] = ()
                 if found.way is None and isinstance(space, Lively) and (lasso := space.lasso()):
@@ -137,9 +139,28 @@ def explore(
                     checkpoint.begin_again(asdict(method))
                 if limits.seconds is not None:
                     limits = evolve(limits, seconds=limits.seconds - (monotonic() - began))
+    if checkpoint is not None and checkpoint.inherited:
+        found = _with_verification_remark(found, checkpoint)
     count = 1 if renamings is None else len(renamings.all)
     collision = 0.0 if exact else collision_bound(found.distinct, count)
     return Explored(question, found, space.name, method, count, collision, trace)
+
+
+def _with_verification(limits: Limits, checkpoint: Checkpoint | None) -> Limits:
+    """Raise a limit on new states by the inherited states that are still to be re-verified."""
+    if checkpoint is None or limits.places is None:
+        return limits
+    left = max(0, checkpoint.inherited - checkpoint.saved.get("distinct", 0))
+    return evolve(limits, places=limits.places + left)
+
+
+def _with_verification_remark(found: Searched, checkpoint: Checkpoint) -> Searched:
+    verified = min(found.distinct, checkpoint.inherited)
+    remark = (
+        f"the checkpoint was made by wavetank {checkpoint.inherited_from}, so its search was "
+        f"repeated with this version: {verified:,} of {checkpoint.inherited:,} states re-verified"
+    )
+    return evolve(found, remarks=[*found.remarks, remark], resumed=max(found.resumed, verified))
 
 
 def _check(
@@ -216,12 +237,15 @@ def _space(question: Question, method: Method, renamings: Renamings | None) -> S
 def _about(question: Question, defect: Defect | None) -> dict[str, Any]:
     """All on which it depends what a search finds, for its checkpoint."""
     further = [(bound.name, bound.most) for bound in question.at_most]
+    invariants, files = [inv.name for inv in question.invariants], own_files(question)
+    sources = code_digest(("model", "invariants", "defects", "explore"), files)
     return {
         "bounds": [question.layer.name, plain(question.config), further],
         "actions": repr((question.without, question.some, question.after)),
-        "invariants": [inv.name for inv in question.invariants],
+        "invariants": invariants,
         "defects": defect and defect.id,
-        "code": code_digest(("model", "invariants", "defects", "explore"), own_files(question)),
+        # Fingerprints also depend on the names of the user's modules and the order of invariants.
+        "code": digest((sources, tuple(sorted(path.name for path in files)), tuple(invariants))),
     }
 
 

@@ -15,7 +15,6 @@ from attrs import evolve, frozen
 from wavetank.defects.bank import put_back
 from wavetank.extensions import invariants_for
 from wavetank.invariants.counted import counted
-from wavetank.model.digest import digest
 from wavetank.model.world import Action, Transition
 from wavetank.report.flights import Flight, Flights
 from wavetank.report.relevance import MANY, Relevance, drawn_first
@@ -23,6 +22,7 @@ from wavetank.report.settings import settings
 from wavetank.report.words import these_repeat
 from wavetank.runs.calm import CalmVerdict
 from wavetank.runs.run import after_all_of
+from wavetank.traces.drift import DriftDetector
 from wavetank.traces.replay import Moment, defect_of, replay, story
 from wavetank.traces.trace import Trace
 from wavetank.views import scene_of
@@ -111,12 +111,13 @@ def _drifted(trace: Trace, states: Sequence[Any]) -> int | None:
     Hashing every state would cost more than the rest of the page, so only the last state is
     compared. If it differs, the step is found by bisection.
     """
-    if not trace.digests or digest(states[-1]) == trace.digests[len(states) - 1]:
+    detector = DriftDetector(trace)
+    if not detector.differs(len(states) - 1, states[-1]):
         return None
     same, differs = -1, len(states) - 1
     while differs - same > 1:
         middle = (same + differs) // 2
-        if digest(states[middle]) == trace.digests[middle]:
+        if not detector.differs(middle, states[middle]):
             same = middle
         else:
             differs = middle

@@ -7,7 +7,7 @@ any more. Where the digests along the way differ, the first such step is named a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import attrs
@@ -19,7 +19,6 @@ from wavetank.extensions import invariants_for
 from wavetank.invariants.asking import Finding
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.model.digest import digester
 from wavetank.model.world import Action, Layer, Observation, Transition
 from wavetank.runs.calm import CalmVerdict
 from wavetank.runs.failure import (
@@ -35,6 +34,7 @@ from wavetank.runs.failure import (
 from wavetank.runs.loops import go_round
 from wavetank.runs.run import Run, after_all_of, first_readings, refusal
 from wavetank.runs.shrink import shrink
+from wavetank.traces.drift import DriftDetector
 from wavetank.traces.record import trace_of
 from wavetank.traces.trace import Trace
 from wavetank.worlds import layer_named
@@ -131,8 +131,8 @@ def as_far_as_possible(trace: Trace, config: Any, asked: Sequence[Invariant]) ->
 def _replay(trace: Trace, *, only: bool) -> Replay:
     layer = layer_named(trace.layer)
     run = Run(layer, trace.config, Checker.of(layer, _asked(trace, layer, only=only)))
-    digest = digester()
-    drifted = 0 if _differs(trace, 0, run.world, digest) else None
+    detector = DriftDetector(trace)
+    drifted = 0 if detector.differs(0, run.world) else None
     for number, action in enumerate(trace.actions, start=1):
         why = refusal(layer, run.world, action)
         if why is not None:
@@ -141,17 +141,12 @@ def _replay(trace: Trace, *, only: bool) -> Replay:
         run.step(action)
         if drifted is None:
             whole = after_all_of(layer, before, action) if run.findings else run.world
-            drifted = number if _differs(trace, number, whole, digest) else None
+            drifted = number if detector.differs(number, whole) else None
         if run.findings:
             break
     if not run.findings and _is_liveness(trace, layer):
         run.settle(trace.loop)
     return _judged(trace, run.findings, len(run.actions), drifted)
-
-
-def _differs(trace: Trace, number: int, world: Any, digest: Callable[[Any], str]) -> bool:
-    """Whether the world after this step is not the one that was saved."""
-    return bool(trace.digests) and digest(world) != trace.digests[number]
 
 
 def _is_liveness(trace: Trace, layer: Layer[Any]) -> bool:

@@ -12,7 +12,8 @@ from attrs import field, frozen
 
 from wavetank.model.world import Action
 
-TRACE_VERSION = 1
+TRACE_VERSION = 2
+"""The format of new traces. Format 1 differs in its digests, which include module paths."""
 
 
 @frozen

@@ -16,8 +16,6 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Any, TypeVar
 
-import attrs
-
 from wavetank.defects.bank import defect_named, shows_in
 from wavetank.extensions import invariant_named, missing_extensions
 from wavetank.invariants.invariant import Kind
@@ -122,6 +120,13 @@ def load_trace(text: str, where: str) -> Trace:
             f"{where}: the trace needs {needs}: give that here too (in pytest --tank-invariants)"
         )
     layer = _known(where, "layer", lambda: layer_named(parts["layer"]))
+    if parts["version"] == 1:
+        from wavetank.compat.first_release.recognition import is_from_first_release
+
+        if is_from_first_release(parts):
+            from wavetank.compat.first_release.traces import migrate_trace
+
+            return migrate_trace(parts, lambda migrated: _load(migrated, layer, where), where)
     return _load(parts, layer, where)
 
 
@@ -198,25 +203,8 @@ def _actions(parts: dict[str, Any], name: str, layer: Layer[Any], where: str) ->
                 f"{item['do']!r}{nearest(item['do'], kinds)}"
             )
         values = {key: value for key, value in item.items() if key != "do"}
-        _check_named(kind, values, where, path)
         actions.append(build(kind, values, where, path))
     return tuple(actions)
-
-
-PLACES = ("position", "number")
-"""How traces of before said which key of a work queue, or which program, an action is about."""
-
-
-def _check_named(kind: type[Any], values: Mapping[str, Any], where: str, path: str) -> None:
-    """A place in a work queue, which meant something else whenever the queue did, is told."""
-    known = {field.name for field in attrs.fields(kind)}
-    for name in PLACES:
-        if name in values and "process" in known and name not in known:
-            raise BadInput(
-                f"{where}: {path}.{name}: the trace is from before actions named what they are "
-                f'about; write "key": "" for the first there is (what {name} 0 was), or '
-                'the key itself, like "key": "default/web"'
-            )
 
 
 def _known(where: str, field: str, find: Callable[[], T]) -> T:
@@ -229,10 +217,10 @@ def _known(where: str, field: str, find: Callable[[], T]) -> T:
 
 def _check_fields(parts: dict[str, Any], where: str) -> None:
     version = parts.get("version")
-    if isinstance(version, bool) or version != TRACE_VERSION:
+    if isinstance(version, bool) or version not in range(1, TRACE_VERSION + 1):
         newer = isinstance(version, int) and version > TRACE_VERSION
         raise BadInput(
-            f"{where}: $.version: {version!r}; this wavetank reads version {TRACE_VERSION}"
+            f"{where}: $.version: {version!r}; this wavetank reads versions 1 to {TRACE_VERSION}"
             + ("; the file was made by a newer one" if newer else "")
         )
     for name in parts:
@@ -266,7 +254,7 @@ def _check_fields(parts: dict[str, Any], where: str) -> None:
 def read_trace(path: Path) -> Trace:
     """The trace in the file at ``path``."""
     try:
-        text = shipped(path).read_text(encoding="utf-8")
+        text = shipped(path).read_text(encoding="utf-8-sig")
     except OSError as error:
         raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
     except UnicodeDecodeError:

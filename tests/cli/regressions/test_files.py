@@ -58,7 +58,7 @@ TRACES = {
     "52_extensions_missing": (2, "the trace needs --with no_such_file.py"),
     "53_duplicate_json_keys": (2, "the field 'layer' is there twice"),
     "55_no_actions_at_all": (0, "holds now"),
-    "56_bom": (2, "not JSON"),
+    "56_bom": (1, "still broken"),
     "58_trailing_text": (2, "not JSON"),
     "59_actions_null": (2, "$.actions: expected a list"),
     "60_layer_list": (2, "$.layer: expected a string"),

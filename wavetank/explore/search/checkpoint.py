@@ -1,8 +1,13 @@
-"""A search on disk, from which it goes on whenever and however it has ended.
+"""Checkpoints: an exhaustive search saved on disk, so that it can resume after any interruption.
 
-The folder has the files of the trail, which only grow, and ``checkpoint``, which is replaced as a
-whole: a line of JSON that says how long they were, then the numbers of the places that waited. No
-world is written, so there is nothing in it that could be run.
+The folder holds the trail files, which are append-only, and the file ``checkpoint``, which is
+replaced atomically. That file has a line of JSON with the lengths of the trail files, the record
+numbers of the states in the frontier, and a CRC. No state is stored, so nothing in it is executed.
+
+Saved results are valid only for the code that computed them. Within one version of wavetank, a
+checkpoint of different code is rejected. A checkpoint of the same search by another version is
+re-verified: its files move to a subfolder, and the search visits its states again before it
+continues.
 """
 
 from __future__ import annotations
@@ -10,27 +15,39 @@ from __future__ import annotations
 import fcntl
 import json
 import os
+import re
+import shutil
 import zlib
 from array import array
+from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Any
 
 from wavetank.explore.search.trail import RECORD, Trail, Waiting
 from wavetank.support.errors import BadInput
+from wavetank.version import __version__
 
 NAME = "checkpoint"
 
+CHECKPOINT_VERSION = 2
+"""The file format. Format 1, of wavetank 0.1.0, recorded neither itself nor the release."""
+
 
 class Checkpoint:
-    """That in ``folder``, of the search that ``about`` describes in plain data.
+    """The checkpoint in ``folder`` of the search that ``about`` describes as JSON data.
 
-    ``saved``: the figures that were saved, empty for a new search; ``waiting``: what waited then.
-    ``method``: how it is searched, kept for whoever resumes. Raises ``BadInput`` for a folder that
-    holds something else, or is in use.
+    - ``saved``: the saved counts; empty for a new search.
+    - ``waiting``: the record numbers of the saved frontier, by depth.
+    - ``method``: the search's reductions, which a resumed search must keep.
+    - ``inherited``: the number of states in a checkpoint of another version that is being
+      re-verified, otherwise 0. ``inherited_from``: that version.
+
+    Raises ``BadInput`` if the folder is in use or holds anything else.
     """
 
     def __init__(self, folder: Path, about: dict[str, Any]) -> None:
         self.folder, self.about = folder, json.loads(json.dumps(about))
+        self.inherited, self.inherited_from = 0, ""
         self.begin_again({})
         folder.mkdir(parents=True, exist_ok=True)
         if not (folder / f"{NAME}.lock").exists() and any(folder.iterdir()):
@@ -43,11 +60,11 @@ class Checkpoint:
             raise
 
     def close(self) -> None:
-        """Leave the folder to others."""
+        """Release the lock on the folder."""
         self._lock.close()
 
     def begin_again(self, method: dict[str, Any]) -> None:
-        """Forget what was found: the search begins anew, by this method."""
+        """Discard the saved progress, so that the search restarts with ``method``."""
         if method:
             (self.folder / NAME).unlink(missing_ok=True)
         self.method = method
@@ -73,7 +90,20 @@ class Checkpoint:
             raise self._damaged(NAME)
         line, _, rest = content[:-4].partition(b"\n")
         head, numbers = json.loads(line), array("Q", rest)
-        other = [name for name, said in self.about.items() if head["about"].get(name) != said]
+        if head.get("version", 1) > CHECKPOINT_VERSION:
+            raise self._bad("it was made by a newer wavetank; upgrade, or name a new folder")
+        self.inherited, self.inherited_from = head.get("inherited", (0, ""))
+        release = head.get("wavetank", "0.1.0")
+        other = _differences(head["about"], self.about)
+        if release != __version__ and "code" in other:
+            other.remove("code")
+            if set(head["about"]["invariants"]) < set(self.about["invariants"]):
+                other.remove("invariants")  # a release may add invariants
+            if not other:
+                self._begin_verification(release, head["figures"].get("distinct", 0))
+                return
+        if "invariants" in other and "code" in other:
+            other.remove("code")  # which includes their order
         if other:
             raise self._bad(
                 f"it is of a search with other {' and '.join(other)}; name a new folder"
@@ -84,13 +114,25 @@ class Checkpoint:
             self.waiting.setdefault(depth, array("Q")).extend(numbers[at : at + count])
             at += count
 
+    def _begin_verification(self, release: str, states: int) -> None:
+        """Move the files of another release aside, and save an empty search with their count."""
+        if states > self.inherited:
+            self.inherited, self.inherited_from = states, release
+        backup = self.folder / f"wavetank-{release}"
+        backup.mkdir(exist_ok=True)
+        for name in (NAME, f"{NAME}.lock"):
+            shutil.copyfile(self.folder / name, backup / name)
+        for path in list(self.folder.glob("trail-*")):
+            path.replace(backup / path.name)
+        self._write({}, [])
+
     def files(self, workers: int) -> int:
-        """How many files the trail has with so many workers."""
+        """Return the number of trail files for a search with this many workers."""
         self._trails += [(0, 0)] * (workers - len(self._trails))
         return len(self._trails)
 
     def open(self, worker: int) -> IO[bytes]:
-        """A file of the trail, as it was when the checkpoint was made."""
+        """Open a worker's trail file, truncated to its length at the last save."""
         path, (length, checksum) = self.folder / f"trail-{worker}", self._trails[worker]
         file = path.open("a+b")
         file.truncate(length * RECORD.size)
@@ -100,12 +142,19 @@ class Checkpoint:
         return file
 
     def save(self, trail: Trail, waiting: list[Waiting], figures: dict[str, Any]) -> None:
-        """Replace it, once all that it speaks of is on the disk."""
+        """Sync the trail files, then replace the checkpoint file atomically."""
         for worker, (file, length) in enumerate(zip(trail.files, trail.lengths(), strict=True)):
             os.fsync(file.fileno())
             self._trails[worker] = length, _checksum(file, *self._trails[worker])
         levels = [level for each in waiting for level in each.items()]
+        self._write(figures, levels)
+
+    def _write(self, figures: dict[str, Any], levels: list[tuple[int, Sequence[int]]]) -> None:
+        is_verified = bool(figures) and (figures["distinct"] >= self.inherited or not levels)
         head = {
+            "version": CHECKPOINT_VERSION,
+            "wavetank": __version__,
+            "inherited": (0, "") if is_verified else (self.inherited, self.inherited_from),
             "about": self.about,
             "method": self.method,
             "figures": figures,
@@ -122,8 +171,23 @@ class Checkpoint:
         fresh.replace(self.folder / NAME)
 
 
+def _differences(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
+    """Return the keys in which two descriptions of a search differ.
+
+    The order of the invariants and the class names in the actions follow from the code, which has
+    its own key.
+    """
+
+    def normalized(name: str, value: Any) -> Any:
+        if name == "actions" and isinstance(value, str):
+            return re.sub(r"\w+\((?=name=)", "(", value)
+        return sorted(value) if name == "invariants" and isinstance(value, list) else value
+
+    return [n for n, value in wanted.items() if normalized(n, saved.get(n)) != normalized(n, value)]
+
+
 def _checksum(file: IO[bytes], records: int, checksum: int) -> int:
-    """That of a file whose first so many records have this one."""
+    """Return a file's CRC, given the ``checksum`` of its first ``records`` records."""
     at = records * RECORD.size
     while more := os.pread(file.fileno(), 1 << 20, at):
         checksum, at = zlib.crc32(more, checksum), at + len(more)
